@@ -1,6 +1,5 @@
 // Compares items with the store, before anything is written.
 import type { CallOptions, PaxosClient } from "../client/client.ts";
-import { ELECTION_FLAGS } from "../client/leases/holder_writes.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import {
   itemTooLarge,
@@ -11,7 +10,7 @@ import {
   MAX_SHORT_KEY_UNITS,
   MAX_STATE_BYTES,
 } from "../state/limits.ts";
-import { isFinishedJob, isHeld, namesHolder } from "./holders.ts";
+import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
 import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
@@ -190,7 +189,7 @@ function tooFull(bytes: number, quota: number | undefined): string {
 }
 
 function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): string | null {
-  if (!hasTransactions && CONTENT_NAMES.some((name) => item[name]) && !isSameContent(item, { flags: ELECTION_FLAGS })) {
+  if (!hasTransactions && CONTENT_NAMES.some((name) => item[name]) && !hasOnlyElectionFlags(item)) {
     return "it has binary values or flags, which need protocol version 3: see paxos status";
   }
   const invalid = keyError(item.key, hasQuota ? MAX_KEY_UNITS : MAX_SHORT_KEY_UNITS);

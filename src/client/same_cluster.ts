@@ -1,10 +1,14 @@
 import type { GetOptions, ProposeOptions } from "./options.ts";
-import type { GetOutcome, ProposeOutcome } from "./outcomes.ts";
+import type { Claim, ClaimRead } from "./leases/claim.ts";
+import type { ProposeOutcome } from "./outcomes.ts";
 
 export interface ValueCalls {
   readonly clusterId?: string | undefined;
-  get(options: GetOptions): Promise<GetOutcome>;
-  propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome>;
+  get(options: GetOptions): Promise<ClaimRead>;
+  propose(
+    value: string | null,
+    options: ProposeOptions & { readonly claim?: Claim | undefined },
+  ): Promise<ProposeOutcome>;
 }
 
 /** The outcome of a write whose condition names an instance of an earlier cluster. */

@@ -1,4 +1,5 @@
-import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
+import type { ProposeOutcome } from "../client/client.ts";
+import type { Claim, ClaimRead } from "../client/leases/claim.ts";
 import type { Condition, Lease } from "../client/leases/election.ts";
 
 /** Exit codes of `paxos elect` itself, following timeout(1). */
@@ -22,6 +23,7 @@ export type Step =
     readonly kind: "write";
     readonly value: string | null;
     readonly condition: Condition;
+    readonly claim?: Claim;
     readonly timeoutMs: number;
   }
   /** Start the command under this lease, and call `onExit` when it exits. */
@@ -35,7 +37,7 @@ export interface Contender {
   /** The lease under which the command runs, or may start. */
   readonly lease: Lease | null;
   next(nowMs: number): Step;
-  onRead(found: GetOutcome, nowMs: number): void;
+  onRead(found: ClaimRead, nowMs: number): void;
   onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void;
   /** The command exited. `code` is `null` if it was stopped because the lease expired. */
   onExit(code: number | null, nowMs: number): void;

@@ -1,35 +1,26 @@
-import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
+import type { ProposeOutcome } from "../client/client.ts";
+import type { Claim, ClaimRead } from "../client/leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { Election, type Lease } from "../client/leases/election.ts";
+import { DISPLACED, Election, type Lease } from "../client/leases/election.ts";
+import type { JobOptions } from "./job_options.ts";
+import { blindTakeoverNotice, futureRunNotice, longWaitNotice, lostRunNotice, otherJobNotice } from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
-import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
-import { type ClassifierOptions, RunClassifier, type RunStatus } from "./run_classifier.ts";
+import { fingerprintOf, formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
+import { RunClassifier, type RunStatus } from "./run_classifier.ts";
 
 const SIGTERM = 15;
 /** How long to try to release the lease after a stop signal. */
 const RELEASE_MS = 5000;
 
-export interface JobOptions extends ClassifierOptions {
-  readonly ttlMs: number;
-  /** Interval between lease renewals. */
-  readonly renewMs: number;
-  /** Time limit for starting the command, and again for recording its result. */
-  readonly waitMs: number;
-  readonly name: string;
-  /** Random ID by which this process recognizes its own writes. */
-  readonly token: string;
-  /** The command line that deletes the key, for error messages. */
-  readonly deleteCommand: string;
-  /** Names the configuration in use, for error messages. */
-  readonly configHint: string;
-  readonly log: Log;
-}
+export type { JobOptions };
 
 /** The result of the last read. */
 interface LastRead {
   readonly instanceNumber: number | null;
   readonly record: JobRecord | null;
   readonly status: RunStatus;
+  /** Whether the record is known to belong to a different job. */
+  readonly isOtherJob: boolean;
   readonly atMs: number;
 }
 
@@ -78,8 +69,8 @@ export class Job implements Contender {
       this.#isRunning = true;
       this.#logStart(lease);
       return { kind: "start", lease, run: formatTime(this.#claimedMs) };
-    } else if (lease === null && nowMs >= this.#untilMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
-      return { kind: "exit", code: this.#giveUp() };
+    } else if (lease === null && this.#isLate(nowMs) && this.#reason !== "" && !this.#mayClaim(step.kind)) {
+      return { kind: "exit", code: this.#giveUp(nowMs) };
     }
     if (this.#needsProbe(nowMs)) {
       this.#probe = "sent";
@@ -93,12 +84,13 @@ export class Job implements Contender {
       return { kind: "read", timeoutMs: Math.min(leftMs, this.options.ttlMs) };
     }
     if (this.#instance === null) this.#claim(nowMs);
-    const { name, token } = this.options;
+    const { name, token, ttlMs, identity } = this.options;
     const value = formatRecord({ state: "running", ageMs: nowMs, name, run: { dueMs: this.#claimedMs, token } });
-    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs };
+    const claim: Claim = { ttlMs, fingerprint: fingerprintOf(identity, token) };
+    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs, claim };
   }
 
-  onRead(found: GetOutcome, nowMs: number): void {
+  onRead(found: ClaimRead, nowMs: number): void {
     if (this.#resultWriter !== null) return void this.#resultWriter.onRead(found, nowMs);
     if (found.outcome !== "value") {
       this.#fail(`cannot read the value: ${found.reason}`);
@@ -117,8 +109,9 @@ export class Job implements Contender {
       return;
     }
     this.#instance = null;
-    if (!this.#isRunning) return this.#contend(value, record, instanceNumber, nowMs);
+    if (!this.#isRunning) return this.#contend(found, record, nowMs);
     this.#reason = `${record?.name ?? "another host"} has taken over`;
+    if (nowMs < (this.lease?.stopAtMs ?? 0)) this.#reason += `; ${DISPLACED}`;
     this.#election.lose();
   }
 
@@ -174,6 +167,13 @@ export class Job implements Contender {
     else this.#election.spare(nowMs + this.options.ttlMs / 3);
   }
 
+  /** If every invocation gave up before a dead holder's ttl had passed, the job would never run again. */
+  #isLate(nowMs: number): boolean {
+    const { holderTtlMs, ttlMs, silentSinceMs } = this.#election;
+    const isStretched = this.options.stretchesWait && holderTtlMs > ttlMs && silentSinceMs < this.#untilMs;
+    return nowMs >= this.#untilMs + (isStretched ? 2 * holderTtlMs : 0);
+  }
+
   /** Whether a last claim is allowed although the start deadline has passed. */
   #mayClaim(step: string): boolean {
     return step === "try" && !this.#needsRead;
@@ -187,51 +187,51 @@ export class Job implements Contender {
     this.#lost = status.kind === "busy" ? record : null;
   }
 
-  #contend(value: string | null, record: JobRecord | null, instanceNumber: number | null, nowMs: number): void {
-    const { ttlMs, waitMs, log } = this.options;
+  #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
+    const { value, instanceNumber, claim } = found;
+    const { ttlMs, waitMs, log, identity, deleteCommand } = this.options;
+    const isOtherJob = !!record?.run && claim?.fingerprint !== undefined &&
+      claim.fingerprint !== fingerprintOf(identity, record.run.token);
     const status = this.#classifier.classify(value, instanceNumber, nowMs);
     const before = this.#lastRead;
-    this.#lastRead = { instanceNumber, record, status, atMs: nowMs };
+    this.#lastRead = { instanceNumber, record, status, isOtherJob, atMs: nowMs };
     if (status.kind === "done") {
-      log(`${record!.name} has the job`, false);
+      log(isOtherJob ? otherJobNotice(record!.name, this.options) : `${record!.name} has the job`, isOtherJob);
       // Only the holder's host warns, to avoid duplicate cron mail.
       if (record!.run !== null && record!.name === this.options.name) this.#warnIfSkipped(record!.run.dueMs);
       this.#code = 0;
       return;
     }
-    if (status.kind === "ahead" && !this.#toleratesFutureRun(status.dueMs, record!.name, nowMs)) return;
+    if (status.kind === "ahead") {
+      log(futureRunNotice(record!.name, status.dueMs, nowMs, this.options), true);
+      // Going on risks a duplicate run.
+      if (!this.options.retries) return void (this.#code = ELECT_EXIT.notStarted);
+    }
     if (status.kind !== "busy") {
       this.#reason = "no host is running the job";
       log(`candidate: ${this.#reason}`, false);
       return this.#election.observed(instanceNumber, nowMs, true);
     }
-    this.#reason = `${record?.name ?? value} runs ${status.isOurs ? "this job" : "the job that was due before"}`;
-    log(`candidate: ${this.#reason}`, false);
     // Stay on standby while the holder keeps renewing, in case it dies.
     if (status.isOurs && before?.instanceNumber !== instanceNumber) this.#untilMs = nowMs + waitMs;
     // Time in which this host was suspended or could not read does not count against the holder.
-    if (before !== null && nowMs - before.atMs > ttlMs / 2) this.#election.forget();
+    if (before !== null && nowMs - before.atMs > Math.max(ttlMs, claim?.ttlMs ?? 0) / 2) this.#election.forget();
     else if (before !== null) this.#election.excuse(nowMs - before.atMs);
-    this.#election.observed(instanceNumber, nowMs, false);
-  }
-
-  /** Warns that the last run is dated in the future. Returns whether to risk a duplicate run. */
-  #toleratesFutureRun(dueMs: number, name: string, nowMs: number): boolean {
-    const { wallMs, deleteCommand, retries, log } = this.options;
-    const [there, here] = [dueMs, Math.floor(wallMs + nowMs)].map(formatTime);
-    log(
-      `a clock is wrong: on ${name} it was ${there} when the job ran, and here it is ${here}. Set the clocks. To forget that run: ${deleteCommand}`,
-      true,
-    );
-    if (!retries) this.#code = ELECT_EXIT.notStarted;
-    return retries;
+    this.#election.observed(instanceNumber, nowMs, false, claim);
+    const [holder, isOverdue] = [record?.name ?? value!, this.#election.isOverdue(nowMs)];
+    const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
+    this.#reason = isOverdue ? longWaitNotice(holder, this.#election, deleteCommand) : `${holder} runs ${what}`;
+    log(`candidate: ${this.#reason}`, isOverdue);
   }
 
   /** Logs why the command did not start in time, and returns the exit code. */
-  #giveUp(): number {
+  #giveUp(nowMs: number): number {
     const { name, configHint, log } = this.options;
-    const { record = null, status } = this.#lastRead ?? {};
-    if (status?.kind === "busy" && status.isOurs && !this.#needsRead) return 0;
+    const { record = null, status, isOtherJob } = this.#lastRead ?? {};
+    if (status?.kind === "busy") {
+      if (isOtherJob) log(otherJobNotice(record!.name, this.options), true);
+      if (status.isOurs && !this.#needsRead && !this.#election.isOverdue(nowMs)) return 0;
+    }
     // If the previous run overran, only its host warns, to avoid duplicate cron mail.
     const isElsewhere = !this.#needsRead && record !== null && record.name !== name;
     const where = this.#lastRead === null ? `; ${configHint}` : "";
@@ -245,10 +245,8 @@ export class Job implements Contender {
     log(`elected: running the command, fencing token ${fence}`, false);
     this.#warnIfSkipped(this.#claimedMs);
     if (this.#lost === null) return;
-    const { name, run } = this.#lost;
-    const which = run === null ? "the last run" : `the run of ${formatTime(run.dueMs)}`;
-    const next = run?.dueMs === this.#claimedMs ? ". Running it again" : "";
-    log(`${which} never reported a result: ${name} may have died${next}`, true);
+    if (this.#election.isGuessing) log(blindTakeoverNotice(this.#lost.name, this.#election), false);
+    log(lostRunNotice(this.#lost, this.#claimedMs), true);
   }
 
   /** Warns if this invocation's run was merged into a later one, as happens after an outage. */
@@ -264,11 +262,13 @@ export class Job implements Contender {
   #end(isFailed: boolean, nowMs: number, timeoutMs: number): void {
     // Another host has taken over, so there is no result to record.
     if (this.#instance === null) return;
-    const { token } = this.options;
+    const { token, identity } = this.options;
+    const result = this.#isRunning && { exitCode: this.#code! };
+    const claim: Claim = { ttlMs: 0, fingerprint: fingerprintOf(identity, token), ...result };
     const run = { dueMs: this.#claimedMs, token };
     const untilMs = nowMs + timeoutMs;
     this.#resultWriter = new ResultWriter(
-      { ...this.options, run, isFailed, instanceNumber: this.#instance, untilMs },
+      { ...this.options, run, claim, isFailed, instanceNumber: this.#instance, untilMs },
       nowMs,
     );
   }

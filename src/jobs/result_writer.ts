@@ -1,4 +1,5 @@
 import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
+import type { Claim } from "../client/leases/claim.ts";
 import type { Log, Step } from "./contender.ts";
 import { formatRecord, type JobRecord, parseRecord, type RunId } from "./record.ts";
 
@@ -13,6 +14,7 @@ const LATE_STARTS_MS = 10_000;
 export interface FinishedRun {
   readonly run: RunId;
   readonly name: string;
+  readonly claim: Claim;
   /** Whether another host should retry the run. */
   readonly isFailed: boolean;
   /** Whether another host retries the run if no result is recorded. */
@@ -46,7 +48,7 @@ export class ResultWriter {
 
   /** Returns the next step, or `null` when the process may exit. */
   next(nowMs: number): Step | null {
-    const { untilMs, run, name, renewMs } = this.ended;
+    const { untilMs, run, name, renewMs, claim } = this.ended;
     if (this.#isOver) return null;
     const timeoutMs = untilMs - nowMs;
     if (timeoutMs <= 0) {
@@ -62,7 +64,7 @@ export class ResultWriter {
     }
     if (this.#state === "done" && nowMs >= this.#lingerUntilMs) this.#state = "over";
     const value = formatRecord({ state: this.#state, ageMs: nowMs, name, run });
-    return { kind: "write", value, condition: { expectInstance: this.#instance }, timeoutMs };
+    return { kind: "write", value, condition: { expectInstance: this.#instance }, timeoutMs, claim };
   }
 
   onRead(found: GetOutcome, nowMs: number): void {

@@ -1,6 +1,8 @@
-import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
+import type { ProposeOutcome } from "../client/client.ts";
+import type { ClaimRead } from "../client/leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { Election, type Lease, RELEASE_MS } from "../client/leases/election.ts";
+import { DISPLACED, Election, type Lease, RELEASE_MS } from "../client/leases/election.ts";
+import { blindTakeoverNotice, longWaitNotice } from "./notices.ts";
 
 export interface ServiceOptions {
   readonly ttlMs: number;
@@ -8,6 +10,10 @@ export interface ServiceOptions {
   readonly value: string;
   /** The command must start within this time. */
   readonly waitMs: number;
+  /** The command line that deletes the key, for error messages. */
+  readonly deleteCommand: string;
+  /** What to type if the holder is a different service. Only given where that is likely. */
+  readonly keyAdvice?: string;
   /** Names the configuration in use, for error messages. */
   readonly configHint: string;
   readonly log: Log;
@@ -22,6 +28,8 @@ export class Service implements Contender {
   #code = 0;
   #isInterrupted = false;
   #hasRead = false;
+  #hasAdvised = false;
+  #holder = "";
   #reason = "";
 
   constructor(readonly options: ServiceOptions) {
@@ -63,10 +71,11 @@ export class Service implements Contender {
       return { kind: "read", timeoutMs: Math.min(Math.max(waitMs - nowMs, MIN_READ_TIMEOUT_MS), ttlMs) };
     }
     if (step.kind === "wait") return step;
-    return { kind: "write", value: this.options.value, condition: step.condition, timeoutMs: step.timeoutMs };
+    const { value, ttlMs } = this.options;
+    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs, claim: { ttlMs } };
   }
 
-  onRead(found: GetOutcome, nowMs: number): void {
+  onRead(found: ClaimRead, nowMs: number): void {
     this.#hasRead = true;
     if (found.outcome !== "value") {
       this.#reason = `cannot read the value: ${found.reason}; ${this.options.configHint}`;
@@ -74,9 +83,17 @@ export class Service implements Contender {
       return this.#election.notObserved(nowMs);
     }
     const { value, instanceNumber } = found;
-    this.#reason = value === null ? "nobody holds the lease" : `${value} holds the lease`;
+    this.#election.observed(instanceNumber, nowMs, value === null, found.claim);
+    const { keyAdvice } = this.options;
+    if (keyAdvice !== undefined && value !== null && !this.#hasAdvised) {
+      this.#hasAdvised = true;
+      this.options.log(`standing by, even if the holder runs a different command. ${keyAdvice}`, false);
+    }
+    this.#holder = value ?? "nobody";
+    this.#reason = this.#election.isOverdue(nowMs)
+      ? longWaitNotice(this.#holder, this.#election, this.options.deleteCommand)
+      : `${this.#holder} holds the lease`;
     this.options.log(`candidate: ${this.#reason}`, false);
-    this.#election.observed(instanceNumber, nowMs, value === null);
   }
 
   onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
@@ -84,11 +101,15 @@ export class Service implements Contender {
       this.#phase = "over";
       return;
     }
+    const { lease, isGuessing } = this.#election;
     if (outcome.outcome === "chosen") {
+      if (lease === null && isGuessing) this.options.log(blindTakeoverNotice(this.#holder, this.#election), false);
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
       if (advice !== null) this.options.log(advice, true);
       this.#instance = outcome.instanceNumber;
     } else this.options.log(`cannot write the value: ${outcome.reason}`, false);
+    const isDisplaced = outcome.outcome === "not_chosen" && outcome.cause === "condition";
+    if (isDisplaced && lease !== null && nowMs < lease.stopAtMs) this.options.log(DISPLACED, false);
     this.#election.tried(outcome, sentAtMs, nowMs);
   }
 

@@ -65,8 +65,8 @@ export class Candidacy {
         }
         case "write": {
           const [sentAtMs, wallMs] = [this.#now(), Date.now()];
-          const { value, condition, timeoutMs } = step;
-          const outcome = await this.#awaitWrite(client.propose(value, { ...named, ...condition, timeoutMs }));
+          const { value, condition, timeoutMs, claim } = step;
+          const outcome = await this.#awaitWrite(client.propose(value, { ...named, ...condition, timeoutMs, claim }));
           if (outcome === null) break;
           // The monotonic clock may pause during suspend. Count that time against the lease before starting the
           // command.

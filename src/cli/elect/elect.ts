@@ -1,4 +1,4 @@
-import { TTL_MS } from "../../client/leases/election.ts";
+import { renewalMs, TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
 import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
 import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
@@ -15,6 +15,7 @@ import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "../../jobs/contender.ts";
 import { GuardedCommand } from "./guarded.ts";
 import { Job } from "../../jobs/job.ts";
+import { UNPUBLISHED } from "../../jobs/notices.ts";
 import { parseRecord } from "../../jobs/record.ts";
 import { Service } from "../../jobs/service.ts";
 import { warnIfInit } from "../shared/child.ts";
@@ -23,8 +24,6 @@ import { checkSmallStore } from "../shared/small_store.ts";
 const MAX_SECONDS = 86_400;
 /** The longest interval of a crontab is a year. */
 const MAX_ONCE_SECONDS = 366 * MAX_SECONDS;
-/** Jobs tolerate a slow failover, and should survive a cluster outage of 30 seconds. */
-const JOB_TTL_MS = 60_000;
 const JOB_WAIT_MS = 600_000;
 
 export const elect: Command = command({
@@ -32,20 +31,22 @@ export const elect: Command = command({
   summary: "run a job or a service on exactly one of several hosts",
   parameters: ["NAME?", "-- COMMAND..."],
   options: {
-    "key KEY": "the key that stores the lease, the same on all hosts; its value is overwritten",
+    "key KEY":
+      "names the job or service: the key that stores its lease, the same on all hosts; its value is overwritten",
     "once TIME": "run a job: hosts that start within this time of each other share one run",
+    "job LABEL": "treat commands with this label as one job, if the command line differs between hosts",
     "no-retry": "never run a job twice, even if it fails or its host dies",
     "wait TIME":
-      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl; for services: no limit)",
+      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl, and enough to replace a dead holder; for services: no limit)",
     "ttl TIME":
-      "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services); the same on all hosts",
+      "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services), or for its own --ttl if that is longer",
     "value TEXT": "what `paxos get` shows while this host holds the lease (default: NAME)",
     ...MAX_OUTAGE,
     ...CONFIG,
   },
   help: [
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
-    "NAME identifies this host (default: the host name).",
+    "NAME identifies this host (default: the host name), not the lock: each job or service needs its own --key.",
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
     "job waits to start, one run serves both.",
@@ -67,10 +68,11 @@ export const elect: Command = command({
   const isJob = given.once !== undefined;
   const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_ONCE_SECONDS) : 0;
   if (given["no-retry"] && !isJob) throw new UsageError("--no-retry is for jobs: add --once");
+  if (given.job !== undefined && !isJob) throw new UsageError("--job is for jobs: add --once");
   const limit = outageLimit(given["max-outage"]);
   if (isJob && "maxOutageMs" in limit) throw new UsageError("--max-outage is for services: for a job, use --wait");
   const ttlMs = given.ttl === undefined
-    ? isJob ? JOB_TTL_MS : TTL_MS.usual
+    ? isJob ? TTL_MS.job : TTL_MS.usual
     : duration("--ttl", given.ttl, TTL_MS.least / 1000, TTL_MS.most / 1000);
   const waitMs = given.wait === undefined
     ? isJob ? defaultWaitMs(onceMs, ttlMs) : Infinity
@@ -93,21 +95,24 @@ export const elect: Command = command({
   return await withClient(terminal, config, async (client, configuration) => {
     await checkSmallStore(client, { key, bytes });
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
-    const options = { ttlMs, waitMs, log, configHint };
+    const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, config });
+    const keyAdvice = adviceOnKey(key, given.NAME);
+    const options = { ttlMs, waitMs, log, configHint, deleteCommand };
     const contender: Contender = isJob
       ? new Job({
         ...options,
-        // Release 0.1 takes over after 10 s unless --ttl is set, so renew often enough for it.
-        renewMs: (given.ttl === undefined ? TTL_MS.usual : ttlMs) / 3,
+        renewMs: renewalMs(ttlMs),
+        stretchesWait: given.wait === undefined,
+        identity: JSON.stringify(given.job ?? program),
+        keyAdvice,
         onceMs,
         retries: !given["no-retry"],
         name: value,
         token: crypto.randomUUID().slice(0, 8),
         wallMs: Date.now(),
-        deleteCommand: `${commandLine(`propose ${client.nodes[0]} --delete`, { key, config })}`,
       })
-      : new Service({ ...options, value });
-    const calls = withinOneCluster(new HolderWrites(client));
+      : new Service({ ...options, value, ...(key === undefined && { keyAdvice }) });
+    const calls = withinOneCluster(new HolderWrites(client, () => given.ttl !== undefined && log(UNPUBLISHED, false)));
     const candidacy = new Candidacy({
       client: key === undefined ? warningOfValue(calls, value, log) : calls,
       key,
@@ -128,6 +133,17 @@ export const elect: Command = command({
     return await candidacy.run().finally(client.outages.limit(undefined, giveUp));
   }, limit);
 });
+
+/** In `etcdctl lock` and `consul lock`, the first word names the lock, and people expect that here. */
+function adviceOnKey(key: string | undefined, name: string | undefined): string {
+  if (key !== undefined) return "Give each job its own --key";
+  if (name === undefined) return "All commands without --key share one lock: give each its own --key";
+  return `${
+    JSON.stringify(name)
+  } names this host, and all commands without --key share one lock. To name the lock, begin with \`${
+    commandLine("elect", { key: name })
+  }\``;
+}
 
 /** Without `--key` the lease shares the unnamed value with `paxos propose`, so what is stored there may be somebody's data. */
 function warningOfValue(calls: ValueCalls, own: string, log: Log): ValueCalls {

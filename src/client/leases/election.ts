@@ -2,7 +2,7 @@
 import type { ProposeOptions } from "../options.ts";
 import type { ProposeOutcome } from "../outcomes.ts";
 
-// The holder measures all times from before it sent its last successful write. A contender measures a full ttl from when it has read that
+// The holder measures all times from before it sent its last successful write. A contender measures the holder's ttl from when it has read that
 // write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after at least 0.975 ttl, and the command was
 // killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow host.
 
@@ -26,14 +26,33 @@ const MAX_POLL_MS = 1000;
 /** Minimum timeout of a claim, which may first have to open a session. If it is too slow for a lease, the next is faster. */
 const MIN_CLAIM_MS = 5000;
 
-/** Minimum, default and maximum ttl. Below the minimum, starting the work would use most of the lease. */
-export const TTL_MS = { least: 1000, usual: 10_000, most: 86_400_000 } as const;
+/**
+ * Minimum, default and maximum ttl. Below the minimum, starting the work would use most of the lease. Jobs have their own default: they
+ * tolerate a slow failover, and should survive a cluster outage of 30 seconds.
+ */
+export const TTL_MS = { least: 1000, usual: 10_000, job: 60_000, most: 86_400_000 } as const;
 /** Timeout for releasing a lease. If the release fails, contenders wait out the ttl. */
 export const RELEASE_MS = 5000;
 
 /** The length of a lease, in milliseconds from before its write was sent. */
 export function leaseMs(ttlMs: number): { readonly stopMs: number; readonly killMs: number } {
   return { stopMs: STOP * ttlMs, killMs: KILL * ttlMs };
+}
+
+/** Contenders up to release 0.4 ignore the holder's ttl, so a holder renews often enough for their default. */
+export function renewalMs(ttlMs: number): number {
+  return RENEW * Math.min(ttlMs, TTL_MS.usual);
+}
+
+/** What a holder reports if its key changes under a valid lease. */
+export const DISPLACED =
+  "the key changed before the lease expired, so two holders may have overlapped; contenders of release 0.4 or older need at least this holder's TTL";
+
+/** What a key tells about the ttl of its holder. */
+export interface HolderTtl {
+  readonly ttlMs: number;
+  /** Set if this is only the default: the holder either uses that, or runs release 0.4 with any ttl. */
+  readonly isAssumed?: true;
 }
 
 /** Permission to run the command. */
@@ -58,21 +77,35 @@ export type ElectionStep =
   /** Write the value with this condition, and call `tried`. */
   | { readonly kind: "try"; readonly condition: Condition; readonly timeoutMs: number };
 
+/** A write that a contender has read. */
+interface Sighting {
+  readonly instanceNumber: number | null;
+  /** When it was first read. */
+  readonly sinceMs: number;
+  /** How long it must stay unchanged; 0 if nobody holds the lease. */
+  readonly ttlMs: number;
+  readonly takeAtMs: number;
+  /** Whether the holder has not published its ttl. */
+  readonly isGuess?: boolean;
+  /** The intervals between the last writes; absent if the previous write was not seen. */
+  readonly gapsMs?: readonly number[];
+}
+
 /**
  * One host's state in an election, as contender or holder. Times are milliseconds on a monotonic clock that drifts by
- * at most 2.5 %. A contender's ttl must not be shorter than the holder's.
+ * at most 2.5 %. A contender waits for its own ttl or the holder's, whichever is longer.
  */
 export class Election {
   #lease: Lease | null = null;
   /** The last observed write, and when the lease may be claimed if no other follows. */
-  #seen: { readonly instanceNumber: number | null; readonly takeAtMs: number } | null = null;
+  #seen: Sighting | null = null;
   #nextAtMs = -Infinity;
   /** Latencies of the current run of slow writes. */
   #slowMs: number[] = [];
   #hasAdvised = false;
 
   /** `ttlMs`: a contender takes the lease after this long without a change. `renewMs`: the holder writes this often. */
-  constructor(readonly ttlMs: number, readonly renewMs: number = RENEW * ttlMs) {}
+  constructor(readonly ttlMs: number, readonly renewMs: number = renewalMs(ttlMs)) {}
 
   /** The lease, if `next` has confirmed that it is still valid; otherwise `null`. */
   get lease(): Lease | null {
@@ -98,12 +131,49 @@ export class Election {
   }
 
   /** Call this with the instance that set the current value; `null` if there is none. `isFree` means that nobody holds the lease. */
-  observed(instanceNumber: number | null, nowMs: number, isFree: boolean = instanceNumber === null): void {
-    if (isFree) this.#seen = { instanceNumber, takeAtMs: nowMs };
+  observed(
+    instanceNumber: number | null,
+    nowMs: number,
+    isFree: boolean = instanceNumber === null,
+    holder?: HolderTtl,
+  ): void {
+    if (isFree) this.#seen = { instanceNumber, sinceMs: nowMs, ttlMs: 0, takeAtMs: nowMs };
     else if (this.#seen === null || this.#seen.instanceNumber !== instanceNumber) {
-      this.#seen = { instanceNumber, takeAtMs: nowMs + this.ttlMs };
+      this.#seen = this.#sight(instanceNumber, nowMs, holder);
     }
     this.#nextAtMs = Math.min(nowMs + this.#pollMs, Math.max(nowMs, this.#seen.takeAtMs));
+  }
+
+  #sight(instanceNumber: number | null, nowMs: number, holder: HolderTtl | undefined): Sighting {
+    const before = this.#seen;
+    const gapsMs = before?.gapsMs === undefined ? [] : [...before.gapsMs.slice(-2), nowMs - before.sinceMs];
+    const isGuess = holder === undefined || holder.isAssumed === true;
+    let ttlMs = Math.max(this.ttlMs, holder?.ttlMs ?? 0);
+    // Older releases reveal their ttl by the pace of their renewals. A gap beyond our own ttl was an outage.
+    const paceMs = Math.min(...gapsMs);
+    if (isGuess && paceMs > RENEW * ttlMs + this.#pollMs / 2 && paceMs < ttlMs) ttlMs = (paceMs + this.#pollMs) / RENEW;
+    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs: nowMs + ttlMs, isGuess, ...(before && { gapsMs }) };
+  }
+
+  /** How long the observed holder may stay silent; 0 if there is none. */
+  get holderTtlMs(): number {
+    return this.#seen?.ttlMs ?? 0;
+  }
+
+  /** Whether `holderTtlMs` may be too short, because the holder has not published its ttl. */
+  get isGuessing(): boolean {
+    return this.#seen?.isGuess ?? false;
+  }
+
+  /** When the holder's last write was first read; `Infinity` if the value is unknown. */
+  get silentSinceMs(): number {
+    return this.#seen?.sinceMs ?? Infinity;
+  }
+
+  /** Whether the holder has missed several renewals, and only its longer ttl delays the takeover. */
+  isOverdue(nowMs: number): boolean {
+    const patienceMs = Math.max(this.ttlMs, TTL_MS.usual);
+    return nowMs - this.silentSinceMs >= patienceMs && this.holderTtlMs > patienceMs + MAX_POLL_MS;
   }
 
   /** Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that. */

@@ -1,9 +1,10 @@
-// Marks the keys of elections with flags, so that `paxos restore` can tell a holder from data.
+// Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from data.
 import { ELECTION_FLAGS } from "../../state/store/row.ts";
 import type { KvClient } from "../kv/kv.ts";
-import { DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../options.ts";
+import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions } from "../options.ts";
 import type { ProposeOutcome } from "../outcomes.ts";
 import { OTHER_CLUSTER, type ValueCalls } from "../same_cluster.ts";
+import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor } from "./claim.ts";
 
 export { ELECTION_FLAGS };
 
@@ -13,48 +14,90 @@ const MAX_FALLBACKS = 3;
 /** Why a plain write must decide. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
 type Fallback = "unsupported" | "no_room" | "rejected";
 
+type WriteOptions = Parameters<ValueCalls["propose"]>[1];
+type TimeLeft = () => { readonly timeoutMs: number };
+/** `lease`: the key lease that the write has attached. */
+type Written = ProposeOutcome & { readonly lease?: string; readonly isPublished?: true };
+
+/** A write of the key. */
+interface Version {
+  readonly instanceNumber: number;
+  readonly clusterId: unknown;
+}
+
 /** Sends the conditional writes of one election as transactions with the flags, and as plain writes where those fail. */
 export class HolderWrites implements ValueCalls {
   #hasTransactions = true;
   #fallbacks = 0;
-  #last: { readonly instanceNumber: number; readonly revision?: number; readonly clusterId: unknown } | null = null;
+  #last: Version & { readonly revision?: number; readonly lease?: string } | null = null;
+  #lastRead: Version & { readonly claim: Claim | undefined } | null = null;
+  #isPublished = true;
 
-  constructor(private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> }) {}
+  /** `onUnpublished` is called when writes begin to succeed only without their claim. */
+  constructor(
+    private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> },
+    private readonly onUnpublished?: () => void,
+  ) {}
 
   get clusterId(): string | undefined {
     return this.client.clusterId;
   }
 
-  get: ValueCalls["get"] = (options) => this.client.get(options);
+  /** Takes a second read for each new write, because only a plain read works in every cluster. */
+  async get(options: GetOptions): Promise<ClaimRead> {
+    const left = countDown(options);
+    const found = await this.client.get(options);
+    const { client: { kv }, clusterId } = this;
+    if (kv === undefined || found.outcome !== "value" || found.value === null) return found;
+    if (this.#is(this.#lastRead, found.instanceNumber)) return { ...found, claim: this.#lastRead!.claim };
+    const row = await kv.get(options.key ?? "", { keysOnly: true, ...left() });
+    // Going on without an answer could cut the holder's ttl short.
+    if (row.outcome !== "value") return row.outcome === "unknown" || row.cause === "busy" ? row : found;
+    if (row.entry === null) return found;
+    // If this is a later write, a takeover from the earlier one fails whatever its ttl.
+    const claim = claimOf(found.value, row.entry);
+    const { instanceNumber } = row.entry;
+    if (instanceNumber === found.instanceNumber) this.#lastRead = { instanceNumber, clusterId, claim };
+    return { ...found, claim };
+  }
 
-  async propose(value: string | null, options: ProposeOptions): Promise<ProposeOutcome> {
+  async propose(value: string | null, { claim, ...options }: WriteOptions): Promise<ProposeOutcome> {
     // Only claims and renewals expect an absent key or an instance.
     if (value === null || typeof options.expect === "string") return await this.client.propose(value, options);
-    const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-    const left = () => ({ timeoutMs: Math.max(Math.ceil(untilMs - performance.now()), 1) });
+    const left = countDown(options);
     const { clusterId } = this;
-    const marked = await this.#mark(value, options, left);
+    const marked = await this.#mark(value, claim, options, left);
     const isPlain = typeof marked === "string";
     if (isPlain && clusterId !== undefined && clusterId !== this.clusterId) return OTHER_CLUSTER;
-    const outcome = isPlain ? await this.client.propose(value, { ...options, ...left() }) : marked;
+    let outcome: Written = isPlain ? await this.client.propose(value, { ...options, ...left() }) : marked;
     if (outcome.outcome !== "chosen") return outcome;
     this.#last = { ...outcome, clusterId: this.clusterId };
+    if (marked === "rejected" && claim !== undefined) {
+      // The key may have been released between the two attempts. The work must not start before its ttl is published.
+      const again = await this.#mark(value, claim, { ...options, expectInstance: outcome.instanceNumber }, left);
+      if (typeof again !== "string" && again.outcome !== "not_chosen") outcome = again;
+      if (outcome.outcome !== "chosen") return outcome;
+      this.#last = { ...outcome, clusterId: this.clusterId };
+    }
+    if (this.#isPublished && !outcome.isPublished) this.onUnpublished?.();
+    this.#isPublished = outcome.isPublished ?? false;
     // Revisions came with transactions, so this also notices an upgrade.
     this.#hasTransactions = outcome.revision !== undefined;
-    this.#fallbacks = marked === "rejected" ? this.#fallbacks + 1 : 0;
+    this.#fallbacks = marked === "rejected" && !outcome.isPublished ? this.#fallbacks + 1 : 0;
     return outcome;
   }
 
   /** Nothing was written if this returns a `Fallback`. */
   async #mark(
     value: string,
+    claim: Claim | undefined,
     { key = "", expectInstance }: ProposeOptions,
-    left: () => { timeoutMs: number },
-  ): Promise<ProposeOutcome | Fallback> {
+    left: TimeLeft,
+  ): Promise<Written | Fallback> {
     const { client: { kv }, clusterId } = this;
     if (kv === undefined || !this.#hasTransactions) return "unsupported";
     if (this.#fallbacks >= MAX_FALLBACKS) return "rejected";
-    const isOwn = this.#last?.instanceNumber === expectInstance && this.#last?.clusterId === clusterId;
+    const isOwn = this.#is(this.#last, expectInstance);
     let ifRevision = expectInstance === undefined ? 0 : isOwn ? this.#last!.revision : undefined;
     if (ifRevision === undefined) {
       const found = await kv.get(key, { keysOnly: true, ...left() });
@@ -64,8 +107,25 @@ export class HolderWrites implements ValueCalls {
       if (entry === null || entry.instanceNumber !== expectInstance || clusterId !== this.clusterId) return "rejected";
       ifRevision = entry.revision;
     }
-    const outcome = await kv.txn([{ op: "set", key, value, flags: ELECTION_FLAGS, ifRevision }], left());
+    const set = { op: "set", key, value, flags: flagsFor(claim), ifRevision } as const;
+    const kept = isOwn ? this.#last!.lease : undefined;
+    const grant = kept === undefined ? grantFor(claim) : null;
+    const lease = kept ?? grant?.lease;
+    const attached = lease !== undefined && { lease };
+    let outcome = await kv.txn([...grant ? [grant] : [], { ...set, ...attached }], left());
+    if (outcome.outcome === "chosen") return { ...outcome, ...attached, isPublished: true };
+    // Without room for a key lease, the flags still protect the key from `restore --delete`.
+    if (grant && outcome.outcome === "not_chosen" && outcome.cause === "no_room") outcome = await kv.txn([set], left());
     if (outcome.outcome !== "not_chosen" || outcome.cause === "busy") return outcome;
     return outcome.unsupported ? "unsupported" : outcome.cause === "no_room" ? "no_room" : "rejected";
   }
+
+  #is(version: Version | null, instanceNumber: number | null | undefined): boolean {
+    return version !== null && version.instanceNumber === instanceNumber && version.clusterId === this.clusterId;
+  }
+}
+
+function countDown({ timeoutMs = DEFAULT_TIMEOUT_MS }: GetOptions): TimeLeft {
+  const untilMs = performance.now() + timeoutMs;
+  return () => ({ timeoutMs: Math.max(Math.ceil(untilMs - performance.now()), 1) });
 }

@@ -6,8 +6,8 @@ export interface LeaseOptions {
   /** What `get` shows while this program holds the lease, such as the name of its host. The default is a random name. */
   readonly value?: string;
   /**
-   * Another program takes over after this long without a renewal, in milliseconds from 1000 to 86,400,000 (a day). It must be the same for all
-   * contenders. The default is 10,000, as for `paxos elect`.
+   * Another program takes over after this long without a renewal, in milliseconds from 1000 to 86,400,000 (a day). A contender with a longer
+   * one waits for that instead. The default is 10,000, as for `paxos elect`.
    */
   readonly ttlMs?: number;
   /** Ends the wait for the lease. */

@@ -7,7 +7,7 @@ import type { WatchEvent } from "../outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
 import { Deadline, SleepClock } from "./clock.ts";
-import { type Condition, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
+import { type Condition, DISPLACED, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import { HolderWrites } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
@@ -119,7 +119,7 @@ export class Term {
     if (found.outcome !== "value") return this.#election.notObserved(performance.now());
     const { value, instanceNumber, nodeInstanceNumber } = found;
     if (value !== null && instanceNumber === null) return this.abandon(NEEDS_VALUES);
-    this.#election.observed(instanceNumber, performance.now(), value === null);
+    this.#election.observed(instanceNumber, performance.now(), value === null, found.claim);
     // If watching fails, the next read still shows a release.
     if (value !== null && this.#watching === null) this.#watch(nodeInstanceNumber).catch(() => {});
   }
@@ -134,7 +134,8 @@ export class Term {
 
   async #write(condition: Condition, timeoutMs: number): Promise<void> {
     const sentAtMs = performance.now();
-    const outcome = await this.#calls.propose(this.#value, { key: this.key, ...condition, timeoutMs });
+    const claim = { ttlMs: this.#election.ttlMs };
+    const outcome = await this.#calls.propose(this.#value, { key: this.key, ...condition, timeoutMs, claim });
     this.#election.tried(outcome, sentAtMs, performance.now());
     if (outcome.outcome === "chosen") {
       this.#instanceNumber = outcome.instanceNumber;
@@ -143,11 +144,12 @@ export class Term {
       // A contender this slow would block the others forever without ever getting a usable lease.
       if (!this.#isHeld && this.#election.adviceOn(performance.now() - sentAtMs) !== null) {
         const tookMs = Math.round(performance.now() - sentAtMs);
-        this.abandon(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it for all contenders`);
+        this.abandon(`a write takes ${tookMs} ms, more than a quarter of ttlMs; raise it`);
       }
     } else if (outcome.outcome === "not_chosen") {
       const isTransient = outcome.cause === "condition" || outcome.cause === "busy";
-      if (this.#isHeld || !isTransient) this.abandon(outcome.reason);
+      if (this.#isHeld && outcome.cause === "condition") this.abandon(`${outcome.reason}; ${DISPLACED}`);
+      else if (this.#isHeld || !isTransient) this.abandon(outcome.reason);
     }
   }
 

@@ -2,7 +2,7 @@ import type { Update } from "../../state/entry.ts";
 import { jsonBytes } from "../../state/limits.ts";
 import { OVERHEAD_BYTES } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
-import { ELECTION_FLAGS, storedBytes } from "../../state/store/row.ts";
+import { isElectionFlags, storedBytes } from "../../state/store/row.ts";
 import type { Step } from "../../state/store/steps.ts";
 
 /** Limits the scan of a deleted prefix. Further keys earn no credit. */
@@ -44,7 +44,7 @@ export class Growth {
       if (step.op === "grant") weight += jsonBytes(step) + OVERHEAD_BYTES;
       if (step.op === "set") {
         written.set(step.key, step.value);
-        addsKeys ||= step.lease === undefined && step.flags !== ELECTION_FLAGS && rows.get(step.key) === undefined;
+        addsKeys ||= step.lease === undefined && !isElectionFlags(step.flags) && rows.get(step.key) === undefined;
       }
       if (step.op !== "delete") continue;
       for (const [key] of step.prefix ? rows.withPrefix(step.key) : [[step.key] as const]) {

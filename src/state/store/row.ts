@@ -182,3 +182,10 @@ export function rowHash(row: Row): number {
 
 /** Marks the key of an election: the letters "elect" as a number. It is small enough for any JSON parser. */
 export const ELECTION_FLAGS = "435610280820";
+
+/** The flags of a job's record: 71, its ttl in seconds, its fingerprint and its exit code. They stay below 2^53 too. */
+export const JOB_FLAGS = /^71(\d{5})(\d{5})(\d{3})$/;
+
+export function isElectionFlags(flags: string | undefined): boolean {
+  return flags !== undefined && (flags === ELECTION_FLAGS || JOB_FLAGS.test(flags));
+}

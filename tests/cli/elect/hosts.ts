@@ -143,6 +143,7 @@ export class Hosts implements AsyncDisposable {
       ttlMs,
       value: name,
       waitMs: Infinity,
+      deleteCommand: JOB.deleteCommand,
       configHint: "asked the nodes of paxos.json",
       log: elect.log,
       ...options,

@@ -1,15 +1,17 @@
 import { Service } from "../../../src/jobs/service.ts";
 import { assertEquals } from "../../assert.ts";
 
+const OPTIONS = { value: "a", configHint: "", deleteCommand: "", log: () => {} };
+
 Deno.test("a service gives up on an unresponsive cluster after --wait, even if its TTL is longer", () => {
-  const service = new Service({ ttlMs: 3_600_000, waitMs: 20_000, value: "a", configHint: "", log: () => {} });
+  const service = new Service({ ttlMs: 3_600_000, waitMs: 20_000, ...OPTIONS });
   assertEquals(service.next(0), { kind: "read", timeoutMs: 20_000 });
   service.onRead({ outcome: "unknown", reason: "no node answers" }, 20_000);
   assertEquals(service.next(20_000), { kind: "exit", code: 124 });
 });
 
 Deno.test("a service gives up during an outage only while its command is not running", () => {
-  const service = new Service({ ttlMs: 10_000, waitMs: Infinity, value: "a", configHint: "", log: () => {} });
+  const service = new Service({ ttlMs: 10_000, waitMs: Infinity, ...OPTIONS });
   service.onWrite({ outcome: "chosen", instanceNumber: 1, result: null, node: "A" }, 0, 0);
   assertEquals(service.next(0).kind, "start");
   assertEquals(service.giveUp("no quorum"), false);

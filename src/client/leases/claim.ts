@@ -1,0 +1,53 @@
+// What a holder publishes in the attributes of its key. The value cannot carry it, because users and older releases read that.
+//
+// A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are exactly
+// `ELECTION_FLAGS`. So it attaches the key to a key lease that never expires, and whose ID states the ttl.
+import { ELECTION_FLAGS, JOB_FLAGS } from "../../state/store/row.ts";
+import type { GrantStep, KeyAttributes } from "../../state/store/steps.ts";
+import type { GetOutcome } from "../outcomes.ts";
+import { type HolderTtl, TTL_MS } from "./election.ts";
+
+export interface Claim extends HolderTtl {
+  /** Tells jobs apart: a number below `FINGERPRINTS`. Services have none. */
+  readonly fingerprint?: number;
+  /** The exit code of a job's command, once it has one. */
+  readonly exitCode?: number;
+}
+
+/** A read of an election's key. */
+export type ClaimRead = GetOutcome & { readonly claim?: Claim | undefined };
+
+export const FINGERPRINTS = 100_000;
+const NO_EXIT_CODE = 999;
+const LEASE_ID = /^elect-ttl-(\d{1,8})ms-/;
+
+export function flagsFor(claim: Claim | undefined): string {
+  if (claim?.fingerprint === undefined) return ELECTION_FLAGS;
+  const { ttlMs, fingerprint, exitCode = NO_EXIT_CODE } = claim;
+  const digits = (number: number, count: number): string => String(number).padStart(count, "0");
+  return `71${digits(Math.ceil(ttlMs / 1000), 5)}${digits(fingerprint, 5)}${digits(exitCode, 3)}`;
+}
+
+/** Returns the grant of the key lease that a claim needs; `null` if the flags say it all. */
+export function grantFor(claim: Claim | undefined): GrantStep | null {
+  if (claim === undefined || claim.fingerprint !== undefined || claim.ttlMs === TTL_MS.usual) return null;
+  const lease = `elect-ttl-${Math.ceil(claim.ttlMs)}ms-${crypto.randomUUID().slice(-12)}`;
+  // Revoking it must not delete the key, which would let a contender start at once.
+  return { op: "grant", lease, behavior: "release", endsWhenEmpty: true };
+}
+
+/** Decodes a key; `undefined` if it has no flags of an election, as before release 0.4. */
+export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes): Claim | undefined {
+  const [, seconds, fingerprint, exitCode] = JOB_FLAGS.exec(flags)?.map(Number) ?? [];
+  if (seconds !== undefined) {
+    return {
+      ttlMs: seconds * 1000,
+      fingerprint: fingerprint!,
+      ...(exitCode !== NO_EXIT_CODE && { exitCode: exitCode! }),
+    };
+  }
+  if (flags !== ELECTION_FLAGS) return undefined;
+  const [, ttlMs] = LEASE_ID.exec(lease) ?? [];
+  if (ttlMs !== undefined) return { ttlMs: Number(ttlMs) };
+  return { ttlMs: /^running \d+ /.test(value) ? TTL_MS.job : TTL_MS.usual, isAssumed: true };
+}
