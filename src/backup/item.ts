@@ -21,6 +21,8 @@ export interface Origin {
   readonly quota?: number;
   /** The items are only the keys that begin with this. */
   readonly prefix?: string;
+  /** Covers the other fields and the items. Applications' JSON, which an import must tell apart, may have a plain `checksum`. */
+  readonly backup_checksum?: string;
 }
 
 /** Items that can be read more than once. */
@@ -34,6 +36,8 @@ export interface Backup extends Items, Disposable {
   /** The path, or another name for messages. */
   readonly source: string;
   readonly origin: Origin;
+  /** Whether the checksum matches, if there is one. */
+  readonly isIntact?: boolean | undefined;
 }
 
 export interface ReadOptions {

@@ -196,6 +196,6 @@ function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): s
   return invalid === null ? itemTooLarge(item) : `${item.key}: ${invalid}`;
 }
 
-function sizeOf(item: Item): number {
+export function sizeOf(item: Item): number {
   return storedBytes(item.key, item.value, pickAttributes(item));
 }

@@ -6,6 +6,7 @@ import type { Draft } from "../state/draft.ts";
 import { keyError, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import { quota as quotaShape, steps } from "../wire/store_shapes.ts";
 import { type Backup, type Item, type Origin, type ReadOptions, TEXT_ATTRIBUTES } from "./item.ts";
+import { checksumOf } from "./checksum.ts";
 import { Spool } from "./spool.ts";
 import { type ContentAttributes, pickContent } from "../state/store/row.ts";
 
@@ -21,10 +22,12 @@ interface Field {
 }
 
 const SECTIONS = ["values", "binary", ...TEXT_ATTRIBUTES] as const;
-export const FIELDS: readonly string[] = ["cluster", "cluster_id", "instance", "quota", "prefix", "value", ...SECTIONS];
+const TEXT_FIELDS = ["cluster", "cluster_id", "prefix", "backup_checksum"] as const;
+export const FIELDS: readonly string[] = [...TEXT_FIELDS, "instance", "quota", "value", ...SECTIONS];
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
 const NOTE = 'is ignored: to restore it as a key, move it into "values"';
+const CHANGED = "does not match its checksum: unless you have edited it, it is damaged, so use another copy";
 const REPEATED = "appears twice, and only the last one counts";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
 const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos kv import";
@@ -40,14 +43,18 @@ export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptio
   document.scan(scanner);
   const origin = document.checkFields(warn);
   let count = 0;
-  for (const item of document.items(warn)) {
+  const checked = document.items(warn).map((item) => {
     const problem = pickContent(item) ? steps([{ op: "set", ...item }]) : null;
     if (problem !== null) document.refuseKey(item.key, problem.replace("[0].", "its "));
     count++;
     onProgress?.("checking", count, document.size);
-  }
+    return item;
+  });
+  const checksum = checksumOf(origin, checked);
+  const isIntact = origin.backup_checksum === undefined ? undefined : origin.backup_checksum === checksum;
+  if (isIntact === false) warn(`warning: ${source} ${CHANGED}`);
   const kept = owned.move();
-  return { source, origin, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
+  return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
 }
 
 /** The members of a document. What they mean is known only at its end, because any of them may come last. */
@@ -97,14 +104,15 @@ class BackupDocument {
     const origin: Draft<Origin> = {};
     for (const [name, { line, value, object }] of this.#fields) {
       const ignore = (problem: string) => warn(this.#warning(name, line, problem));
+      const textField = TEXT_FIELDS.find((known) => known === name);
       if (name === "instance") {
         if (Number.isSafeInteger(value)) origin.instance = value as number;
         else ignore(NO_INSTANCE);
       } else if (name === "quota") {
         if (quotaShape(value) === null) origin.quota = value as number;
         else ignore(NO_QUOTA);
-      } else if (name === "cluster" || name === "cluster_id" || name === "prefix") {
-        if (typeof value === "string") origin[name] = value;
+      } else if (textField !== undefined) {
+        if (typeof value === "string") origin[textField] = value;
       } else if (name === "value") {
         if (value !== null && typeof value !== "string") this.#refuse(name, line, excerpt(value), USE_STRING);
       } else if (object === undefined) {

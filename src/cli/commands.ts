@@ -19,6 +19,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     quota: () => import("./quota.ts").then(({ quota }) => quota),
     remove: () => import("./remove.ts").then(({ remove }) => remove),
     backup: () => import("./backup.ts").then(({ backup }) => backup),
+    verify: () => import("./verify.ts").then(({ verify }) => verify),
     restore: () => import("./restore.ts").then(({ restore }) => restore),
     recover: () => import("./recover.ts").then(({ recover }) => recover),
     secret: () => import("./secret/secret.ts").then(({ secret }) => secret),

@@ -2,6 +2,7 @@
 import { ALLOW_TCP } from "../../client/blocked_tcp.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { osReason, ReportedError } from "../../platform/errors.ts";
+import { checksumOf } from "../../backup/checksum.ts";
 import type { Item } from "../../backup/item.ts";
 import { writeFile } from "./output.ts";
 import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
@@ -46,11 +47,12 @@ export async function save({ file, prefix, local, config, timeout }: SaveOptions
       : `If most nodes are gone for good: ${asTyped(`${commandLine("backup --local", { config })} ${quoted(file)}`)}`;
 
   const write = async (copy: StoreCopy, cluster: string): Promise<number> => {
-    const origin = { cluster, ...copy.origin };
-    function* items(): Generator<Item, void> {
+    const header = { cluster, ...copy.origin };
+    const origin = { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) };
+    function* items(task = "writing"): Generator<Item, void> {
       let count = 0;
       for (const item of copy.items()) {
-        progress.report("writing", count++, copy.size);
+        progress.report(task, count++, copy.size);
         yield item;
       }
     }

@@ -1,0 +1,68 @@
+import { hasLostPrefix } from "../backup/checksum.ts";
+import { exportFormat, readAs } from "../backup/import/formats.ts";
+import { type Backup, quotaFor } from "../backup/item.ts";
+import { sizeOf } from "../backup/plan.ts";
+import { ConfigurationError } from "../platform/errors.ts";
+import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../state/limits.ts";
+import { REFUSALS } from "../state/refusals.ts";
+import { inputOf } from "./backup/open_input.ts";
+import { TaskProgress } from "./backup/task_progress.ts";
+import { type Command, command, EXIT } from "./shared/command.ts";
+import { counted } from "./shared/counted.ts";
+import { escapeForTerminal } from "./shared/escape.ts";
+
+export const verify: Command = command({
+  name: "verify",
+  summary: "check a backup, without a cluster",
+  parameters: ["FILE"],
+  help: [
+    "Reads FILE (`-` for standard input) as `paxos restore` does, compares its checksum, and says what it holds. It needs " +
+    "no configuration. Above 4 MB, it needs room for all values in $TMPDIR.",
+    "Exit codes: 0 intact, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable or invalid, 3 valid, but without a checksum.",
+  ],
+  examples: { "paxos verify values.json": "before you delete an older backup" },
+}, async ({ FILE: file }, terminal) => {
+  using progress = new TaskProgress();
+  const warn = progress.around((text) => terminal.note(escapeForTerminal(text)));
+  const print = progress.around((text) => terminal.print(escapeForTerminal(text)));
+  const input = await inputOf(terminal, file, "the backup", "Name a file that `paxos backup` wrote");
+  using backup = readAs(input, exportFormat, { warn, onProgress: progress.report });
+  const bytes = measure(backup);
+  const [code, verdict] = backup.isIntact === undefined
+    ? [EXIT.unknown, "is valid, but has no checksum: a changed value or a missing key would go unnoticed"]
+    : backup.isIntact
+    ? [EXIT.done, "is intact: its checksum matches"]
+    : [EXIT.no, "has changed since it was saved, although it can still be restored"];
+  print(`${backup.source} ${verdict}`);
+  print(`holds: ${counted(backup.count, "value")}, ${bytes} bytes in a store`);
+  print(`from: ${originOf(backup)}`);
+  if (bytes > DEFAULT_QUOTA_BYTES) print(`needs: more than the default quota, such as ${quotaFor(bytes) / 1e6} MB`);
+  print("checked: the syntax to the end of the file, every key and value, and the limits of any store");
+  print(
+    "not checked: whether it is recent, and a cluster's quota, protocol version and existing keys (see restore --dry-run)",
+  );
+  return code;
+});
+
+/** Returns the size in a store. Throws a `ConfigurationError` if no store can take the items. */
+function measure(backup: Backup): number {
+  let bytes = 0;
+  let problem = backup.count > MAX_KEYS ? REFUSALS.tooManyKeys.text(backup.count, MAX_KEYS) : null;
+  for (const item of backup.items()) {
+    bytes += sizeOf(item);
+    problem ??= itemTooLarge(item);
+  }
+  if (bytes > MAX_QUOTA_BYTES) problem ??= REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES);
+  if (problem !== null) throw new ConfigurationError(`No cluster can restore all of ${backup.source}: ${problem}.`);
+  return bytes;
+}
+
+function originOf({ origin }: Backup): string {
+  const { cluster, instance, prefix } = origin;
+  const isWhole = instance !== undefined && !hasLostPrefix(origin);
+  return [
+    prefix ? `the prefix ${prefix}` : isWhole ? "the whole store" : "an unknown part",
+    cluster === undefined ? "of an unknown cluster" : `of cluster ${cluster}`,
+    ...instance === undefined ? [] : [`at instance ${instance}`],
+  ].join(" ");
+}

@@ -1,0 +1,57 @@
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { startStore } from "../support/store.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
+
+/** The checksum is written out, because saved files must stay intact for later releases. */
+const SAVED = JSON.stringify({
+  cluster: "c",
+  cluster_id: "i",
+  instance: 7,
+  quota: 300_000_000,
+  backup_checksum: "sha256:1c2a59f5b62bc6b805cf4732eee7cdcb3bd8497f7215c424a51e3ef88844a3e0",
+  value: "u",
+  values: { a: "é" },
+  binary: { b: "/w==" },
+  flags: { b: "5" },
+});
+
+const verify = (text: string) => paxos(["verify", "-"], new FakeTerminal(new TextEncoder().encode(text)));
+
+systemTest("verify accepts a backup in another layout, and says what it holds", async () => {
+  const reordered = Object.fromEntries(Object.entries(JSON.parse(SAVED)).reverse());
+  const { code, printed, noted } = await verify(JSON.stringify(reordered, null, "\t").replace("é", "\\u00e9"));
+  assertEquals([code, noted, printed[2]], [0, [], "from: the whole store of cluster c at instance 7"]);
+  assertStringIncludes(printed[1]!, "3 values");
+});
+
+systemTest("verify notices a flipped bit or a truncation at every position", async () => {
+  for (let at = 0; at < SAVED.length; at++) {
+    const flipped = SAVED.slice(0, at) + String.fromCharCode(SAVED.charCodeAt(at) ^ 1) + SAVED.slice(at + 1);
+    assert((await verify(flipped)).code !== 0, flipped);
+    assertEquals((await verify(SAVED.slice(0, at))).code, 2);
+  }
+});
+
+systemTest(
+  "verify has different exit codes for a changed file, an oversized value and a missing checksum",
+  async () => {
+    const files = [SAVED.replace("é", "e"), SAVED.replace("é", "e".repeat(3e6)), '{"a": "1"}'];
+    for (const [index, file] of files.entries()) assertEquals((await verify(file)).code, index + 1);
+  },
+);
+
+systemTest("backups and exports with bytes, flags and odd keys are intact", async () => {
+  await using servers = await startStore();
+  const client = await servers.client();
+  await client.propose("unnamed");
+  await client.kv.put("k/bytes", Uint8Array.of(255));
+  await client.kv.txn(
+    ["k/😀", "k/\uffff", "10", "9", "backup_checksum"].map((key) => ({ op: "set", key, value: key, flags: "7" })),
+  );
+  for (const args of [["backup", "-"], ["kv", "export", "k/"]]) {
+    const { printed } = await paxos([...args, "--config", `${servers.directory}/paxos.json`]);
+    assertStringIncludes(printed.join(), '"flags"');
+    assertEquals((await verify(printed.join("\n"))).code, 0);
+  }
+});
