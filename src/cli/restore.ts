@@ -1,6 +1,7 @@
 import { ConfigurationError, UsageError } from "../platform/errors.ts";
 import { inputOf } from "./backup/open_input.ts";
-import type { Backup, Items } from "../backup/item.ts";
+import { Deletion } from "./backup/deletion.ts";
+import { parseStrip, selectItems } from "./backup/selection.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
 import { exportFormat, readAs } from "../backup/import/formats.ts";
 import { type Command, command } from "./shared/command.ts";
@@ -10,7 +11,8 @@ export const restore: Command = command({
   summary: "load values from a backup",
   parameters: ["FILE"],
   options: {
-    "prefix PREFIX": "restore only the keys that begin with this",
+    "prefix PREFIX": "restore only the keys that begin with this; app also matches app2/",
+    "strip-prefix OLD": "take only the keys that begin with this, and remove it from them",
     delete: "also delete the keys that the backup lacks",
     ...LOAD_OPTIONS,
   },
@@ -26,14 +28,29 @@ export const restore: Command = command({
   },
 }, async (given, terminal) => {
   using load = new LoadCommand(given, terminal);
+  const strip = parseStrip(given["strip-prefix"]);
+  const { prefix = strip } = given;
+  if (!prefix.startsWith(strip)) {
+    throw new UsageError(
+      `--prefix selects keys of the file, so it must begin with ${strip}: to rename them to ${prefix}, use paxos kv import`,
+    );
+  }
   const advice = "Name a file that `paxos backup` wrote, or use `paxos kv import`";
   using backup = readAs(await inputOf(terminal, given.FILE, "the backup", advice), exportFormat, load);
-  const { prefix = "" } = given;
-  const source = prefix === "" ? backup : within(backup, prefix);
+  const selection = { only: prefix, strip, add: "" };
+  const source = selectItems(backup, selection, load);
   const { count } = source;
-  const deletion = given.delete && { deletePrefix: deletePrefixOf(backup, prefix) };
+  const deletion = given.delete ? new Deletion(backup, selection, source, load.warn) : null;
+  if (deletion?.prefix === "" && (strip !== "" || backup.origin.instance === undefined)) {
+    throw new UsageError(
+      strip === ""
+        ? `${backup.source} is no backup of a whole store, so --delete needs --prefix`
+        : `--delete would reach the whole store once ${strip} is stripped: name a folder within it with --prefix`,
+    );
+  }
   if (count === 0 && prefix !== "") {
     const problem = `No key in ${backup.source} begins with ${prefix}`;
+    if (prefix === strip) throw new ConfigurationError(`${problem}. Check --strip-prefix.`);
     // Only a backup shows that there were none.
     if (!given.delete || backup.origin.instance === undefined) {
       throw new ConfigurationError(`${problem}. Check --prefix; to put it before the keys, use paxos kv import.`);
@@ -45,23 +62,8 @@ export const restore: Command = command({
     verb: "restored",
     source,
     origin: backup.origin,
-    ...deletion,
+    deletion,
     success: `the cluster has ${count === 1 ? "the value" : `all ${count} values`} of ${backup.source}` +
-      (prefix && ` under ${prefix}`),
+      (prefix && ` under ${prefix}`) + (strip && `, without ${strip} in the keys`),
   });
 });
-
-function within(backup: Backup, prefix: string): Items {
-  const items = () => Iterator.from(backup.items()).filter(({ key }) => key.startsWith(prefix));
-  return { count: items().reduce((count) => count + 1, 0), items };
-}
-
-/** A key may be deleted only if the file would have had it. */
-function deletePrefixOf({ source, origin: { instance, prefix: saved = "" } }: Backup, prefix: string): string {
-  if (instance === undefined && prefix + saved === "") {
-    throw new UsageError(`${source} is no backup of a whole store, so --delete needs --prefix`);
-  }
-  if (prefix.startsWith(saved)) return prefix;
-  if (saved.startsWith(prefix)) return saved;
-  throw new UsageError(`${source} has only the keys that begin with ${saved}, so --delete cannot apply to ${prefix}`);
-}

@@ -10,8 +10,9 @@ import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
 import { Loader, needsBatches } from "../../backup/load.ts";
+import type { Deletion } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
-import { type PlanOptions, planWrites, WRITES } from "../../backup/plan.ts";
+import { planWrites, WRITES } from "../../backup/plan.ts";
 import { ReadError } from "../../backup/store_contents.ts";
 import { TaskProgress } from "./task_progress.ts";
 
@@ -23,10 +24,11 @@ export const LOAD_OPTIONS = {
 } as const;
 
 export const LOAD_EXIT_CODES =
-  "Exit codes: 0 done, 1 some keys have different values or the store is too full, 2 the input is invalid, 3 some outcomes are unknown.";
+  "Exit codes: 0 done, 1 some keys have different values or the store is too full, 2 the input is invalid or contradicts --delete, 3 some outcomes are unknown.";
 
-export interface Load extends Wording, Pick<PlanOptions, "deletePrefix"> {
+export interface Load extends Wording {
   readonly source: Items;
+  readonly deletion: Deletion | null;
   /** The cluster that this one replaces, if any. */
   readonly origin?: Origin;
   /** Printed if the cluster has every item afterwards. */
@@ -51,14 +53,15 @@ export class LoadCommand implements ReadOptions, Disposable {
   }
 
   /** Compares, writes and reports. Returns the exit code. */
-  run({ source, origin = {}, success, deletePrefix, ...wording }: Load): Promise<number> {
+  run({ source, origin = {}, success, deletion, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, config, "dry-run": isDryRun } } = this;
-    const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletePrefix !== undefined && { deletePrefix }) };
+    const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     return withClient(terminal, config, async (client) => {
       try {
         using plan = await planWrites(client, source, options, onProgress);
         if (plan.problem !== null) return report.stopped({ outcome: "refused", reason: plan.problem }, false);
+        deletion?.review(plan);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
         if (isDryRun) {

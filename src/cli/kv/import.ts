@@ -1,6 +1,8 @@
 import { UsageError } from "../../platform/errors.ts";
+import { Deletion } from "../backup/deletion.ts";
+import { lacksSeparator, parseStrip, selectItems } from "../backup/selection.ts";
 import { inputOf } from "../backup/open_input.ts";
-import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
+import type { Backup, ReadOptions } from "../../backup/item.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "../backup/load_command.ts";
 import { Collector } from "../../backup/import/collector.ts";
 import { isDirectory, readDirectory } from "../../backup/import/directory.ts";
@@ -16,6 +18,7 @@ export const kvImport: Command = command({
   parameters: ["FILE"],
   options: {
     "prefix PREFIX": "put this before every key, such as app/",
+    "strip-prefix OLD": "take only the keys that begin with this, and remove it first",
     "format NAME": `${FORMATS.join(", ")} (default: recognize it)`,
     delete: "also delete the keys under PREFIX that FILE lacks",
     ...LOAD_OPTIONS,
@@ -29,31 +32,36 @@ export const kvImport: Command = command({
   examples: {
     "consul kv export | paxos kv import -": "move from Consul",
     "paxos kv import .env --prefix app/ --dry-run": "see which keys it would write",
+    "paxos kv export prod/ | paxos kv import - --strip-prefix prod/ --prefix test/": "copy prod/ to test/",
   },
 }, async (given, terminal) => {
   using load = new LoadCommand(given, terminal);
   const { prefix = "" } = given;
   refuseGarbled({ prefix });
-  if (/[\p{L}\p{N}]$/u.test(prefix)) {
+  const strip = parseStrip(given["strip-prefix"]);
+  if (lacksSeparator(prefix)) {
     const problem = `no separator follows ${prefix}`;
     if (given.delete) throw new UsageError(`${problem}, so --delete could reach other keys: use --prefix ${prefix}/`);
     load.warn(`warning: ${problem}: did you mean ${prefix}/?`);
   }
   using contents = await read(given.FILE, given.format, terminal, load);
-  const scope = prefix + (contents.origin.prefix ?? "");
-  if (given.delete && scope === "") {
+  if (prefix !== "" && strip === "") refuseDoubling(contents, prefix);
+  const selection = { only: strip, strip, add: prefix };
+  const source = selectItems(contents, selection, load);
+  // Only an export of these keys shows that there were none.
+  const isUnexpectedlyEmpty = source.count === 0 && !contents.origin.prefix?.startsWith(strip);
+  if (isUnexpectedlyEmpty && strip !== "") {
+    throw new UsageError(`no key in ${contents.source} is under ${strip}: check --strip-prefix`);
+  }
+  const deletion = given.delete ? new Deletion(contents, selection, source, load.warn) : null;
+  if (deletion?.prefix === "") {
     throw new UsageError("--delete needs --prefix; to limit it without renaming keys, use paxos restore --prefix");
   }
   // A failed step of a script often leaves an empty directory or list.
-  if (given.delete && contents.count === 0 && contents.origin.prefix === undefined) {
+  if (given.delete && isUnexpectedlyEmpty) {
     throw new UsageError(`${contents.source} has no keys, so --delete would remove all: use paxos kv del --prefix`);
   }
-  return await load.run({
-    subject: contents.source,
-    verb: "imported",
-    source: prefix === "" ? contents : prefixed(contents, prefix, load),
-    ...(given.delete && { deletePrefix: scope }),
-  });
+  return await load.run({ subject: contents.source, verb: "imported", source, deletion });
 });
 
 async function read(file: string, name: string | undefined, terminal: Terminal, options: ReadOptions): Promise<Backup> {
@@ -67,15 +75,10 @@ async function read(file: string, name: string | undefined, terminal: Terminal, 
   return readAs(input, format ?? anyFormat, options);
 }
 
-function prefixed(contents: Backup, prefix: string, { warn }: ReadOptions): Items {
-  const [first] = contents.items();
-  if (first !== undefined && Iterator.from(contents.items()).every(({ key }) => key.startsWith(prefix))) {
+function refuseDoubling(contents: Backup, prefix: string): void {
+  if (contents.count > 0 && Iterator.from(contents.items()).every(({ key }) => key.startsWith(prefix))) {
     throw new UsageError(
       `the keys already begin with ${prefix}, and would get it twice: leave out --prefix, or use paxos restore --prefix`,
     );
   }
-  const unnamed = Number(first?.key === "");
-  if (unnamed > 0) warn("warning: the unnamed value is left out, because --prefix needs a key");
-  const rename = (item: Item): Item => ({ ...item, key: prefix + item.key });
-  return { count: contents.count - unnamed, items: () => Iterator.from(contents.items()).drop(unnamed).map(rename) };
 }

@@ -1,0 +1,52 @@
+// Which keys of a file are loaded, and under which names.
+import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { quoted } from "../../platform/shell.ts";
+import { counted } from "../shared/counted.ts";
+
+/** All selected keys lose and gain the same text, so they keep their order, and no two get one name. */
+export interface Selection {
+  /** Selects the keys that begin with this. It begins with `strip`. */
+  readonly only: string;
+  readonly strip: string;
+  readonly add: string;
+}
+
+/** Whether a prefix also matches longer names, as `app` does `app2`. */
+export function lacksSeparator(prefix: string): boolean {
+  return /[\p{L}\p{N}]$/u.test(prefix);
+}
+
+/** Checks the value of `--strip-prefix`. */
+export function parseStrip(strip: string | undefined): string {
+  if (strip === undefined) return "";
+  if (strip === "") throw new UsageError("--strip-prefix is empty: name a prefix, or leave the option out");
+  if (!lacksSeparator(strip)) return strip;
+  throw new UsageError(
+    `no separator follows ${strip}, so it could match other keys: use --strip-prefix ${quoted(`${strip}/`)}`,
+  );
+}
+
+export function renamed(key: string, { strip, add }: Selection): string {
+  return add + key.slice(strip.length);
+}
+
+export function selectItems(file: Backup, selection: Selection, { warn }: ReadOptions): Items {
+  const { only, strip, add } = selection;
+  if (only + add === "") return file;
+  const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
+  let [count, others, example] = [0, 0, ""];
+  for (const item of file.items()) {
+    const { key } = item;
+    if (isSelected(item)) count++;
+    else if (only === "") warn("warning: the unnamed value is left out, because --prefix needs a key");
+    else if (key === only) warn(`warning: ${key} is left out, because --strip-prefix leaves nothing of its name`);
+    else [others, example] = [others + 1, example || key];
+  }
+  if (only === strip && others > 0 && count > 0) {
+    const such = example || "the unnamed value";
+    warn(`warning: --strip-prefix leaves out ${counted(others, "key")} outside ${strip}, such as ${such}`);
+  }
+  const rename = (item: Item): Item => ({ ...item, key: renamed(item.key, selection) });
+  return { count, items: () => Iterator.from(file.items()).filter(isSelected).map(rename) };
+}
