@@ -1,8 +1,14 @@
 import type { Answer, Arguments, Names } from "../machine/definition.ts";
 import { DeprecatedCalls } from "./deprecated.ts";
 import type { HeldLease, LeaseOptions } from "./leases/lease.ts";
-import { Term } from "./leases/term.ts";
-import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "./options.ts";
+import { type Silence, Term } from "./leases/term.ts";
+import {
+  type CallOptions,
+  type GetOptions,
+  refuseMisspeltTtl,
+  type UpdateOptions,
+  type WatchOptions,
+} from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError } from "../state/limits.ts";
@@ -42,6 +48,7 @@ export interface MachineClient<Machine extends MachineType> {
 /** Higher-level client operations built on `get`, `propose` and `watch`. */
 export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #terms = new Set<Term>();
+  readonly #silences = new Map<string, Silence>();
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   #isClosed = false;
@@ -68,20 +75,22 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   /**
    * Acquires the lease on a key, using the same protocol as `paxos elect`. `await using` releases it at the end of the block.
    *
-   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` if waiting cannot help.
+   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` after `timeoutMs` or if waiting cannot help.
    */
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
+    refuseMisspeltTtl("acquire", options);
     const [term, removeListener] = this.#startTerm(key, options);
     return await this.#waitFor(term).finally(removeListener);
   }
 
   /**
    * Returns the lease of this name each time that this program gets it. When the body of the loop ends, it releases the lease and contends
-   * again. Leaving the loop releases it, too.
+   * again. Leaving the loop releases it, too. `timeoutMs` limits each wait.
    *
    * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until the body has ended.
    */
   async *terms(key: string, options: LeaseOptions = {}): AsyncGenerator<HeldLease, void, void> {
+    refuseMisspeltTtl("terms", options);
     const isOver = () => this.#isClosed || options.signal?.aborted;
     while (!isOver()) {
       const [term, removeListener] = this.#startTerm(key, options);
@@ -102,7 +111,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
 
   #startTerm(key: string, options: LeaseOptions): [term: Term, removeListener: () => void] {
     const { signal } = options;
-    const term = new Term(this, key, options, this.#terms);
+    const term = new Term(this, key, options, this.#terms, this.#silences);
     const interrupt = () => term.interrupt(signal?.reason);
     if (signal?.aborted) interrupt();
     // The term detects the reserved key by reading it, but a read does not reveal that a key is too long.

@@ -145,3 +145,13 @@ export function refuseIgnored(
     throw new TypeError(`${method} does not support the option ${name}: ${advice}`);
   }
 }
+
+/** Like `refuseIgnored`, for `acquire` and `terms`. Conditions are meant for other calls, and so is any expiry beside `ttlMs`. */
+export function refuseMisspeltTtl(method: string, options: { readonly ttlMs?: number }): void {
+  if (options.ttlMs !== undefined) return;
+  const spelling = new RegExp(EXPIRY, "i");
+  for (const [name, value] of Object.entries(options)) {
+    if (!value || !spelling.test(name.replaceAll("_", ""))) continue;
+    throw new TypeError(`${method} does not support the option ${name}: use ttlMs, in milliseconds`);
+  }
+}

@@ -10,6 +10,11 @@ export interface LeaseOptions {
    * one waits for that instead. The default is 10,000, as for `paxos elect`.
    */
   readonly ttlMs?: number;
+  /**
+   * Gives up with a `LeaseError` after waiting this many milliseconds; 0 tries once. It never ends a lease that is held. By default
+   * there is no limit.
+   */
+  readonly timeoutMs?: number;
   /** Ends the wait for the lease. */
   readonly signal?: AbortSignal;
 }

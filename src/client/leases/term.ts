@@ -1,8 +1,9 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
+import { setBounded } from "../../node/bounded_map.ts";
 import { platform } from "../../platform/platform.ts";
-import { MAX_KEY_UNITS } from "../../state/limits.ts";
+import { excerptOf, MAX_KEY_UNITS } from "../../state/limits.ts";
 import { isRefusedByMachine } from "../answers.ts";
-import type { WatchOptions } from "../options.ts";
+import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
 import type { WatchEvent } from "../outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
@@ -13,15 +14,28 @@ import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
 /** How often a holder checks for host suspension, during which timers do not advance. */
 const CHECK_MS = 100;
+/** Longer delays overflow the timers of all runtimes. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+const MAX_SILENCES = 1000;
 const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
 
 interface Calls extends ValueCalls {
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
+/** Since when a client has seen a key unchanged. It outlives a call, or calls that wait less than a ttl could never replace a dead holder. */
+export interface Silence {
+  readonly clusterId: string | undefined;
+  readonly instanceNumber: number | null;
+  readonly sinceMs: number;
+}
+
 /** One lease from contention to release. */
 export class Term {
   readonly #value: string;
+  readonly #timeoutMs: number;
+  /** Why the lease is not held yet. */
+  #obstacle = "the cluster has not answered";
   readonly #calls: ValueCalls;
   readonly #election: Election;
   readonly #deadline: Deadline;
@@ -39,7 +53,13 @@ export class Term {
   #stopTimer = () => {};
 
   /** The term adds itself to `open`, and removes itself when it ends. */
-  constructor(readonly client: Calls, readonly key: string, options: LeaseOptions, readonly open: Set<Term>) {
+  constructor(
+    readonly client: Calls,
+    readonly key: string,
+    options: LeaseOptions,
+    readonly open: Set<Term>,
+    private readonly silences: Map<string, Silence>,
+  ) {
     const { ttlMs = TTL_MS.usual, value = `client-${crypto.randomUUID().slice(0, 8)}` } = options;
     if (!(ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most)) {
       throw new RangeError(`ttlMs is ${ttlMs}: use ${TTL_MS.least} to ${TTL_MS.most} milliseconds`);
@@ -48,6 +68,7 @@ export class Term {
       throw new RangeError(`the key is ${JSON.stringify(key)}: use a string of at most ${MAX_KEY_UNITS} characters`);
     }
     this.#value = String(value);
+    this.#timeoutMs = Math.max(options.timeoutMs ?? Infinity, 0);
     this.#calls = withinOneCluster(new HolderWrites(client));
     this.#election = new Election(ttlMs);
     // Reading the uptime needs a permission. A forward jump of the wall clock only ends the lease early, which is safe.
@@ -59,6 +80,9 @@ export class Term {
   async acquire(): Promise<HeldLease> {
     const { signal } = this.#stop;
     signal.throwIfAborted();
+    if (this.#timeoutMs <= MAX_TIMER_MS) {
+      this.#stopTimer = platform.startTimer(this.#timeoutMs || DEFAULT_TIMEOUT_MS, () => this.#timeOut());
+    }
     try {
       return await new Promise((resolve, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
@@ -108,6 +132,7 @@ export class Term {
       if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
       if (step.kind === "look") await this.#poll();
       else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));
+      else if (this.#timeoutMs === 0 && election.lease === null) this.#timeOut();
       else await within(step.untilMs - nowMs, new Promise<void>((resolve) => this.#wake = resolve));
     }
   }
@@ -116,12 +141,33 @@ export class Term {
     const found = await this.#calls.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
     if (isRefusedByMachine(found)) return this.abandon(NEEDS_VALUES);
-    if (found.outcome !== "value") return this.#election.notObserved(performance.now());
+    if (found.outcome !== "value") {
+      this.#obstacle = found.reason;
+      return this.#election.notObserved(performance.now());
+    }
     const { value, instanceNumber, nodeInstanceNumber } = found;
     if (value !== null && instanceNumber === null) return this.abandon(NEEDS_VALUES);
+    if (value !== null) this.#election.observed(instanceNumber, this.#silentSince(instanceNumber), false, found.claim);
     this.#election.observed(instanceNumber, performance.now(), value === null, found.claim);
+    const holder = JSON.stringify(value !== null && value.length > 100 ? excerptOf(value) : value);
+    this.#obstacle = value === null
+      ? "the claim has not succeeded"
+      : `${holder} holds it (to replace a dead holder, wait more than ${Math.ceil(this.#election.holderTtlMs)} ms)`;
     // If watching fails, the next read still shows a release.
     if (value !== null && this.#watching === null) this.#watch(nodeInstanceNumber).catch(() => {});
+  }
+
+  #silentSince(instanceNumber: number | null): number {
+    const { clusterId } = this.client;
+    const known = this.silences.get(this.key);
+    if (known?.instanceNumber === instanceNumber && known.clusterId === clusterId) return known.sinceMs;
+    const sinceMs = performance.now();
+    setBounded(this.silences, this.key, { clusterId, instanceNumber, sinceMs }, MAX_SILENCES);
+    return sinceMs;
+  }
+
+  #timeOut(): void {
+    this.abandon(`timeoutMs of ${this.#timeoutMs} ms has passed, and ${this.#obstacle}`);
   }
 
   async #watch(from: number): Promise<void> {
@@ -155,6 +201,7 @@ export class Term {
 
   #hold(fence: number): HeldLease {
     this.#isHeld = true;
+    this.#stopTimer();
     this.#watching?.abort();
     this.#enforceDeadline();
     const release = () => this.release();
@@ -187,8 +234,15 @@ export class Term {
   async #delete(): Promise<void> {
     const timeoutMs = Math.min(RELEASE_MS, this.#election.ttlMs);
     // An in-flight write changes the instance that the deletion must expect. `#run` reports its error.
-    await within(timeoutMs, this.#writing.catch(() => {}));
-    if (this.#instanceNumber === null) return;
-    await this.#calls.propose(null, { key: this.key, expectInstance: this.#instanceNumber, timeoutMs });
+    const written = this.#writing.catch(() => {});
+    await within(timeoutMs, written);
+    const deleteLast = async (): Promise<void> => {
+      const expectInstance = this.#instanceNumber;
+      this.#instanceNumber = null;
+      if (expectInstance !== null) await this.#calls.propose(null, { key: this.key, expectInstance, timeoutMs });
+    };
+    await deleteLast();
+    // A write that is confirmed even later would block the others for a ttl.
+    written.then(deleteLast).catch(() => {});
   }
 }

@@ -210,3 +210,42 @@ longTest(
     assert(seen.lost > 0);
   }),
 );
+
+Deno.test(
+  "timeoutMs limits the wait of acquire() and terms(), but not a held lease",
+  withFixture(async ({ ann, bob, network }) => {
+    const leases = [await ann.acquire("k", { timeoutMs: 100, value: "ann" }), await ann.acquire("l", { timeoutMs: 0 })];
+    await assertRejects(() => bob.acquire("k", { timeoutMs: 0 }), LeaseError, '"ann" holds it');
+    await assertRejects(() => bob.acquire("k", { timeoutMs: 2500 }), LeaseError, "2500 ms");
+    await assertRejects(() => bob.terms("k", { timeoutMs: 2500 }).next(), LeaseError, "2500 ms");
+    network.nodes.B = silent;
+    await assertRejects(() => bob.acquire("k", { timeoutMs: 2000 }), LeaseError, "has not answered");
+    assertEquals([network.nowMs, ...leases.map(({ signal }) => signal.aborted)], [7000, false, false]);
+  }),
+);
+
+Deno.test(
+  "a claim that is confirmed long after timeoutMs is withdrawn",
+  withFixture(async ({ ann, network, store, dropWriteResponses, holder }) => {
+    network.nodes.A = dropWriteResponses;
+    await assertRejects(() => ann.acquire("k", { value: "ann", ttlMs: 60_000, timeoutMs: 100 }), LeaseError);
+    assertEquals(holder(), "ann");
+    network.nodes.A = store.answer;
+    await sleep(10_000);
+    assertEquals(holder(), null);
+  }),
+);
+
+Deno.test(
+  "acquire() and terms() refuse a misspelt expiry, but take the options of other calls",
+  withFixture(async ({ ann }) => {
+    for (const name of ["ttl", "ttlSeconds", "expiresIn", "ttlms", "ttl_ms"]) {
+      await assertRejects(() => ann.acquire("k", { [name]: 30 }), TypeError, name);
+      await assertRejects(() => ann.terms("k", { [name]: 30 }).next(), TypeError, name);
+    }
+    const shared: object[] = [{ expect: null, lease: "l", timeoutMs: Infinity }, { ttl: 30, ttlMs: 30_000 }, {
+      ttl: 0,
+    }];
+    for (const options of shared) await (await ann.acquire("k", options)).release();
+  }),
+);
