@@ -1,7 +1,7 @@
 import { constants } from "node:os";
 import type { ValueCalls } from "../../client/same_cluster.ts";
 import { type Contender, ELECT_EXIT, type Log } from "../../jobs/contender.ts";
-import type { Lease } from "../../client/leases/election.ts";
+import { type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 import type { GuardedCommand } from "./guarded.ts";
 
 /** How long to wait for an in-flight write during shutdown. */
@@ -127,10 +127,15 @@ export class Candidacy {
 
   /** Awaits a write. After a signal with no command running, gives up after a grace period and returns `null`. */
   async #awaitWrite<T>(written: Promise<T>): Promise<T | null> {
-    const first = await Promise.race([written, this.#wakeup.promise]);
-    if (first !== null || this.#command !== null) return await written;
+    do {
+      const outcome = await Promise.race([written, this.#wakeup.promise]);
+      if (outcome !== null) return outcome;
+      this.#wakeup = Promise.withResolvers();
+    } while (this.#command !== null && !(this.#wasInterrupted && this.#ended !== null));
+    // The release of a lease must name its last renewal, so that gets more time.
+    const graceMs = this.#command === null ? LAST_WRITE_MS : RELEASE_MS;
     const { promise: late, resolve } = Promise.withResolvers<null>();
-    const timer = setTimeout(() => resolve(null), LAST_WRITE_MS);
+    const timer = setTimeout(() => resolve(null), graceMs);
     const outcome = await Promise.race([written, late]);
     clearTimeout(timer);
     return outcome;
