@@ -11,7 +11,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     kv: () => import("./kv/kv.ts").then(({ kv }) => kv),
     lease: () => import("./lease/lease.ts").then(({ lease }) => lease),
   },
-  "Run jobs and services": { elect: () => import("./elect/elect.ts").then(({ elect }) => elect) },
+  "Run jobs and services": {
+    elect: () => import("./elect/elect.ts").then(({ elect }) => elect),
+    jobs: () => import("./jobs/jobs.ts").then(({ jobs }) => jobs),
+  },
   "Set up and operate a cluster": {
     init: () => import("./init.ts").then(({ init }) => init),
     status: () => import("./status.ts").then(({ status }) => status),

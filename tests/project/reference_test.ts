@@ -79,6 +79,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
       await ask("kv", "txn", steps),
     ],
     lease: [await ask("lease", "grant", "1h"), await ask("lease", "list"), await ask("lease", "revoke", "l")],
+    jobs: await ask("kv", "put", "k", "over 1 h").then(() => ask("jobs")),
     explain: explained,
     quota: [await ask("quota"), await ask("quota", "256MB")],
     doctor: [healthy, { notices: [], findings: [{ kind: "other", node: "A", text: "", next: "" }] }],

@@ -50,7 +50,7 @@ export const elect: Command = command({
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
     "job waits to start, one run serves both.",
-    "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos get --all` shows the holder of each job and service.",
+    "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos jobs` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",
     "Exit codes: that of COMMAND, 128 plus the number of the signal that killed it (143 if its lease expired), 124 COMMAND did not start in time, 126 " +
