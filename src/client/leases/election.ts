@@ -151,7 +151,7 @@ export class Election {
     let ttlMs = Math.max(this.ttlMs, holder?.ttlMs ?? 0);
     // Older releases reveal their ttl by the pace of their renewals. A gap beyond our own ttl was an outage.
     const paceMs = Math.min(...gapsMs);
-    if (isGuess && paceMs > RENEW * ttlMs + this.#pollMs / 2 && paceMs < ttlMs) ttlMs = (paceMs + this.#pollMs) / RENEW;
+    if (isGuess && paceMs > RENEW * ttlMs + this.#pollMs && paceMs < ttlMs) ttlMs = (paceMs + this.#pollMs) / RENEW;
     return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs: nowMs + ttlMs, isGuess, ...(before && { gapsMs }) };
   }
 
@@ -172,7 +172,8 @@ export class Election {
 
   /** Whether the holder has missed several renewals, and only its longer ttl delays the takeover. */
   isOverdue(nowMs: number): boolean {
-    const patienceMs = Math.max(this.ttlMs, TTL_MS.usual);
+    // An older release may renew only three times per ttl.
+    const patienceMs = Math.max(this.ttlMs, TTL_MS.usual, this.isGuessing ? this.holderTtlMs / 2 : 0);
     return nowMs - this.silentSinceMs >= patienceMs && this.holderTtlMs > patienceMs + MAX_POLL_MS;
   }
 

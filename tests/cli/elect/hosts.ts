@@ -2,6 +2,7 @@
 import { Candidacy } from "../../../src/cli/elect/candidacy.ts";
 import type { Log } from "../../../src/jobs/contender.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
+import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
 import { Job, type JobOptions } from "../../../src/jobs/job.ts";
 import { Service, type ServiceOptions } from "../../../src/jobs/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
@@ -85,7 +86,7 @@ export class Elect {
   constructor(readonly hosts: Hosts, readonly name: string, readonly plan: Plan, readonly ttlMs: number) {}
 
   /** Wraps the client so that requests hang once the host has died. */
-  clientOf(client: PaxosClient): Pick<PaxosClient, "get" | "propose"> {
+  clientOf(client: PaxosClient | HolderWrites): Pick<PaxosClient, "get" | "propose"> {
     const never = new Promise<never>(() => {});
     return {
       get: (options) => this.#isDead ? never : client.get(options as object),
@@ -177,7 +178,7 @@ export class Hosts implements AsyncDisposable {
   }
 
   async #start(elect: Elect, contender: Job | Service): Promise<Candidate> {
-    const client = elect.clientOf(await this.runtime.run(this.servers.client()));
+    const client = elect.clientOf(new HolderWrites(await this.runtime.run(this.servers.client())));
     const candidacy = new Candidacy({ client, key: "it", contender, log: elect.log, start: elect.start });
     const left = candidacy.run().then((code) => elect.code = code);
     return Object.assign(elect, { candidacy, left });

@@ -1,5 +1,6 @@
 // Simulates a cron job on several hosts in virtual time, with crashes, pauses, clock skew and cluster outages.
 import type { ProposeOutcome } from "../../../src/client/client.ts";
+import type { Claim } from "../../../src/client/leases/claim.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { Job, type JobOptions } from "../../../src/jobs/job.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
@@ -12,6 +13,10 @@ export interface JobStormOptions {
   /** How far each host's clock is behind. */
   readonly lateMs: readonly number[];
   readonly job?: Partial<JobOptions>;
+  /** A different TTL for each host. */
+  readonly ttlsMs?: readonly number[];
+  /** Planted bug: contenders do not see the holder's TTL. */
+  readonly ignoresTtl?: boolean;
   /** Minimum and maximum duration of the command. */
   readonly commandMs: readonly [number, number];
   /** Probabilities per run that the command fails, and that its host crashes. */
@@ -82,7 +87,8 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
   const running = lateMs.map(() => 0);
   let peakConcurrency = 0;
   let nowMs = 0;
-  let stored: { readonly instanceNumber: number; readonly value: string } | null = null;
+  let stored: { readonly instanceNumber: number; readonly value: string; readonly claim: Claim | undefined } | null =
+    null;
   let lastInstance = 0;
 
   const at = (atMs: number, run: () => void) =>
@@ -102,15 +108,16 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
     const beginMs = nowMs;
     const local = () => nowMs - beginMs;
     const warnings: string[] = [];
+    const ttlMs = options.ttlsMs?.[host] ?? options.job?.ttlMs ?? JOB.ttlMs;
     const job = create({
       ...JOB,
       ...options.job,
+      ttlMs,
       name: `web-${host}`,
       token: String(10_000_000 + host * 1000 + slot),
       wallMs: BEGIN_MS + nowMs - lateMs[host]!,
       log: (text, isWarning) => void (isWarning && warnings.push(text)),
     });
-    const { ttlMs } = { ...JOB, ...options.job };
     const graceMs = leaseMs(ttlMs).killMs - leaseMs(ttlMs).stopMs;
     let pausedUntilMs = 0;
     let isDead = false;
@@ -219,6 +226,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
               outcome: "value",
               nodeInstanceNumber: lastInstance,
               node: "A",
+              claim: options.ignoresTtl ? undefined : seen?.claim,
               read: "linearizable",
             } as const;
             here(nowMs + delay(), () => {
@@ -249,7 +257,7 @@ export function jobStorm(options: JobStormOptions): JobStormReport {
               ? (stored?.value ?? null) === expect
               : stored?.instanceNumber === expectInstance;
             const instanceNumber = ++lastInstance;
-            if (holds) stored = { instanceNumber, value: next.value! };
+            if (holds) stored = { instanceNumber, value: next.value!, claim: next.claim };
             // Some replies are lost, and the client retries.
             const answerMs = nowMs + delay() + (random.chance(0.1) ? random.between(0, 20 * delayMs) : 0);
             here(answerMs, () =>

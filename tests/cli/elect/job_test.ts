@@ -92,7 +92,8 @@ longTest("the job storm detects planted bugs: an early takeover and an unstable 
   const eager = Array.from({ length: SEEDS }, (_, seed) =>
     jobStorm({
       ...{ ...CRON, ...RARE, seed, pauses: 0.5 },
-      create: (options) => new Job({ ...options, ttlMs: options.name === "web-1" ? 15_000 : options.ttlMs }),
+      ttlsMs: [60_000, 15_000, 60_000],
+      ignoresTtl: true,
     }));
   assert(eager.some((report) => overlaps(report) > 0));
   // With a changing token, a host does not recognize its own writes.
@@ -131,4 +132,11 @@ Deno.test("a job is not rerun while the cluster serves reads but stalls the writ
   for (const report of storms({ ...RARE, ...stuck, slots: 1, commandMs: [5000, 10_000] })) {
     assertEquals(report.started.map(({ code }) => code), [0]);
   }
+});
+
+Deno.test("runs never overlap if hosts have different TTLs, despite crashes and pauses", () => {
+  const job = { ...RARE.job, waitMs: 30_000, stretchesWait: true };
+  const reports = storms({ ...RARE, job, ttlsMs: [120_000, 15_000, 60_000], crashes: 0.2, pauses: 0.5 }, 20);
+  const retries = reports.flatMap(({ started }) => started.filter(({ run }, index) => run === started[index - 1]?.run));
+  assert(retries.length > 20, `${retries.length} takeovers`);
 });

@@ -9,8 +9,10 @@ export interface StormOptions {
   readonly ttlMs: number;
   /** Each host's clock rate relative to real time. */
   readonly rates: readonly number[];
-  /** Planted bug: a different ttl for each host. */
+  /** A different ttl for each host. */
   readonly ttlsMs?: readonly number[];
+  /** Planted bug: contenders ignore the holder's ttl. */
+  readonly ignoresTtl?: boolean;
   /** Planted bug: leases are measured from the response instead of the request. */
   readonly leaseFromAnswer?: boolean;
 }
@@ -36,12 +38,15 @@ const STORM_TTLS = 40;
 const TIMER_MS = 0.001;
 
 /** Runs one storm. Host 0 is paused more often than the others. */
-export function electionStorm({ seed, ttlMs, rates, ttlsMs, leaseFromAnswer = false }: StormOptions): StormReport {
+export function electionStorm(
+  { seed, ttlMs, rates, ttlsMs, ignoresTtl, leaseFromAnswer = false }: StormOptions,
+): StormReport {
   const random = new Random(seed);
   const events = new EventQueue<() => void>();
   const terms: Term[] = [];
   let nowMs = 0;
   let lastWrite: number | null = null;
+  let lastTtlMs = 0;
   let nextInstance = 0;
 
   const at = (atMs: number, run: () => void) =>
@@ -83,9 +88,9 @@ export function electionStorm({ seed, ttlMs, rates, ttlsMs, leaseFromAnswer = fa
           return onHost(real(next.untilMs) + TIMER_MS, step);
         case "look":
           return at(nowMs + delay(), () => {
-            const seen = lastWrite;
+            const [seen, holder] = [lastWrite, { ttlMs: ignoresTtl ? 0 : lastTtlMs }];
             onHost(nowMs + delay(), () => {
-              election.observed(seen, local());
+              election.observed(seen, local(), seen === null, holder);
               step();
             });
           });
@@ -109,7 +114,7 @@ export function electionStorm({ seed, ttlMs, rates, ttlsMs, leaseFromAnswer = fa
       at(nowMs + delay(), () => {
         const instanceNumber = nextInstance++;
         const holds = lastWrite === expected;
-        if (holds) lastWrite = instanceNumber;
+        if (holds) [lastWrite, lastTtlMs] = [instanceNumber, election.ttlMs];
         if (random.chance(0.1)) return;
         onHost(
           nowMs + delay(),

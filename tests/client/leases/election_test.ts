@@ -137,11 +137,11 @@ Deno.test("terms never overlap under 2.5 % clock drift, pauses, delay and loss",
   assert(narrowestMs > 0.155 * TTL_MS && narrowestMs < 0.2 * TTL_MS, `${narrowestMs} ms`);
 });
 
-Deno.test("election storms detect excessive drift, leases measured from the response, and mismatched ttls", () => {
+Deno.test("election storms detect excessive drift, leases measured from the response, and ignored ttls", () => {
   const defects: Record<string, Partial<StormOptions>> = {
     "clocks off by 15 %": { rates: [0.85, 1, 1.15] },
     "leases from the answer": { leaseFromAnswer: true },
-    "two ttls": { ttlsMs: [TTL_MS, 0.7 * TTL_MS, TTL_MS] },
+    "two ttls": { ttlsMs: [TTL_MS, 0.7 * TTL_MS, TTL_MS], ignoresTtl: true },
   };
   for (const [name, defect] of Object.entries(defects)) {
     const seen = Array.from(
@@ -160,4 +160,24 @@ Deno.test("slow reads postpone a contender's takeover", () => {
     return election.next(nowMs).kind;
   };
   assertEquals([stepAfter(1200, 10_000), stepAfter(4000, 11_999), stepAfter(4000, 12_000)], ["try", "look", "try"]);
+});
+
+Deno.test("terms never overlap if hosts have different ttls and publish them", () => {
+  let takeovers = 0;
+  for (let seed = 1; seed <= 100; seed++) {
+    const ttlsMs = [2, 0.3, 1].map((_, host, all) => TTL_MS * all[(host + seed) % all.length]!);
+    const { violations, gapsMs } = electionStorm({ ...DEFAULT_STORM, seed, ttlsMs });
+    assertEquals(violations, [], `seed ${seed}`);
+    takeovers += gapsMs.length;
+  }
+  assert(takeovers > 200, `${takeovers} takeovers`);
+});
+
+Deno.test("a contender infers an unpublished ttl from the pace of renewals, but not from one late renewal", () => {
+  const ttlAfter = (...seconds: number[]) => {
+    const election = new Election(10_000);
+    for (const [instance, second] of seconds.entries()) election.observed(instance, 1000 * second);
+    return Math.round(election.holderTtlMs / 1000);
+  };
+  assertEquals([ttlAfter(0, 1, 9), ttlAfter(0, 1, 5), ttlAfter(0, 1, 4, 12), ttlAfter(0, 1, 500)], [27, 10, 10, 10]);
 });
