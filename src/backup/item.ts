@@ -17,7 +17,7 @@ export interface Origin {
   readonly cluster_id?: string;
   /** The items are the store at the start of this instance. */
   readonly instance?: number;
-  /** Omitted if it is the default, because releases before 0.4 warn about this field. */
+  /** Omitted if it is the default, because release 0.3 refuses this field. */
   readonly quota?: number;
   /** The items are only the keys that begin with this. */
   readonly prefix?: string;

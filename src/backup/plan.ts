@@ -13,7 +13,7 @@ import {
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
-import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
+import { KeyLookup, ReadError, readPage, statusOf, type StoredItem, type StorePage } from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../state/store/row.ts";
 import { REFUSALS } from "../state/refusals.ts";
 
@@ -99,7 +99,7 @@ export async function planWrites(
     }
     throw error;
   });
-  const usage = await usageOf(client, first, options);
+  const usage = (await statusOf(client, first, options))?.usage;
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let [bytes, done] = [before.bytes, 0];
   using owned = new DisposableStack();

@@ -1,5 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { limitedTo, Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
@@ -54,4 +55,22 @@ systemTest("backups and exports with bytes, flags and odd keys are intact", asyn
     assertStringIncludes(printed.join(), '"flags"');
     assertEquals((await verify(printed.join("\n"))).code, 0);
   }
+});
+
+systemTest("a backup has only the fields that 0.3 accepts while the cluster can go back to it", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { nodeClass: limitedTo(3) })));
+  await servers.until(
+    "all use version 3",
+    () => servers.running.values().every(({ node }) => node.state.version === 3),
+  );
+  const config = `${servers.directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
+  const { printed } = await paxos(["backup", "-", "--config", config]);
+  assertEquals(Object.keys(JSON.parse(printed.join("\n"))), ["cluster", "cluster_id", "instance", "value", "values"]);
+});
+
+systemTest("verify recognizes a state file, instead of advising to correct its JSON", async () => {
+  const file = new URL("../promises/0.4.0/full/recorded/A.json", import.meta.url);
+  assertStringIncludes((await verify(Deno.readTextFileSync(file))).noted[0]!, "is a node's state file");
 });

@@ -57,6 +57,9 @@ export const exportFormat: Recognizer = (head, source) => {
   if (first !== "{" && first !== "[" && /^(export )?\w+=/m.test(head)) {
     throw new ConfigurationError(`${source} is no backup. To load a .env file: paxos kv import FILE`);
   }
+  if (/^{"save":\d+,"bytes":/.test(head)) {
+    throw new ConfigurationError(`${source} is a node's state file, not a backup. See \`paxos help recover\`.`);
+  }
   return first === "[" ? "consul" : format === "etcd" ? format : "paxos";
 };
 

@@ -9,6 +9,7 @@ import { Spool } from "../../backup/spool.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { counted } from "../shared/counted.ts";
+import { asTyped } from "../shared/self.ts";
 import { lacksSeparator, renamed, type Selection } from "./selection.ts";
 
 export class Deletion {
@@ -77,12 +78,12 @@ export class Deletion {
       if (!hasKeyIn(file, saved) || this.#deletesRenamedKey(plan, saved)) {
         refuseAny(planned(plan, "delete"), problem, advice);
       }
-      this.warn(`warning: ${problem}, so --delete applies only to ${prefix}. ${choose}`);
+      this.warn(`warning: ${problem}, so --delete applies only to ${prefix}. ${asTyped(choose)}`);
     } else if (!file.isIntact && !hasKeyIn(file, folder) && this.#deletesRenamedKey(plan, folder)) {
       // Keys that were renamed from prod/ to prod2/ still match the field of `kv export prod`.
       const problem = `${file.source} has keys of ${folder} under other names, and its "prefix" field says ${saved}`;
       if (file.isIntact === false) refuseAny(planned(plan, "delete"), problem, advice);
-      this.warn(`warning: ${problem}, so --delete removes the originals. ${choose}`);
+      this.warn(`warning: ${problem}, so --delete removes the originals. ${asTyped(choose)}`);
     }
   }
 
@@ -130,7 +131,9 @@ export class Deletion {
     }
     const reached = describe(planned(plan, "delete", "shrink", "replace").filter(isNeighbour));
     if (reached === null) return;
-    this.warn(`warning: the prefix ${prefix} reaches beyond ${folder}, and deletes or replaces ${reached}. ${advice}`);
+    this.warn(
+      `warning: the prefix ${prefix} reaches beyond ${folder}, and deletes or replaces ${reached}. ${asTyped(advice)}`,
+    );
   }
 
   /** Without a checksum, an export whose `prefix` was removed looks like a backup of a store with one folder. */

@@ -48,7 +48,9 @@ export async function save({ file, prefix, local, config, timeout }: SaveOptions
 
   const write = async (copy: StoreCopy, cluster: string): Promise<number> => {
     const header = { cluster, ...copy.origin };
-    const origin = { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) };
+    const origin = copy.isBeforeVersion4
+      ? header
+      : { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) };
     function* items(task = "writing"): Generator<Item, void> {
       let count = 0;
       for (const item of copy.items()) {

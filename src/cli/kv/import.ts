@@ -32,7 +32,7 @@ export const kvImport: Command = command({
   examples: {
     "consul kv export | paxos kv import -": "move from Consul",
     "paxos kv import .env --prefix app/ --dry-run": "see which keys it would write",
-    "paxos kv export prod/ | paxos kv import - --strip-prefix prod/ --prefix test/": "copy prod/ to test/",
+    "paxos kv import prod.json --strip-prefix prod/ --prefix test/": "copy an export of prod/ to test/",
   },
 }, async (given, terminal) => {
   using load = new LoadCommand(given, terminal);
