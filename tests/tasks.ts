@@ -22,6 +22,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
   fault: {
     "torture": ["tests/torture/torture.ts", "Kill, pause and wipe real nodes under load"],
     "elect": ["tests/torture/elect.ts", "Jobs and services under paxos elect"],
+    "takeovers": ["tests/torture/takeovers.ts", "Takeovers of wrapped commands between hosts with different TTLs"],
     "operator": ["tests/operator/operator.ts", "An erratic operator against real servers, in virtual time"],
     "upgrade": ["tests/torture/upgrade.ts", "A rolling upgrade and rollback under load"],
     "previous-tests": ["tests/promises/previous_tests.ts", "The previous release's own tests against this program"],

@@ -48,6 +48,8 @@ async function compile(name: string, target: string): Promise<void> {
     `--allow-env=${ENVIRONMENT.join(",")}`,
     // For the nodes of the demo, and the commands of `elect` and `watch`.
     "--allow-run",
+    // Lets `elect` adopt the orphans of its command. Running any program already allows as much.
+    "--allow-ffi",
     // Lets `elect` detect that the host was suspended, and a node compare the quota with its host.
     `--allow-sys=osUptime,${HOST_LIMITS}`,
     "--no-prompt",

@@ -1,47 +1,17 @@
 // Stopping the command of a watch, with real processes.
-import { signalProcess } from "../../src/cli/shared/process_group.ts";
+import { signalProcess } from "../../src/cli/processes/process_group.ts";
 import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
 import type { Scope } from "../../src/cli/watch/scope.ts";
-import { listFromProc } from "../../src/cli/watch/process_list.ts";
+import { listFromProc } from "../../src/cli/processes/process_list.ts";
 import { quoted } from "../../src/platform/shell.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
+import { ESCAPES, isRunning, Step, untilKilled } from "./steps.ts";
 import { until } from "../support/until.ts";
 import { FakeTerminal } from "./fake_terminal.ts";
 
 function run(command: string[], signal: AbortSignal, options: Partial<HandlerOptions> = {}): Promise<number> {
   return runHandler({ command, env: {}, input: "", signal, terminal: new FakeTerminal(), ...options });
-}
-
-function isRunning(pid: number): boolean {
-  const { stdout } = new Deno.Command("ps", { args: ["-o", "stat=", "-p", String(pid)] }).outputSync();
-  return /^ *[^Z\s]/.test(new TextDecoder().decode(stdout));
-}
-
-/** The deadline must pass before a step would end by itself. */
-const untilKilled = (pid: number) => until(`process ${pid} ends`, () => !isRunning(pid), { timeoutMs: 20_000 });
-
-/** A shell script that runs until it is signalled, and writes its process ID to a file. */
-class Step implements Disposable {
-  readonly file = Deno.makeTempFileSync();
-
-  /** `setUp` runs first, and finds the file in `$0`. */
-  command(setUp = ":"): string {
-    return `sh -c '${setUp}; echo $$ > "$0"; for i in $(seq 600); do sleep 0.05; done' ${this.file} 2> /dev/null`;
-  }
-
-  get text(): string {
-    return Deno.readTextFileSync(this.file);
-  }
-
-  async started(): Promise<number> {
-    await until("the step starts", () => this.text.endsWith("\n"));
-    return parseInt(this.text);
-  }
-
-  [Symbol.dispose](): void {
-    Deno.removeSync(this.file);
-  }
 }
 
 systemTest("a handler that has just exited is not signalled", async () => {
@@ -78,6 +48,18 @@ for (const scope of ["group", "tree"] as const) {
     assertEquals([await ended, step.text], [143, "clean\n"]);
   }, { needs: ["sh", "ps"] });
 
+  systemTest(`a stopped handler's steps end even if they have left its process group (${scope})`, async () => {
+    for (const escape of ESCAPES) {
+      using step = new Step();
+      const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+      const ended = run(["sh", "-c", escape(step.command())], stop.signal, { scope, terminal });
+      const pid = await step.started();
+      stop.abort();
+      await ended;
+      assertEquals([isRunning(pid), terminal.noted], [false, []], escape("STEP"));
+    }
+  }, { needs: ["sh", "ps", "setsid", "timeout"] });
+
   systemTest(`a step that ignores SIGTERM is killed, but not an earlier run's daemon (${scope})`, async () => {
     using daemon = new Step();
     using step = new Step();
@@ -96,17 +78,20 @@ for (const scope of ["group", "tree"] as const) {
   systemTest(`a step that has ended is not waited for, even if nobody reaps it (${scope})`, async () => {
     using parent = new Step();
     const [stop, terminal] = [new AbortController(), new FakeTerminal()];
-    // The step's parent leaves the group, and never reaps.
-    const script = `(sleep 20 & exec setsid sh -c 'echo $$ > "$0"; exec sleep 20' ${parent.file}) & wait`;
-    const ended = run(["sh", "-c", script], stop.signal, { scope, terminal });
+    // The step's parent becomes a daemon, and never reaps.
+    const script =
+      `pid=$( (sleep 20 & exec setsid sleep 20) > /dev/null & echo $!); echo $pid > ${parent.file}; sleep 20`;
+    const ended = run(["sh", "-c", script], stop.signal, { scope, terminal, keepsDaemons: true });
     const pid = await parent.started();
     const children = () => listFromProc().filter(({ parent }) => parent === pid).length;
+    await until("the daemon detaches", () => listFromProc().some(({ session }) => session === pid));
     const before = children();
     stop.abort();
     await ended;
     const after = children();
+    const isSpared = isRunning(pid);
     signalProcess(pid, "SIGKILL");
-    assertEquals([terminal.noted, before, after], [[], 1, 0]);
+    assertEquals([terminal.noted, before, after, isSpared], [[], 1, 0, true]);
   }, { needs: ["sh", "ps", "setsid"] });
 }
 
@@ -171,15 +156,14 @@ for (const scope of ["default", "tree"] as const) {
     for (const wrapper of [[], ["setsid"]]) {
       for (const signal of ["SIGTERM", "SIGKILL"] as const) {
         using step = new Step();
-        // The watch names the handler to its killer after the start, and then closes the input.
-        const script = `cat; ${step.command()}; true`;
+        const script = `timeout 60 ${step.command()}; true`;
         await using watch = startWatcher([...wrapper, "sh", "-c", script], forced.scope);
         const pid = await step.started();
         watch.kill(signal);
         await untilKilled(pid);
       }
     }
-  }, { needs: ["sh", "ps", "pgrep", "setsid"] });
+  }, { needs: ["sh", "ps", "timeout", "setsid"] });
 }
 
 systemTest("without a terminal, a handler is the watch's child and can signal its own group", async () => {

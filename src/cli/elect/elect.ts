@@ -36,6 +36,8 @@ export const elect: Command = command({
     "once TIME": "run a job: hosts that start within this time of each other share one run",
     "job LABEL": "treat commands with this label as one job, if the command line differs between hosts",
     "no-retry": "never run a job twice, even if it fails or its host dies",
+    "timeout TIME": "stop a job that has run this long, with SIGTERM and 10 s later SIGKILL; it counts as failed",
+    "keep-daemons": "never stop the daemons that COMMAND starts, although they outlive the lease",
     "wait TIME":
       "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl, and enough to replace a dead holder; for services: no limit)",
     "ttl TIME":
@@ -53,7 +55,7 @@ export const elect: Command = command({
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos jobs` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",
-    "Exit codes: that of COMMAND, 128 plus the number of the signal that killed it (143 if its lease expired), 124 COMMAND did not start in time, 126 " +
+    "Exit codes: that of COMMAND, 128 plus the number of the signal that killed it (143 if its lease expired), 124 COMMAND did not start in time or reached --timeout, 126 " +
     "it cannot be executed, 127 it was not found. 0 also means that another host ran the job, or that the service was asked to stop.",
   ],
   examples: {
@@ -69,6 +71,14 @@ export const elect: Command = command({
   const onceMs = isJob ? duration("--once", given.once!, 0.001, MAX_ONCE_SECONDS) : 0;
   if (given["no-retry"] && !isJob) throw new UsageError("--no-retry is for jobs: add --once");
   if (given.job !== undefined && !isJob) throw new UsageError("--job is for jobs: add --once");
+  if (given.timeout !== undefined && !isJob) {
+    throw new UsageError("--timeout is for jobs: add --once, or use --wait to limit the wait for the lease");
+  }
+  const timeoutMs = given.timeout === undefined
+    ? Infinity
+    : duration("--timeout", given.timeout, 0.001, MAX_ONCE_SECONDS);
+  // No other host repeats a job that has succeeded, and restarting a daemon may be its purpose.
+  const keepsDaemons = given["keep-daemons"] ? "always" : isJob ? "on-success" : "never";
   const limit = outageLimit(given["max-outage"]);
   if (isJob && "maxOutageMs" in limit) throw new UsageError("--max-outage is for services: for a job, use --wait");
   const ttlMs = given.ttl === undefined
@@ -119,12 +129,12 @@ export const elect: Command = command({
       contender,
       log,
       start: (lease, run) =>
-        new GuardedCommand(program, ttlMs, lease, {
+        new GuardedCommand(program, { ttlMs, timeoutMs, keepsDaemons }, lease, {
           PAXOS_FENCE: String(lease.fence),
           PAXOS_KEY: key ?? "",
           PAXOS_NAME: name,
           ...(run !== null && { PAXOS_RUN: run }),
-        }),
+        }, terminal),
     });
     onStopSignal((signal) => candidacy.interrupt(signal));
     const giveUp = (reason: string) => contender instanceof Service && contender.giveUp(reason) && candidacy.wake();

@@ -2,36 +2,58 @@ import { integerInRange } from "../shared/arguments.ts";
 import { startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";
-import { signalGroup } from "../shared/process_group.ts";
-import type { Terminal } from "../shared/terminal.ts";
+import { Descendants, describeProcesses, markerFor, type Origin } from "../processes/descendants.ts";
+import { OrphanKiller } from "../processes/orphan_killer.ts";
+import { signalGroup } from "../processes/process_group.ts";
+import { adoptOrphans } from "../processes/subreaper.ts";
+import { type CommandLimits, TERMINATE } from "./guarded.ts";
+import { flushNotes, type Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
 import { onStopSignal } from "../shared/signals.ts";
 
 /** Maximum interval between deadline checks. A short TTL shortens it. */
 const MAX_TICK_MS = 250;
+/** How long a command that has reached its time limit may take to end. */
+const TIMEOUT_GRACE_MS = 10_000;
+/** The exit code of timeout(1). */
+const TIMED_OUT = 124;
 
 /**
- * `paxos elect-guard`: runs the command of `paxos elect` in its own process group, and kills the group (itself
- * included) if the parent dies or fails to renew the lease. Otherwise it exits with the command's code. The guard
- * connects to the parent's port, sends the token and its clock reading, and receives deadlines on that clock, one per
- * line.
+ * `paxos elect-guard`: runs the command of `paxos elect` in its own session, and kills all its descendants and then
+ * itself if the parent dies or fails to renew the lease. Otherwise it exits with the command's code, once the
+ * descendants have ended. The guard connects to the parent's port, sends the token and its clock reading, and receives
+ * deadlines on that clock, one per line. After an upgrade the parent may be of an older release, which gives no options.
  */
 export const electGuard: Command = command({
   name: "elect-guard",
   summary: "run the command of `paxos elect`, which starts this by itself",
   parameters: ["TTL_MS", "PORT", "TOKEN", "-- COMMAND..."],
-}, async ({ TTL_MS, PORT, TOKEN, COMMAND }, terminal) => {
-  const guard = new Guard(integerInRange("TTL_MS", TTL_MS, 1, 2 ** 52), terminal);
-  return await guard.run(COMMAND, deadlinesFrom(integerInRange("PORT", PORT, 1, 65_535), TOKEN));
+  options: { "keep-daemons WHEN": "always, on-success or never", "timeout MS": "the command's time limit" },
+}, async ({ TTL_MS, PORT, TOKEN, COMMAND, timeout, "keep-daemons": when }, terminal) => {
+  const limits: CommandLimits = {
+    ttlMs: integerInRange("TTL_MS", TTL_MS, 1, 2 ** 52),
+    timeoutMs: timeout === undefined ? Infinity : integerInRange("--timeout", timeout, 1, 2 ** 52),
+    keepsDaemons: when === "never" || when === "on-success" ? when : "always",
+  };
+  // The command may have filled the pipe of standard error.
+  terminal.unblockNotes?.();
+  // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
+  onStopSignal(() => {}, true);
+  const orders = ordersFrom(integerInRange("PORT", PORT, 1, 65_535), TOKEN);
+  const code = await new Guard(limits, terminal).run(COMMAND, markerFor(TOKEN), orders);
+  await flushNotes();
+  if (code !== null) return code;
+  signalGroup(Deno.pid, "SIGKILL");
+  throw new Error("unreachable: the guard belongs to the process group it killed");
 });
 
-/** Yields the parent's deadlines until it exits or releases the lease. */
-async function* deadlinesFrom(port: number, token: string): AsyncGenerator<number, void, void> {
+/** Yields the parent's lines until it exits or releases the lease. */
+async function* ordersFrom(port: number, token: string): AsyncGenerator<string, void, void> {
   try {
     const parent = await Deno.connect({ hostname: "127.0.0.1", port });
     await parent.write(new TextEncoder().encode(`${token} ${performance.now()}\n`));
-    for await (const line of linesOf(parent.readable)) yield Number(line);
+    yield* linesOf(parent.readable);
   } catch {
     // The parent was killed, or has given up.
   }
@@ -40,48 +62,89 @@ async function* deadlinesFrom(port: number, token: string): AsyncGenerator<numbe
 class Guard {
   readonly #graceMs: number;
   readonly #deadline: Deadline;
-  #stopping = false;
+  /** Why the command was told to stop. */
+  readonly #causes: Set<"lease" | "signal" | "timeout"> = new Set();
+  #killed: Promise<void> | null = null;
 
-  constructor(ttlMs: number, readonly terminal: Terminal) {
-    const { stopMs, killMs } = leaseMs(ttlMs);
+  constructor(readonly limits: CommandLimits, readonly terminal: Terminal) {
+    const { stopMs, killMs } = leaseMs(limits.ttlMs);
     this.#deadline = new Deadline(stopMs);
     this.#graceMs = killMs - stopMs;
-    // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
-    onStopSignal(() => {}, true);
   }
 
-  async run(command: readonly string[], deadlines: AsyncGenerator<number, void, void>): Promise<number> {
-    const first = await deadlines.next();
-    if (!first.done) this.#deadline.extend(first.value);
-    if (this.#deadline.leftMs() <= 0) return this.#killGroup();
-    const child = startCommand(command, { stdin: "inherit", stdout: "inherit", stderr: "inherit" }, this.terminal);
+  /** Returns the exit code, or `null` if the lease ended first. */
+  async run(
+    command: readonly string[],
+    marker: string,
+    orders: AsyncGenerator<string, void, void>,
+  ): Promise<number | null> {
+    const { limits, terminal } = this;
+    const keepsDaemons = limits.keepsDaemons === "always";
+    const reap = keepsDaemons ? null : adoptOrphans();
+    await using killer = new OrphanKiller();
+    await killer.follow({ known: [[Deno.pid, null]], marker, keepsDaemons });
+    const first = await orders.next();
+    if (!first.done) this.#deadline.extend(Number(first.value));
+    if (this.#deadline.leftMs() <= 0) return null;
+    const streams = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
+    const child = startCommand(command, { env: { [marker]: "1" }, ...streams }, terminal);
     if (typeof child === "number") return child;
-    this.#follow(deadlines);
-    this.#watch();
+    const origin: Origin = { known: [[Deno.pid, null], [child.pid, null]], marker, keepsDaemons };
+    killer.follow(origin);
+    using all = new Descendants({ ...origin, killer, terminal, hasLostLease: () => this.#causes.has("lease") });
+    const awaited = new Set([child.pid]);
+    let timeoutAtMs = performance.now() + limits.timeoutMs;
+    this.#follow(orders, all);
+    setInterval(() => {
+      this.#enforce(all, timeoutAtMs);
+      reap?.(awaited);
+    }, Math.min(this.#graceMs / 10, MAX_TICK_MS));
     const { code } = await child.status;
-    return this.#stopping ? this.#killGroup() : code;
+    awaited.clear();
+    timeoutAtMs = Infinity;
+    const result = this.#causes.has("lease") ? null : this.#causes.has("timeout") ? TIMED_OUT : code;
+    if (this.#causes.size > 0 || keepsDaemons) await all.stop();
+    else await this.#cleanUp(all, origin, code === 0 && limits.keepsDaemons === "on-success");
+    return result;
   }
 
-  async #follow(deadlines: AsyncGenerator<number, void, void>): Promise<void> {
-    for await (const atMs of deadlines) this.#deadline.extend(atMs);
-    this.#stop();
+  async #follow(orders: AsyncGenerator<string, void, void>, all: Descendants): Promise<void> {
+    for await (const order of orders) {
+      if (order === TERMINATE) this.#terminate(all, "signal");
+      else this.#deadline.extend(Number(order));
+    }
+    this.#terminate(all, "lease");
   }
 
-  #watch(): void {
-    const leftMs = this.#deadline.leftMs();
-    if (leftMs <= 0) this.#stop();
-    if (leftMs <= -this.#graceMs) this.#killGroup();
-    setTimeout(() => this.#watch(), Math.min(this.#graceMs / 10, MAX_TICK_MS));
+  #enforce(all: Descendants, timeoutAtMs: number): void {
+    const [leftMs, overMs] = [this.#deadline.leftMs(), performance.now() - timeoutAtMs];
+    if (overMs >= 0 && this.#causes.size === 0) {
+      this.terminal.note(`the command has reached its --timeout of ${this.limits.timeoutMs / 1000} s: stopping it`);
+      this.#terminate(all, "timeout");
+    }
+    if (leftMs <= 0) this.#terminate(all, "lease");
+    if (leftMs <= -this.#graceMs || overMs >= TIMEOUT_GRACE_MS) this.#killed ??= all.kill();
   }
 
-  #stop(): void {
-    if (this.#stopping) return;
-    this.#stopping = true;
-    signalGroup(Deno.pid, "SIGTERM");
+  #terminate(all: Descendants, cause: "lease" | "signal" | "timeout"): void {
+    this.#causes.add(cause);
+    all.terminate();
   }
 
-  #killGroup(): never {
-    signalGroup(Deno.pid, "SIGKILL");
-    throw new Error("unreachable: the guard belongs to the process group it killed");
+  /** Stops what a command that exited by itself has left running. Its daemons may be intended, so their fate is reported. */
+  async #cleanUp(all: Descendants, origin: Origin, sparesDaemons: boolean): Promise<void> {
+    const { terminal } = this;
+    if (all.list().length === 0) return;
+    using steps = new Descendants({ ...origin, keepsDaemons: true, terminal });
+    await steps.stop();
+    const daemons = describeProcesses(all.list());
+    if (daemons === "") return;
+    const isSpared = sparesDaemons && this.#causes.size === 0;
+    const fate = isSpared ? "they keep running without the lease" : "stopping them, since another host may start next";
+    terminal.note(
+      `warning: the command has exited and left daemons: ${daemons}; ${fate}. ` +
+        "Run them in the foreground, or add --keep-daemons if they are meant to stay",
+    );
+    if (!isSpared) await all.stop();
   }
 }

@@ -1,16 +1,34 @@
 import { linesOf } from "../shared/lines.ts";
-import { signalGroup } from "../shared/process_group.ts";
+import { Descendants, markerFor } from "../processes/descendants.ts";
+import { signalGroup } from "../processes/process_group.ts";
+import type { Terminal } from "../shared/terminal.ts";
 import { selfCommand } from "../shared/self.ts";
 import type { Lease } from "../../client/leases/election.ts";
 
 /** Variables added to the command's inherited environment. */
 export type CommandEnvironment = Readonly<Record<`PAXOS_${string}`, string>>;
 
+export interface CommandLimits {
+  readonly ttlMs: number;
+  /** How long the command may run; `Infinity` for no limit. */
+  readonly timeoutMs: number;
+  /** When the daemons that it has started may outlive the lease. */
+  readonly keepsDaemons: "always" | "on-success" | "never";
+}
+
+/** The line that tells the guard to stop the command, while the lease is still renewed. */
+export const TERMINATE = "terminate";
+
 /** Runs the command under a guard process. Both processes enforce the lease deadline, in case one dies or hangs. */
 export class GuardedCommand {
-  /** Resolves with the exit code if the command exited on its own or through `signal()`, otherwise with `null`. */
+  /**
+   * Resolves once the command's descendants have ended too: with the exit code if it exited on its own or through
+   * `signal()`, otherwise with `null`.
+   */
   readonly ended: Promise<number | null>;
   readonly #guard: Deno.ChildProcess;
+  /** Includes the guard. */
+  readonly #descendants: Descendants;
   /** Deadlines go over a socket, because the guard's standard input belongs to the command. */
   readonly #listener: Deno.TcpListener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   readonly #token: string = crypto.randomUUID();
@@ -19,13 +37,24 @@ export class GuardedCommand {
   /** This process's monotonic clock minus the guard's. */
   #offsetMs = 0;
   #killTimer: ReturnType<typeof setTimeout> | undefined;
+  #killed: Promise<void> | null = null;
   #wasSignalled = false;
 
-  constructor(command: readonly string[], ttlMs: number, lease: Lease, environment: CommandEnvironment) {
+  constructor(
+    command: readonly string[],
+    { ttlMs, timeoutMs, keepsDaemons }: CommandLimits,
+    lease: Lease,
+    environment: CommandEnvironment,
+    terminal: Terminal,
+  ) {
     const { port } = this.#listener.addr as Deno.NetAddr;
-    const args = ["elect-guard", String(ttlMs), String(port), this.#token, "--", ...command];
-    const self = selfCommand(args, ["--allow-run"]);
-    // Detached: the guard leads a process group, so a signal reaches the command and its children.
+    const options = [
+      `--keep-daemons=${keepsDaemons}`,
+      ...timeoutMs < Infinity ? [`--timeout=${Math.ceil(timeoutMs)}`] : [],
+    ];
+    const args = ["elect-guard", String(ttlMs), String(port), this.#token, ...options, "--", ...command];
+    const self = selfCommand(args, ["--allow-run", "--allow-ffi"]);
+    // Detached: the guard leads a session, so a signal to this process's group leaves it able to stop the command.
     try {
       this.#guard = new Deno.Command(self.command, {
         ...{ args: [...self.args], env: environment, detached: true },
@@ -35,6 +64,13 @@ export class GuardedCommand {
       this.#closeListener();
       throw error;
     }
+    this.#descendants = new Descendants({
+      known: [[this.#guard.pid, null]],
+      marker: markerFor(this.#token),
+      keepsDaemons: keepsDaemons === "always",
+      hasLostLease: () => performance.now() >= this.#lease.stopAtMs,
+      terminal,
+    });
     this.#lease = lease;
     this.#acceptGuard().catch(() => {});
     this.ended = this.#end();
@@ -46,7 +82,7 @@ export class GuardedCommand {
     this.#lease = lease;
     this.#sendDeadline();
     clearTimeout(this.#killTimer);
-    this.#killTimer = setTimeout(() => this.#send("SIGKILL"), Math.max(lease.killAtMs - performance.now(), 0));
+    this.#killTimer = setTimeout(() => this.#kill(), Math.max(lease.killAtMs - performance.now(), 0));
   }
 
   /** Stops the command with SIGTERM, then with SIGKILL at the deadline. */
@@ -56,10 +92,16 @@ export class GuardedCommand {
     this.#closeListener();
   }
 
-  /** Signals the command's whole process group. */
-  signal(signal: Deno.Signal): void {
+  /** Signals the command and its descendants. */
+  signal(signal: "SIGTERM" | "SIGKILL"): void {
     this.#wasSignalled = true;
-    this.#send(signal);
+    if (signal === "SIGKILL") this.#kill();
+    else if (this.#deadlines !== null) this.#send(TERMINATE);
+    else {
+      // The command has not started, and never does without a deadline.
+      signalGroup(this.#guard.pid, signal);
+      this.stop();
+    }
   }
 
   /** Accepts the guard's connection, and measures the offset between the two clocks. */
@@ -67,7 +109,7 @@ export class GuardedCommand {
     for await (const connection of this.#listener) {
       const lines = linesOf(connection.readable)[Symbol.asyncIterator]();
       const [token, guardMs] = ((await lines.next()).value ?? "").split(" ");
-      if (token !== this.#token) {
+      if (token !== this.#token || this.#wasSignalled) {
         connection.close();
         continue;
       }
@@ -81,21 +123,26 @@ export class GuardedCommand {
   }
 
   #sendDeadline(): void {
-    const line = `${this.#lease.stopAtMs - this.#offsetMs}\n`;
-    this.#deadlines?.write(new TextEncoder().encode(line)).catch(() => {});
+    this.#send(String(this.#lease.stopAtMs - this.#offsetMs));
+  }
+
+  #send(line: string): void {
+    this.#deadlines?.write(new TextEncoder().encode(`${line}\n`)).catch(() => {});
   }
 
   async #end(): Promise<number | null> {
+    using _ = this.#descendants;
     const { code, signal } = await this.#guard.status;
-    clearTimeout(this.#killTimer);
     this.stop();
-    // Kill leftover children, and the command itself if only the guard was killed.
-    this.#send("SIGKILL");
+    // A guard that exits has stopped the rest, unless it cannot list processes.
+    if (signal === null) signalGroup(this.#guard.pid, "SIGKILL");
+    else await this.#kill();
+    clearTimeout(this.#killTimer);
     return signal === null || this.#wasSignalled ? code : null;
   }
 
-  #send(signal: Deno.Signal): void {
-    signalGroup(this.#guard.pid, signal);
+  #kill(): Promise<void> {
+    return this.#killed ??= this.#descendants.kill();
   }
 
   #closeListener(): void {

@@ -12,7 +12,7 @@ import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { runHandler } from "../watch/handler.ts";
-import { NO_PROCESS_GROUP, scopeFor } from "../watch/scope.ts";
+import { PROCESS_OPTIONS, scopeFor } from "../watch/scope.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
@@ -27,7 +27,7 @@ export const watch: Command = command({
     prefix: "watch all keys that begin with KEY",
     "from REVISION": "print every change after this revision; 0 begins with the existing keys",
     json: "print one JSON object per change",
-    ...NO_PROCESS_GROUP,
+    ...PROCESS_OPTIONS,
     ...MAX_OUTAGE,
     ...CONFIG,
   },
@@ -77,8 +77,9 @@ export const watch: Command = command({
       PAXOS_INSTANCE: revision === 0 ? "" : String(instanceOf(revision)),
       ...(entries.length === 0 && { PAXOS_DELETED: "1" }),
     };
+    const keepsDaemons = given["keep-daemons"];
     const scope = scopeFor(program, given["no-process-group"]);
-    return await runHandler({ command: program, env, input, signal, terminal, scope });
+    return await runHandler({ command: program, env, input, signal, terminal, scope, keepsDaemons });
   }
 
   const limit = outageLimit(maxOutage);

@@ -1,21 +1,12 @@
 // Runs the command of a watch, and stops it together with its steps: the processes that it has started.
 import { signalChild, startCommand } from "../shared/child.ts";
-import { signalGroup } from "../shared/process_group.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { OrphanKiller } from "./orphan_killer.ts";
-import { listProcesses } from "./process_list.ts";
-import { ProcessTree } from "./process_tree.ts";
+import { Descendants, markerFor, type Origin } from "../processes/descendants.ts";
+import { OrphanKiller } from "../processes/orphan_killer.ts";
 import { type Scope, scopeFor } from "./scope.ts";
 
-/** How long the steps of a stopped handler may outlive it. */
-const GRACE_MS = 5000;
-const POLL_MS = 50;
-
-/** A handler and its steps. Disposing of it leaves them running. */
-interface Processes extends AsyncDisposable {
-  /** Returns whether any of them is left. */
-  signal(signal: Deno.Signal | 0): boolean;
-}
+/** Ctrl+C or a service manager may end the handler this long before this process's listener runs. */
+const SIGNAL_DELAY_MS = 50;
 
 export interface HandlerOptions {
   readonly command: readonly string[];
@@ -26,6 +17,7 @@ export interface HandlerOptions {
   readonly terminal: Terminal;
   readonly graceMs?: number;
   readonly scope?: Scope;
+  readonly keepsDaemons?: boolean;
 }
 
 /**
@@ -33,54 +25,30 @@ export interface HandlerOptions {
  * that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
  */
 export async function runHandler(options: HandlerOptions): Promise<number> {
-  const { command, env, input, signal, terminal, graceMs = GRACE_MS, scope = scopeFor(command) } = options;
+  const { command, input, signal, terminal, graceMs, keepsDaemons = false, scope = scopeFor(command) } = options;
   const streams = { stdin: "piped", stdout: "inherit", stderr: "inherit" } as const;
+  const marker = markerFor(crypto.randomUUID());
   await using killer = scope === "child" ? null : new OrphanKiller();
+  await killer?.follow({ known: [], marker, keepsDaemons });
+  const env = { ...options.env, [marker]: "1" };
   const child = startCommand(command, { env, ...streams, detached: scope === "group" }, terminal);
   if (typeof child === "number") return child;
-  await killer?.follow(child);
-  await using processes = processesOf(child, scope);
-  const stop = () => void processes.signal("SIGTERM");
+  const origin: Origin = { known: [[child.pid, null]], marker, keepsDaemons };
+  await killer?.follow(origin);
+  using descendants = killer && new Descendants({ ...origin, killer, terminal });
+  const stop = () => descendants === null ? void signalChild(child, "SIGTERM") : descendants.terminate();
   signal.addEventListener("abort", stop);
   if (signal.aborted) stop();
   // The command need not read its input.
   new Blob([input]).stream().pipeTo(child.stdin).catch(() => {});
   const { code, signal: fatalSignal } = await child.status;
-  // Ctrl+C or a service manager may end the handler before this process's listener has run.
-  if (code !== 0 && !signal.aborted) await pause();
+  if (code !== 0 && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, SIGNAL_DELAY_MS));
   signal.removeEventListener("abort", stop);
   // The exit code alone could be one of the watch's own.
   if (code !== 0 && !signal.aborted) {
     const how = fatalSignal === null ? "has failed" : `was ended by ${fatalSignal}`;
     terminal.note(`the command ${how}, so the watch ends with its exit code, ${code}`);
   }
-  const untilMs = performance.now() + graceMs;
-  while (signal.aborted && processes.signal(0)) {
-    if (performance.now() >= untilMs) {
-      processes.signal("SIGKILL");
-      terminal.note(`killed what the command had left running: it did not end within ${graceMs / 1000} s of SIGTERM`);
-      break;
-    }
-    await pause();
-  }
+  if (signal.aborted) await descendants?.stop(graceMs);
   return code;
-}
-
-function processesOf(child: Deno.ChildProcess, scope: Scope): Processes {
-  if (scope === "tree") return new ProcessTree(child);
-  if (scope === "child") return { signal: (signal) => signalChild(child, signal), async [Symbol.asyncDispose]() {} };
-  return {
-    signal: (signal) => signalGroup(child.pid, signal) && (signal !== 0 || !hasOnlyZombies(child.pid)),
-    async [Symbol.asyncDispose]() {},
-  };
-}
-
-/** A signal also reaches the steps that have ended, until their new parent reaps them. */
-function hasOnlyZombies(leaderPid: number): boolean {
-  const running = listProcesses();
-  return running.length > 0 && running.every(({ group }) => group !== leaderPid);
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, POLL_MS));
 }

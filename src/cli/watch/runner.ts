@@ -17,6 +17,7 @@ export interface RunnerOptions {
   readonly command: readonly string[];
   /** Whether the command must stay in this process's group. */
   readonly sharesGroup: boolean;
+  readonly keepsDaemons: boolean;
   readonly node: string | undefined;
   readonly key: string | undefined;
   /** Values chosen before this instance do not trigger a run. */
@@ -101,7 +102,7 @@ export class Runner {
   }
 
   async #runWith({ value, instanceNumber }: Version): Promise<number> {
-    const { command, sharesGroup, key, signal, terminal } = this.options;
+    const { command, sharesGroup, keepsDaemons, key, signal, terminal } = this.options;
     const env = {
       PAXOS_KEY: key ?? "",
       PAXOS_INSTANCE: String(instanceNumber ?? ""),
@@ -113,6 +114,7 @@ export class Runner {
       input: value ?? "",
       signal,
       terminal,
+      keepsDaemons,
       scope: scopeFor(command, sharesGroup),
     });
   }

@@ -1,15 +1,12 @@
 // Chooses how the steps of a watch's command are kept track of.
 import { mayCallSetsid } from "./setsid.ts";
 
-export const NO_PROCESS_GROUP = {
+export const PROCESS_OPTIONS = {
+  "keep-daemons": "when COMMAND is stopped, spare the daemons that it has started",
   "no-process-group": "do not give COMMAND its own process group, so that it can call setsid or setpgrp",
 } as const;
 
-/**
- * What a stop reaches: a new process group, the handler's descendants in this process's group, or only the handler. The first two include
- * a group that the handler creates for itself. A step escapes if it leaves these groups or belongs to another user, and from a tree also
- * if it loses its parent between two scans.
- */
+/** `group`: the handler leads a new process group. `tree`: it shares this process's group. `child`: a stop reaches only the handler. */
 export type Scope = "group" | "tree" | "child";
 
 /** Deno gives a child its own group only in a new session, where it could neither prompt on the terminal nor get Ctrl+Z. */

@@ -12,7 +12,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { watchAcrossRecovery } from "./current_value.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
-import { NO_PROCESS_GROUP } from "./scope.ts";
+import { PROCESS_OPTIONS } from "./scope.ts";
 import { warnIfInit } from "../shared/child.ts";
 
 export const watch: Command = command({
@@ -23,7 +23,7 @@ export const watch: Command = command({
     "key KEY": "the key to watch (default: the unnamed value)",
     "from INSTANCE": "start at this instance (default: the next one)",
     json: "print one JSON object per line",
-    ...NO_PROCESS_GROUP,
+    ...PROCESS_OPTIONS,
     ...MAX_OUTAGE,
     ...CONFIG,
   },
@@ -34,8 +34,8 @@ export const watch: Command = command({
     "one COMMAND runs at a time, and always for the newest value. If the value changes several times in the meantime, it runs once more.",
     "COMMAND gets PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value chosen before " +
     "that instance does not start COMMAND. If COMMAND fails, watch exits with its code, so that a service manager can restart it.",
-    "When watch is stopped, COMMAND and the processes that it has started get SIGTERM. Those that outlive COMMAND by 5 s get SIGKILL. " +
-    "A daemon from a finished run stays. On Windows, or on a terminal without `ps` or /proc, only COMMAND is stopped.",
+    "When watch is stopped, COMMAND and all its descendants get SIGTERM, also under `timeout` or `su`. Those that outlive COMMAND by 5 s get SIGKILL. " +
+    "A daemon from a finished run stays. On Windows, only COMMAND is stopped.",
     "Without a terminal, COMMAND leads its own process group, where `setsid` would fork and return at once. So it stays in the watch's group " +
     "if its command line ends with a `setsid` command, or names a script with `exec setsid` or `setsid(`. For other cases, pass --no-process-group.",
   ],
@@ -45,7 +45,8 @@ export const watch: Command = command({
     "paxos watch --key dark-mode -- ./reload": "run ./reload now, and when dark-mode changes",
   },
 }, async (given, terminal) => {
-  const { NODE: node, key, json, COMMAND: program, "no-process-group": sharesGroup } = given;
+  const { NODE: node, key, json, COMMAND: program, "no-process-group": sharesGroup, "keep-daemons": keepsDaemons } =
+    given;
   const from = given.from === undefined ? undefined : integerInRange("--from", given.from, 0, 2 ** 52);
   if (program.length > 0 && json) {
     throw new UsageError("use only one of --json and COMMAND");
@@ -60,7 +61,17 @@ export const watch: Command = command({
     return await withClient(terminal, given.config, async (client, configuration) => {
       using _ = noteOutages(client, terminal, node);
       if (program.length > 0) {
-        const options = { client, command: program, sharesGroup, node, key, from: from ?? 0, signal, terminal };
+        const options = {
+          client,
+          command: program,
+          sharesGroup,
+          keepsDaemons,
+          node,
+          key,
+          from: from ?? 0,
+          signal,
+          terminal,
+        };
         return await new Runner(options).run();
       }
       const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };

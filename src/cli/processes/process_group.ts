@@ -15,3 +15,13 @@ export function signalProcess(pid: number, signal: Deno.Signal | 0): boolean {
 export function signalGroup(leaderPid: number, signal: Deno.Signal | 0): boolean {
   return signalProcess(-leaderPid, signal);
 }
+
+/** Returns whether the process exists, but belongs to a user whom this one may not signal. */
+export function isForbidden(pid: number): boolean {
+  try {
+    Deno.kill(pid, 0);
+    return false;
+  } catch (error) {
+    return error instanceof Deno.errors.PermissionDenied;
+  }
+}

@@ -1,0 +1,67 @@
+// Lists the processes of this host. Other programs do the reading, because Deno opens /proc only with --allow-all.
+
+export interface ListedProcess {
+  readonly pid: number;
+  readonly parent: number;
+  readonly group: number;
+  /** Equals the group where the system does not tell the session. */
+  readonly session: number;
+  /** The start time, in any unit. It tells a process from a later one with the same ID. */
+  readonly started: number;
+  readonly name: string;
+}
+
+const HAS_PROC = Deno.build.os === "linux";
+/** The fields of proc_pid_stat(5). A name may contain any character, but is too short to imitate the numbers after it. */
+const STAT = /^(\d+) \((.{0,64}?)\) (\S) (\d+) (-?\d+) (-?\d+) (?:-?\d+ ){13}(\d+) \d+ (\d+) /gms;
+const PS_ROW = /^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(\w+ \w+ +\d+ [\d:]+ \d+) +(.*)$/gm;
+
+/** Omits zombies, which nobody may ever reap in a container. The list is empty if it cannot be had. */
+export function listProcesses(): ListedProcess[] {
+  return HAS_PROC ? listFromProc() : listFromPs();
+}
+
+export function listFromProc(): ListedProcess[] {
+  return list("cat /proc/[0-9]*/stat", STAT, ([, pid, name, state, parent, group, session, threads, started]) => {
+    // A process whose main thread has exited shows as a zombie while its other threads run.
+    if ("ZX".includes(state!) && Number(threads) <= 1) return null;
+    return { pid: +pid!, parent: +parent!, group: +group!, session: +session!, started: +started!, name: name! };
+  });
+}
+
+export function listFromPs(): ListedProcess[] {
+  const line = "ps -A -o pid= -o ppid= -o pgid= -o stat= -o lstart= -o comm=";
+  return list(line, PS_ROW, ([, pid, parent, group, time, name]) => {
+    return { pid: +pid!, parent: +parent!, group: +group!, session: +group!, started: Date.parse(time!), name: name! };
+  });
+}
+
+/** Returns those of the processes that were started with this environment variable, as far as this user may know. */
+export function havingVariable(name: string, pids: readonly number[]): number[] {
+  if (pids.length === 0) return [];
+  const found = HAS_PROC
+    ? shellOutput('exec grep -lF "$@"', [`${name}=`, ...pids.map((pid) => `/proc/${pid}/environ`)])
+    : shellOutput('ps -Eww -o pid= -o command= -p "$2" | grep -F "$1"', [` ${name}=`, pids.join()]);
+  return [...found.matchAll(/^(?:\/proc\/| *)(\d+)/gm)].map(([, pid]) => Number(pid));
+}
+
+function list(line: string, row: RegExp, parse: (fields: string[]) => ListedProcess | null): ListedProcess[] {
+  const text = shellOutput(`echo $$; exec ${line}`);
+  const listerPid = parseInt(text);
+  const listed = [...text.matchAll(row)].flatMap((fields) => parse(fields) ?? []);
+  // The /proc of another PID namespace would direct signals at the wrong processes.
+  const isValid = listed.some(({ pid, parent }) => pid === listerPid && parent === Deno.pid);
+  return isValid ? listed.filter(({ pid }) => pid !== listerPid) : [];
+}
+
+/** Ignores the exit code, because reading fails if a process ends meanwhile. */
+export function shellOutput(script: string, args: readonly string[] = []): string {
+  // A signal to this process's group must not cut the output short.
+  const setUp = 'trap "" HUP INT TERM; export LC_ALL=C PATH="$PATH:/usr/bin:/bin"';
+  try {
+    const shell = new Deno.Command("/bin/sh", { args: ["-c", `${setUp}; ${script}`, "sh", ...args], stderr: "null" });
+    return new TextDecoder().decode(shell.outputSync().stdout);
+  } catch {
+    return "";
+  }
+}
