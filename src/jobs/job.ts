@@ -1,11 +1,11 @@
 import type { ProposeOutcome } from "../client/client.ts";
-import type { Claim, ClaimRead } from "../client/leases/claim.ts";
-import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
+import { type Claim, type ClaimRead, fingerprintOf } from "../client/leases/claim.ts";
+import { type Contender, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
 import { DISPLACED, Election, type Lease } from "../client/leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
 import { blindTakeoverNotice, futureRunNotice, longWaitNotice, lostRunNotice, otherJobNotice } from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
-import { fingerprintOf, formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
+import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
 import { RunClassifier, type RunStatus } from "./run_classifier.ts";
 
 const SIGTERM = 15;

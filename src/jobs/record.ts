@@ -1,6 +1,4 @@
 // The value stored under a job's key. It is human-readable because `paxos get --all` shows it.
-import { FINGERPRINTS } from "../client/leases/claim.ts";
-import { addText, finish } from "../state/store/digest.ts";
 
 /** A run of a job, as its holder reports it. */
 export interface JobRecord {
@@ -40,14 +38,6 @@ export function parseRecord(value: string): JobRecord | null {
   const dueMs = Date.parse(time ?? "");
   const run = Number.isNaN(dueMs) ? null : { dueMs, token: token! };
   return { state: state as JobRecord["state"], ageMs: Number(seconds) * 1000, name: run ? name! : rest!, run };
-}
-
-/**
- * Hashes what identifies a job, usually its command line. That may hold secrets, so few digits are kept. The token of the run is the
- * salt, so two jobs that collide in one run are told apart in the next.
- */
-export function fingerprintOf(identity: string, token: string): number {
-  return (finish(addText(1, `${token} ${identity}`)) >>> 0) % FINGERPRINTS;
 }
 
 /** Cron starts jobs in the first seconds of a minute. */

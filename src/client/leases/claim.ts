@@ -2,6 +2,7 @@
 //
 // A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are exactly
 // `ELECTION_FLAGS`. So it attaches the key to a key lease that never expires, and whose ID states the ttl.
+import { addText, finish } from "../../state/store/digest.ts";
 import { ELECTION_FLAGS, JOB_FLAGS } from "../../state/store/row.ts";
 import type { GrantStep, KeyAttributes } from "../../state/store/steps.ts";
 import type { GetOutcome } from "../outcomes.ts";
@@ -17,9 +18,17 @@ export interface Claim extends HolderTtl {
 /** A read of an election's key. */
 export type ClaimRead = GetOutcome & { readonly claim?: Claim | undefined };
 
-export const FINGERPRINTS = 100_000;
+const FINGERPRINTS = 100_000;
 const NO_EXIT_CODE = 999;
 const LEASE_ID = /^elect-ttl-(\d{1,8})ms-/;
+
+/**
+ * Hashes what identifies a job, usually its command line. That may hold secrets, so few digits are kept. The token of the run is the
+ * salt, so two jobs that collide in one run are told apart in the next.
+ */
+export function fingerprintOf(identity: string, token: string): number {
+  return (finish(addText(1, `${token} ${identity}`)) >>> 0) % FINGERPRINTS;
+}
 
 export function flagsFor(claim: Claim | undefined): string {
   if (claim?.fingerprint === undefined) return ELECTION_FLAGS;

@@ -1,5 +1,4 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
-import { setBounded } from "../../node/bounded_map.ts";
 import { platform } from "../../platform/platform.ts";
 import { excerptOf, MAX_KEY_UNITS } from "../../state/limits.ts";
 import { isRefusedByMachine } from "../answers.ts";
@@ -162,7 +161,8 @@ export class Term {
     const known = this.silences.get(this.key);
     if (known?.instanceNumber === instanceNumber && known.clusterId === clusterId) return known.sinceMs;
     const sinceMs = performance.now();
-    setBounded(this.silences, this.key, { clusterId, instanceNumber, sinceMs }, MAX_SILENCES);
+    this.silences.set(this.key, { clusterId, instanceNumber, sinceMs });
+    if (this.silences.size > MAX_SILENCES) this.silences.delete(this.silences.keys().next().value!);
     return sinceMs;
   }
 
