@@ -50,3 +50,11 @@ export async function writeBackup(
   await write(`${text}\n}`);
   return count;
 }
+
+/**
+ * Returns the same JSON in ASCII, for standard output. Before version 7.4, PowerShell garbles all other characters in `>`
+ * and pipes. It may be at the other end of ssh or docker, so our own platform does not tell.
+ */
+export function asciiJson(json: string): string {
+  return json.replace(/[\x80-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+}

@@ -8,7 +8,7 @@ import { writeFile } from "./output.ts";
 import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
 import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
 import { TaskProgress } from "./task_progress.ts";
-import { writeBackup } from "../../backup/writer.ts";
+import { asciiJson, writeBackup } from "../../backup/writer.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
@@ -61,7 +61,7 @@ export async function save({ file, prefix, local, config, timeout }: SaveOptions
     if (STANDARD_OUTPUT.includes(file)) {
       await writeBackup(origin, items, (lines) => {
         if (terminal.isInteractive) progress.clear();
-        if (!terminal.print(lines)) throw new ClosedOutput();
+        if (!terminal.print(terminal.isInteractive ? lines : asciiJson(lines))) throw new ClosedOutput();
       });
       return EXIT.done;
     }
