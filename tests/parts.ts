@@ -15,6 +15,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/consul/clients_test.ts",
     "tests/consul/migration_test.ts",
     "tests/long/third_party_test.ts",
+    "tests/long/env_tools_test.ts",
     "tests/long/cron_test.ts",
   ],
   "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts"],

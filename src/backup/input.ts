@@ -1,5 +1,6 @@
 // Reads a file or standard input once, in chunks, so that pipes work too.
 import { Buffer } from "node:buffer";
+import { binaryProblem, SIGNATURE_BYTES } from "./import/binary_formats.ts";
 import { UndecodableText } from "./json_scanner.ts";
 import { encodingOf, lineOf } from "../config/text_file.ts";
 import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
@@ -41,15 +42,21 @@ export function explained<T>(subject: string, advice: string, run: () => T): T {
 }
 
 /** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
-export function* decodeChunks({ source, chunks, size }: Input, onProgress?: OnProgress): Generator<string, void> {
+export function* decodeChunks(
+  { source, chunks, size }: Input,
+  onEncoding: (name: string) => void,
+  onProgress?: OnProgress,
+): Generator<string, void> {
   let done = 0;
   let decoder: TextDecoder | undefined;
   let start: Uint8Array = new Uint8Array();
   const decode = (bytes: Uint8Array, stream: boolean): string => {
-    if (decoder === undefined && bytes[0] === 0x1f && bytes[1] === 0x8b) {
-      throw new ConfigurationError(`${source} is compressed. Pipe it through gunzip, and name the file -.`);
+    if (decoder === undefined) {
+      const problem = binaryProblem(bytes);
+      if (problem !== null) throw new ConfigurationError(`${source} ${problem}`);
+      decoder = new TextDecoder(encodingOf(bytes), { fatal: true });
+      onEncoding(decoder.encoding);
     }
-    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
     try {
       return decoder.decode(bytes, { stream });
     } catch {
@@ -61,7 +68,7 @@ export function* decodeChunks({ source, chunks, size }: Input, onProgress?: OnPr
   for (const chunk of chunks) {
     onProgress?.("reading bytes", done += chunk.length, size);
     if (decoder !== undefined) yield decode(chunk, true);
-    else if ((start = Buffer.concat([start, chunk])).length >= 2) yield decode(start, true);
+    else if ((start = Buffer.concat([start, chunk])).length >= SIGNATURE_BYTES) yield decode(start, true);
   }
   yield decode(decoder === undefined ? start : new Uint8Array(), false);
 }

@@ -36,6 +36,7 @@ export interface Backup extends Items, Disposable {
   /** The path, or another name for messages. */
   readonly source: string;
   readonly origin: Origin;
+  readonly isFromEtcd?: boolean;
   /** Whether the checksum matches, if there is one. */
   readonly isIntact?: boolean | undefined;
 }

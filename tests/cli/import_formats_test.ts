@@ -134,16 +134,10 @@ Deno.test("a .env line that programs read differently is refused with its number
     "A=$secret": "has a $",
     'A="${secret}"': "has a $",
     "A=se#cret": "has a #",
-    "A=“secret”": "use straight quotes",
-    'A="C:\\new\\secret"': "Windows path",
-    'A="\\secret"': "no escape",
     'A="secret\\temp"': "no escape",
-    'A=".\\new\\n-secret"': "Windows path",
-    'A={"a": "secret #c"}': "has a #",
     'A="secret': 'no closing "',
     'A="secret\nB="b"': 'goes on after the " on line 3',
     "A: secret": "is not NAME=VALUE",
-    "OK=secret": "another value on line 1",
   };
   for (const [line, expected] of Object.entries(errors)) {
     const { message } = assertThrows(() => read(`OK=1\r\n${line}`), ConfigurationError, expected) as Error;
@@ -157,7 +151,7 @@ systemTest("a .env file expands earlier names within a limit, and shows all its 
   const copies = Array.from({ length: 20 }, (_, index) => `B${index}=\${A}`);
   assertThrows(() => read([`A=${"x".repeat(1e6)}`, ...copies].join("\n")), ConfigurationError, "expands beyond");
   const earlier: string[] = [];
-  const input = { source: "in", size: null, chunks: [Buffer.from("A=$B\nC=${A}\nD\nE=#")] };
+  const input = { source: "in", size: null, chunks: [Buffer.from("A=$B\nC=${A}\nD d\nE=#")] };
   assertThrows(() => readAs(input, "env", { warn: (text) => earlier.push(text) }), ConfigurationError, "in:4");
   assertEquals(earlier.filter((text) => text.startsWith("error")).map((text) => text.split(" ")[1]), [
     "in:1:",

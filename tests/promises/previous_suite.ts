@@ -39,6 +39,14 @@ export const RENAMED: Readonly<Record<string, string>> = {
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
+    ...[
+      "a .env line that programs read differently is refused with its number, and without its value",
+      "a .env file expands earlier names within a limit, and shows all its errors in one run",
+    ].map((test) => ({
+      file: "tests/cli/import_formats_test.ts",
+      test,
+      reason: "lines that dotenv, python-dotenv and Compose read alike are accepted",
+    })),
     {
       file: "tests/cli/run_test.ts",
       test: "commands.md matches the output of `deno task generate commands`",

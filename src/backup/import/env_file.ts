@@ -1,120 +1,187 @@
-// Reads a .env file. There is no standard, so it refuses what Docker Compose and the dotenv libraries read differently.
-// The parsers of the runtime and of @std guess instead, and skip the lines that they cannot read.
+// Reads a .env file. There is no standard, so it accepts what Node's dotenv, python-dotenv and Docker Compose read alike;
+// tests/long/env_tools_test.ts runs them. The parsers of the runtime and of @std guess, and skip what they cannot read.
+// No message shows a value, because these files hold secrets.
 import type { Collector } from "./collector.ts";
 
 /** The size of a file, and of all its expansions together. */
 export const MAX_ENV_UNITS = 16_000_000;
 
-const ESCAPES: Readonly<Record<string, string>> = {
-  "\\n": "\n",
-  "\\r\\n": "\r\n",
-  '\\"': '"',
-  "\\\\": "\\",
-  "\\$": "$",
-};
-const VARIABLE = /\$\{\w+\}|\$[\w{($]/g;
-const ESCAPE_OR_VARIABLE = new RegExp(String.raw`\\r\\n|\\[^]|${VARIABLE.source}`, "g");
-const QUOTE_IT = "put the value in single quotes to keep it as it is";
+/** Reading ends after this many, because the input is something else. */
+const MAX_ERRORS = 1000;
 
-/** What is wrong with one value. It never shows the value, because these files hold secrets. */
-class BadValue extends Error {}
+// An unbounded name could overflow the stack of the regular expression engine.
+const ASSIGNMENT = /^(?:export[ \t]+)?([\p{L}\p{N}_./-]{1,65536})[ \t]*=/u;
+const BARE_NAME = /^(?:export[ \t]+)?[\p{L}\p{N}_.[\]-]{1,65536}[ \t]*$/u;
+const ESCAPES: Readonly<Record<string, string>> = { "\\n": "\n", "\\r": "\r", '\\"': '"', "\\\\": "\\", "\\$": "$" };
+const VARIABLE = /\$\{\w+\}|\$[A-Za-z_{$]/g;
+const ESCAPE = /\\[^]/g;
+const ESCAPE_OR_VARIABLE = new RegExp(`${ESCAPE.source}|${VARIABLE.source}`, "g");
+const NO_ASSIGNMENT = "this line is not NAME=VALUE: correct it, or make it a comment with #";
+const USE_LITERAL = "add --literal to keep such values as they are written";
 
-export function readEnvFile(text: string, keys: Collector): void {
-  new EnvFile(text.split(/\r\n|\r|\n/), keys).read();
+/** What is wrong with one value. It has a `literal` reading if it is ambiguous rather than malformed. */
+class BadValue {
+  constructor(readonly problem: string, readonly literal?: string) {}
+}
+
+export interface EnvOptions {
+  /** Keeps a value as it is written if it would be expanded, or refused as ambiguous. */
+  readonly literal?: boolean;
+  /** The keys that the file lacks will be deleted, so no line may be left out. */
+  readonly delete?: boolean;
+}
+
+interface Assignment {
+  readonly line: number;
+  value: string;
+  /** It is ambiguous, which does not matter if it is replaced before it is used. */
+  isForgivable?: boolean;
+}
+
+export function readEnvFile(text: string, keys: Collector, options: EnvOptions): void {
+  new EnvFile(text.split(/\r\n|\r|\n/), keys, options).read();
 }
 
 class EnvFile {
   /** The number of lines that were read. */
   #line = 0;
-  readonly #values = new Map<string, string>();
+  readonly #values = new Map<string, Assignment>();
+  /** By line. */
+  readonly #errors = new Map<number, string>();
+  /** What may surprise the author of the current value. */
+  readonly #remarks = new Set<string>();
+  /** The last line where Node's dotenv could close a value in backticks. */
+  readonly #lastBacktick: number;
   #expandedUnits = 0;
 
-  constructor(private readonly lines: readonly string[], private readonly keys: Collector) {}
+  constructor(
+    private readonly lines: readonly string[],
+    private readonly keys: Collector,
+    private readonly options: EnvOptions,
+  ) {
+    this.#lastBacktick = lines.findLastIndex((text) => /`\s*(#|$)/.test(text)) + 1;
+  }
 
   read(): void {
-    while (this.#line < this.lines.length) {
+    let firstSkipped: number | undefined;
+    while (this.#line < this.lines.length && this.#errors.size < MAX_ERRORS) {
       const text = this.lines[this.#line++]!.trimStart();
       if (text === "" || text.startsWith("#")) continue;
-      const line = this.#line;
-      const [start = "", name] = /^(?:export[ \t]+)?([\p{L}\p{N}_./-]+)[ \t]*=/u.exec(text) ?? [];
-      if (name === undefined) {
-        this.keys.reject(line, "this line is not NAME=VALUE: correct it, or make it a comment with #");
-        continue;
-      }
-      const before = this.#expandedUnits;
-      try {
-        const value = this.#value(text.slice(start.length));
-        this.keys.add(line, name, value);
-        this.#values.set(name, value);
-        if (this.#expandedUnits > before) this.keys.warn(line, `\${…} in ${name} is replaced with the earlier value`);
-      } catch (error) {
-        if (!(error instanceof BadValue)) throw error;
-        this.keys.reject(line, `the value of ${name} ${error.message}`);
-        this.#values.set(name, "");
-      }
+      const [start = "", name] = ASSIGNMENT.exec(text) ?? [];
+      if (name !== undefined) this.#assign(name, text.slice(start.length));
+      else if (BARE_NAME.test(text) && !this.options.delete) {
+        firstSkipped ??= this.#line;
+        this.keys.warn(this.#line, "this line is left out, because it has no =");
+      } else this.#errors.set(this.#line, NO_ASSIGNMENT);
     }
+    // Any list of words would pass for an empty .env file.
+    if (firstSkipped !== undefined && this.#values.size === 0) this.#errors.set(firstSkipped, NO_ASSIGNMENT);
+    for (const [line, problem] of this.#errors) this.keys.reject(line, problem);
+    for (const [name, { line, value }] of this.#values) this.keys.add(line, name, value);
+  }
+
+  #assign(name: string, written: string): void {
+    const [line, earlier] = [this.#line, this.#values.get(name)];
+    const next: Assignment = { line, value: "" };
+    this.#remarks.clear();
+    try {
+      next.value = this.#value(written);
+    } catch (error) {
+      if (!(error instanceof BadValue)) throw error;
+      const { problem, literal } = error;
+      next.isForgivable = literal !== undefined;
+      if (literal !== undefined && this.options.literal) next.value = literal;
+      else this.#errors.set(line, `the value of ${name} ${problem}${next.isForgivable ? `, or ${USE_LITERAL}` : ""}`);
+    }
+    if (earlier?.isForgivable) this.#errors.delete(earlier.line);
+    if (earlier && earlier.value !== next.value) this.#remarks.add(`replaces that of line ${earlier.line}`);
+    for (const remark of this.#remarks) this.keys.warn(line, `the value of ${name} ${remark}`);
+    this.#values.set(name, next);
   }
 
   #value(written: string): string {
     const [quote] = written.trimStart();
-    if (quote !== '"' && quote !== "'") return unquoted(written).replace(VARIABLE, (found) => this.#expand(found));
-    const content = this.#quoted(written.trimStart().slice(1), quote);
-    if (quote === "'") return content;
-    if (/^([A-Za-z]:|\.\.?|%\w+%)\\[^\\]/.test(content)) {
-      fail(`is a Windows path, whose \\ would be an escape: ${QUOTE_IT}`);
+    const isQuoted = quote === '"' || quote === "'";
+    const text = isQuoted ? this.#quoted(written.trimStart().slice(1), quote) : this.#unquoted(written);
+    if (quote === "'") {
+      if (!text.includes("'")) return text;
+      throw new BadValue("has a \\' that is no escape in some programs: use double quotes", text);
     }
-    return content.replace(
+    if (!this.options.literal && /(?<!\\)\$\(/.test(text)) {
+      this.#remarks.add("keeps its $(…), which only a shell would run");
+    }
+    if (!isQuoted) return text.replace(VARIABLE, (found) => this.#expand(found, text));
+    const escapes = Array.from(text.matchAll(ESCAPE), ([found]) => found[1]).join("");
+    // Beside a backslash that stands for itself, as in "\\server\share", a pair may be meant as two.
+    if (/[abftv0']/.test(escapes) || (/[^nr"\\$]/.test(escapes) && /["\\$]/.test(escapes))) {
+      throw new BadValue("has a \\ that is no escape in some programs: use single quotes", text);
+    }
+    if (/^([A-Za-z]:|\.\.?|%\w+%)\\[^\\]/.test(text) && /[nr"\\$]/.test(escapes)) {
+      if (this.options.literal) return text;
+      this.#remarks.add(`looks like a Windows path, but has an escape such as \\n: ${USE_LITERAL}`);
+    }
+    return text.replace(
       ESCAPE_OR_VARIABLE,
-      (found) =>
-        found[0] === "$" ? this.#expand(found) : ESCAPES[found] ?? fail(`has a \\ that is no escape: ${QUOTE_IT}`),
+      (found) => found[0] === "$" ? this.#expand(found, text) : ESCAPES[found] ?? found,
     );
+  }
+
+  #unquoted(written: string): string {
+    const [start, comment] = written.split(/[ \t]#/, 2);
+    const text = start!.trim();
+    if (comment !== undefined && ['"', "'"].some((quote) => text.split(quote).length % 2 === 0)) {
+      this.#remarks.add("ends at a # after an open quote: if that is no comment, quote the whole value");
+    }
+    if (/^[“”„‘’«]/.test(text)) this.#remarks.add(`keeps its ${text[0]}: to quote it, use straight quotes (' or ")`);
+    if (/\s\\$/.test(text)) this.#remarks.add("keeps its last \\, which only in a shell continues the line");
+    if (text[0] === "`" && this.#line <= this.#lastBacktick) {
+      throw new BadValue("begins with `, which some programs take for a quote: use ' instead", text);
+    }
+    if (text.includes("#")) throw new BadValue("has a #, which some programs take for a comment: quote it", text);
+    return text;
   }
 
   /** Reads on to the closing quote. */
   #quoted(first: string, quote: string): string {
-    const parts = [first];
+    const [line, parts] = [this.#line, [first]];
     let end: number;
-    while ((end = closingQuote(parts.at(-1)!, quote)) === -1) {
-      parts.push(this.lines[this.#line++] ?? fail(`has no closing ${quote}: add it`));
+    while ((end = closingQuote(parts.at(-1)!, quote)) === -1 && this.#line < this.lines.length) {
+      parts.push(this.lines[this.#line++]!);
     }
     const last = parts.pop()!;
-    if (!/^(\s*$|\s+#)/.test(last.slice(end + 1))) {
-      fail(`goes on after the ${quote} on line ${this.#line}: close each quote, and write \\" within double quotes`);
+    if (end !== -1 && /^\s*($|#)/.test(last.slice(end + 1))) {
+      return [...parts, last.slice(0, end)].join("\n");
     }
-    return [...parts, last.slice(0, end)].join("\n");
+    const problem = end === -1
+      ? `has no closing ${quote}: add it`
+      : `goes on after the ${quote} on line ${this.#line}: close each quote, and write \\" within double quotes`;
+    if (!first.trimEnd().endsWith(quote)) throw new BadValue(problem);
+    // Such as "C:\dir\" or "{"a": 1}". Going back stays linear, because the search ends at the next opening quote.
+    this.#line = line;
+    throw new BadValue(problem, first.trimEnd().slice(0, -1));
   }
 
   /** The importing shell's environment is not the application's, so only the file counts. */
-  #expand(variable: string): string {
-    const value = variable.endsWith("}") ? this.#values.get(variable.slice(2, -1)) : undefined;
-    if (value === undefined) {
-      fail(`has a $ that is no \${NAME} of an earlier line: write out the result, or ${QUOTE_IT}`);
+  #expand(variable: string, within: string): string {
+    const earlier = variable.endsWith("}") ? this.#values.get(variable.slice(2, -1)) : undefined;
+    if (earlier === undefined || this.options.literal) {
+      throw new BadValue("has a $ that only some programs expand: write out the result", within);
     }
-    this.#expandedUnits += value.length + 1;
-    return this.#expandedUnits <= MAX_ENV_UNITS
-      ? value
-      : fail(`expands beyond ${MAX_ENV_UNITS} characters: shorten it`);
+    earlier.isForgivable = false;
+    this.#expandedUnits += earlier.value.length + 1;
+    if (this.#expandedUnits > MAX_ENV_UNITS) {
+      throw new BadValue(`expands beyond ${MAX_ENV_UNITS} characters: shorten it`);
+    }
+    this.#remarks.add(`has its \${…} replaced with the earlier value: ${USE_LITERAL}`);
+    return earlier.value;
   }
-}
-
-function fail(problem: string): never {
-  throw new BadValue(problem);
 }
 
 function closingQuote(text: string, quote: string): number {
   for (let at = 0; at < text.length; at++) {
     if (text[at] === quote) return at;
-    if (text[at] === "\\" && quote === '"') at++;
+    // In single quotes, a backslash may end the value, as in 'C:\dir\'.
+    if (text[at] === "\\" && (quote === '"' || /^(\\|'(?!\s*$|\s+#))/.test(text.slice(at + 1)))) at++;
   }
   return -1;
-}
-
-function unquoted(written: string): string {
-  const [start, comment] = written.split(/[ \t]#/, 2);
-  const value = start!.trim();
-  if (/^[`“”„‘’«]/.test(value)) fail(`begins with ${value[0]}: use straight quotes (' or ")`);
-  const isCutInQuotes = comment !== undefined && ['"', "'"].some((quote) => value.split(quote).length % 2 === 0);
-  if (value.includes("#") || isCutInQuotes) fail(`has a #, which some programs take for a comment: ${QUOTE_IT}`);
-  if (/\s\\$/.test(value)) fail(`continues on the next line in a shell only: ${QUOTE_IT}`);
-  return value;
 }

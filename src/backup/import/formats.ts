@@ -6,8 +6,9 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { decodeChunks, type Input } from "../input.ts";
 import type { Backup, ReadOptions } from "../item.ts";
 import { FIELDS, readBackup } from "../reader.ts";
+import { looksGarbled, MAY_BE_GARBLED } from "./code_pages.ts";
 import { Collector } from "./collector.ts";
-import { MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
+import { type EnvOptions, MAX_ENV_UNITS, readEnvFile } from "./env_file.ts";
 import { readConsul, readEtcd } from "./exports.ts";
 import { readNestedJson } from "./nested_json.ts";
 
@@ -21,22 +22,34 @@ export type Recognizer = (head: string, source: string) => Format;
 const HEAD_UNITS = 65_536;
 
 /** Reads and checks the whole input. Throws a `ConfigurationError` if it is invalid. */
-export function readAs(input: Input, expected: Format | Recognizer, options: ReadOptions): Backup {
+export function readAs(
+  input: Input,
+  expected: Format | Recognizer,
+  options: ReadOptions,
+  env: EnvOptions = {},
+): Backup {
   const { source } = input;
-  const rest = decodeChunks(input, options.onProgress);
+  let mayBeGarbled = false;
+  const rest = decodeChunks(input, (encoding) => mayBeGarbled = encoding === "utf-16le", options.onProgress);
   using _ = { [Symbol.dispose]: () => void rest.return() };
-  const head = extend("", rest, HEAD_UNITS, source);
+  const head = extend(rest, HEAD_UNITS, source);
   if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
   const isGuess = typeof expected !== "string";
   const format = isGuess ? expected(head, source) : expected;
   function* chunks(): Generator<string, void> {
-    yield head;
-    yield* rest;
+    for (let chunk: string | void = head; chunk !== undefined; chunk = rest.next().value) {
+      // Consul's keys are repaired. Other text may have been typed as it is.
+      if (mayBeGarbled && format !== "consul" && looksGarbled(chunk)) {
+        options.warn(`warning: ${source}: ${MAY_BE_GARBLED}`);
+        mayBeGarbled = false;
+      }
+      yield chunk;
+    }
   }
   const scanner = new JsonScanner(chunks(), source);
   if (format === "paxos") return readBackup(scanner, options);
-  return Collector.collect(source, options, (keys) => {
-    if (format === "consul") return readConsul(scanner, keys, isGuess);
+  const contents = Collector.collect(source, options, (keys) => {
+    if (format === "consul") return readConsul(scanner, keys, { isGuess, mayBeGarbled });
     if (format === "etcd") return readEtcd(scanner, keys);
     if (format === "json") {
       const outline = new Outline();
@@ -45,10 +58,11 @@ export function readAs(input: Input, expected: Format | Recognizer, options: Rea
       if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
       return;
     }
-    const text = extend(head, rest, MAX_ENV_UNITS, source);
+    const text = extend(chunks(), MAX_ENV_UNITS, source);
     if (text.length > MAX_ENV_UNITS) keys.refuse(0, `a .env file may have ${MAX_ENV_UNITS} characters: split it`);
-    readEnvFile(text, keys);
+    readEnvFile(text, keys, env);
   });
+  return { ...contents, isFromEtcd: format === "etcd" };
 }
 
 /** Recognizes what a store has exported. Any other input is read as a backup, so that a damaged one is refused. */
@@ -85,8 +99,9 @@ function ambiguous(source: string, format: Format): ConfigurationError {
   );
 }
 
-/** Appends chunks until the text is longer than `units`. */
-function extend(text: string, chunks: Iterator<string>, units: number, source: string): string {
+/** Joins chunks until the text is longer than `units`. */
+function extend(chunks: Iterator<string>, units: number, source: string): string {
+  let text = "";
   try {
     for (let next; text.length <= units && !(next = chunks.next()).done;) text += next.value;
     return text;

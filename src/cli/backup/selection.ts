@@ -33,6 +33,7 @@ export function renamed(key: string, { strip, add }: Selection): string {
 
 export function selectItems(file: Backup, selection: Selection, { warn }: ReadOptions): Items {
   const { only, strip, add } = selection;
+  if (file.isFromEtcd && strip + add === "") warnOfSlashes(file, only, warn);
   if (only + add === "") return file;
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
   let [count, others, example] = [0, 0, ""];
@@ -49,4 +50,14 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   }
   const rename = (item: Item): Item => ({ ...item, key: renamed(item.key, selection) });
   return { count, items: () => Iterator.from(file.items()).filter(isSelected).map(rename) };
+}
+
+/** etcd's keys usually begin with a slash, which Consul's clients remove from the keys that they ask for. */
+function warnOfSlashes(file: Items, only: string, warn: ReadOptions["warn"]): void {
+  const found = Iterator.from(file.items()).find(({ key }) => key.startsWith("/") && key.startsWith(only));
+  if (found === undefined) return;
+  warn(
+    `warning: Consul's clients cannot see keys that begin with a slash, such as ${found.key}: ` +
+      "to load those without it, add --strip-prefix /",
+  );
 }

@@ -6,6 +6,7 @@ import type { Backup, ReadOptions } from "../../backup/item.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "../backup/load_command.ts";
 import { Collector } from "../../backup/import/collector.ts";
 import { isDirectory, readDirectory } from "../../backup/import/directory.ts";
+import type { EnvOptions } from "../../backup/import/env_file.ts";
 import { anyFormat, FORMATS, readAs } from "../../backup/import/formats.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command } from "../shared/command.ts";
@@ -20,11 +21,12 @@ export const kvImport: Command = command({
     "prefix PREFIX": "put this before every key, such as app/",
     "strip-prefix OLD": "take only the keys that begin with this, and remove it first",
     "format NAME": `${FORMATS.join(", ")} (default: recognize it)`,
+    literal: "keep .env values that programs read differently, such as $VAR, as written",
     delete: "also delete the keys under PREFIX that FILE lacks",
     ...LOAD_OPTIONS,
   },
   help: [
-    "FILE (`-` for standard input) is the output of `paxos kv export`, `consul kv export` or `etcdctl get --prefix '' -w json`, " +
+    'FILE (`-` for standard input) is the output of `paxos kv export`, `consul kv export` or `etcdctl get --prefix "" -w json`, ' +
     "nested JSON, a .env file, or a directory whose files are the values. It checks everything first, and then writes as " +
     "`paxos restore` does.",
     LOAD_EXIT_CODES,
@@ -44,7 +46,7 @@ export const kvImport: Command = command({
     if (given.delete) throw new UsageError(`${problem}, so --delete could reach other keys: use --prefix ${prefix}/`);
     load.warn(`warning: ${problem}: did you mean ${prefix}/?`);
   }
-  using contents = await read(given.FILE, given.format, terminal, load);
+  using contents = await read(given.FILE, given.format, terminal, load, given);
   if (prefix !== "" && strip === "") refuseDoubling(contents, prefix);
   const selection = { only: strip, strip, add: prefix };
   const source = selectItems(contents, selection, load);
@@ -64,7 +66,13 @@ export const kvImport: Command = command({
   return await load.run({ subject: contents.source, verb: "imported", source, deletion });
 });
 
-async function read(file: string, name: string | undefined, terminal: Terminal, options: ReadOptions): Promise<Backup> {
+async function read(
+  file: string,
+  name: string | undefined,
+  terminal: Terminal,
+  options: ReadOptions,
+  env: EnvOptions,
+): Promise<Backup> {
   const format = FORMATS.find((known) => known === name);
   if (format !== name) throw new UsageError(`--format is ${JSON.stringify(name)}: use one of ${FORMATS.join(", ")}`);
   if (!STANDARD_INPUT.includes(file) && isDirectory(file)) {
@@ -72,7 +80,7 @@ async function read(file: string, name: string | undefined, terminal: Terminal, 
     return Collector.collect(file, options, (keys) => readDirectory(file, keys, options.onProgress));
   }
   const input = await inputOf(terminal, file, "the input", "Name a file or a directory");
-  return readAs(input, format ?? anyFormat, options);
+  return readAs(input, format ?? anyFormat, options, env);
 }
 
 function refuseDoubling(contents: Backup, prefix: string): void {
