@@ -28,7 +28,7 @@ export const jobs: Command = command({
     "or has a long --ttl on release 0.4 or older. Those releases record no exit code, and a service is listed only from release 0.4 and protocol version 3 on.",
     "Exit code 1 means that there are none.",
   ],
-  examples: { "paxos jobs cron/ --json": "the jobs whose --key begins with cron/" },
+  examples: { "paxos jobs cron/ --json": "the jobs whose key begins with cron/" },
 }, (given, terminal) => {
   const { PREFIX: prefix = "", json } = given;
   const waitMs = duration("--wait", given.wait ?? "5", 0, MAX_WAIT_SECONDS);
