@@ -4,6 +4,7 @@
 // - `values`: all other text values.
 // - `binary`: the values that are not UTF-8, in base64. Omitted if there are none.
 // - `flags`: the flags that are not 0, in decimal. Omitted if there are none.
+import { Buffer } from "node:buffer";
 import { type Item, type Origin, TEXT_ATTRIBUTES } from "./item.ts";
 import { type ContentAttributes, pickContent } from "../state/store/row.ts";
 
@@ -56,5 +57,18 @@ export async function writeBackup(
  * and pipes. It may be at the other end of ssh or docker, so our own platform does not tell.
  */
 export function asciiJson(json: string): string {
-  return json.replace(/[\x80-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  if (!/[\x80-\uffff]/.test(json)) return json;
+  // A replacement function for each character would take most of an export's time.
+  const bytes = Buffer.allocUnsafe(6 * json.length);
+  let end = 0;
+  for (let at = 0; at < json.length; at++) {
+    const unit = json.charCodeAt(at);
+    if (unit < 0x80) bytes[end++] = unit;
+    else {
+      bytes[end++] = 0x5c; // \
+      bytes[end++] = 0x75; // u
+      for (let shift = 12; shift >= 0; shift -= 4) bytes[end++] = "0123456789abcdef".charCodeAt((unit >> shift) & 15);
+    }
+  }
+  return bytes.toString("utf8", 0, end);
 }
