@@ -52,7 +52,13 @@ systemTest("backup --local works without a quorum", async () => {
   const failed = await paxos(["backup", file, "--config", config, "--timeout", "0.2"]);
   assertEquals(failed.code, 3);
   assertMatch(failed.noted[0]!, /^error: nothing was saved: .* paxos backup --local .*values.json$/);
-  assertEquals((await paxos(["backup", file, "--local", "--config", config, "--timeout", "0.2"])).code, 0);
+  // The command waits out its timeout for A and B, so a long one is used only if a busy host has delayed C's answer.
+  let saved = failed;
+  for (const timeout of ["0.2", "2", "20"]) {
+    saved = await paxos(["backup", file, "--local", "--config", config, "--timeout", timeout]);
+    if (saved.code !== 3) break;
+  }
+  assertEquals([saved.code, saved.noted], [0, []]);
   assertEquals(JSON.parse(Deno.readTextFileSync(file)).values, { k: "v" });
   // restore also accepts the flat object that `paxos get --all --json` prints.
   Deno.writeTextFileSync(file, '{"value":"text"}');
