@@ -36,7 +36,10 @@ export interface Backup extends Items, Disposable {
   /** The path, or another name for messages. */
   readonly source: string;
   readonly origin: Origin;
-  readonly isFromEtcd?: boolean;
+  /** The other store whose export this is. */
+  readonly peer?: "consul" | "etcd";
+  /** Whether a warning has said that keys are garbled, or that text was cut off. */
+  readonly hasLostText?: boolean;
   /** Whether the checksum matches, if there is one. */
   readonly isIntact?: boolean | undefined;
 }

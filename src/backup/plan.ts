@@ -1,4 +1,5 @@
 // Compares items with the store, before anything is written.
+import { crc32 } from "node:zlib";
 import type { CallOptions, PaxosClient } from "../client/client.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import {
@@ -13,7 +14,7 @@ import {
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
-import { KeyLookup, ReadError, readPage, statusOf, type StoredItem, type StorePage } from "./store_contents.ts";
+import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../state/store/row.ts";
 import { REFUSALS } from "../state/refusals.ts";
 
@@ -46,7 +47,7 @@ export class Plan implements Disposable {
   /** One for each item of the source, in their order. */
   readonly #actions: Action[] = [];
   readonly #revisions: number[] = [];
-  readonly #others = new Spool<readonly [key: string, action: Action, revision: number]>();
+  readonly #others = new Spool<readonly [key: string, action: Action, revision: number, fingerprint: number]>();
 
   constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
 
@@ -54,12 +55,12 @@ export class Plan implements Disposable {
     return WRITES.reduce((sum, action) => sum + this.counts[action], 0);
   }
 
-  /** Call this for each item of the source, and then for other keys. */
-  add([action, item, revision]: Change): void {
+  /** Call this for each item of the source, and then for other keys with their stored values. */
+  add([action, item, revision]: Change, stored = ""): void {
     if (this.#actions.length < this.source.count) {
       this.#revisions.push(revision ?? 0);
       this.#actions.push(action);
-    } else this.#others.add([item.key, action, revision ?? 0]);
+    } else this.#others.add([item.key, action, revision ?? 0, fingerprintOf(stored)]);
     this.counts[action]++;
     if (WRITES.includes(action)) this.bytes += stepBytes(item);
   }
@@ -78,10 +79,17 @@ export class Plan implements Disposable {
     }
   }
 
+  *deleted(): Generator<readonly [key: string, fingerprint: number], void> {
+    for (const [key, action, , fingerprint] of this.#others) if (action === "delete") yield [key, fingerprint];
+  }
+
   [Symbol.dispose](): void {
     this.#others[Symbol.dispose]();
   }
 }
+
+/** Stands for a value in comparisons, so that deleted values need no room. */
+export const fingerprintOf: (value: string) => number = crc32;
 
 /** A custom state machine may accept writes although it cannot list its keys. */
 const UNLISTED: StorePage = { items: [], more: false, instance: 0, node: "", hasTransactions: false };
@@ -99,7 +107,7 @@ export async function planWrites(
     }
     throw error;
   });
-  const usage = (await statusOf(client, first, options))?.usage;
+  const usage = await usageOf(client, first, options);
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let [bytes, done] = [before.bytes, 0];
   using owned = new DisposableStack();
@@ -120,7 +128,7 @@ export async function planWrites(
   } else if (deletePrefix !== undefined) {
     for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
       const action = actionForMissing(old);
-      plan.add([action, { key: old.key, value: "" }, old.revision]);
+      plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
       if (action === "delete") bytes -= sizeOf(old);
     }
   }

@@ -43,15 +43,14 @@ export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptio
   document.scan(scanner);
   const origin = document.checkFields(warn);
   let count = 0;
-  const checked = document.items(warn).map((item) => {
+  for (const item of document.items(warn)) {
     const problem = pickContent(item) ? steps([{ op: "set", ...item }]) : null;
     if (problem !== null) document.refuseKey(item.key, problem.replace("[0].", "its "));
     count++;
     onProgress?.("checking", count, document.size);
-    return item;
-  });
-  const checksum = checksumOf(origin, checked);
-  const isIntact = origin.backup_checksum === undefined ? undefined : origin.backup_checksum === checksum;
+  }
+  const { backup_checksum: saved } = origin;
+  const isIntact = saved === undefined ? undefined : saved === checksumOf(origin, document.items());
   if (isIntact === false) warn(`warning: ${source} ${CHANGED}`);
   const kept = owned.move();
   return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };

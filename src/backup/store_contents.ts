@@ -1,7 +1,8 @@
 // Reads the store of a cluster of any release, for backups and for loading them.
 import { Buffer } from "node:buffer";
-import type { CallOptions, GetOutcome, PaxosClient, StatusResult } from "../client/client.ts";
+import type { CallOptions, GetOutcome, PaxosClient } from "../client/client.ts";
 import type { KvEntry } from "../client/kv/types.ts";
+import type { StoreUsage } from "../protocol/status_reports.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import type { Item } from "./item.ts";
@@ -78,18 +79,18 @@ async function readTexts(client: PaxosClient, prefix: string, options: PageOptio
   return { items, more: false, instance, node: named.node, hasTransactions: false };
 }
 
-/** Returns the status of the node from which a page came; `undefined` if its release has no transactions. */
-export async function statusOf(
+/** Returns the size and limits of the store from which a page came; `undefined` if its release has no transactions. */
+export async function usageOf(
   client: PaxosClient,
   { node, hasTransactions }: StorePage,
   options: CallOptions,
-): Promise<StatusResult | undefined> {
+): Promise<StoreUsage | undefined> {
   if (!hasTransactions) return undefined;
   // If the node has stopped or paused, a read outlasts that and finds one that answers.
   const status = await client.status(node, options) ??
     await client.status(node = orThrow(await client.kv.get("", { ...options, keysOnly: true })).node, options);
   if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
-  return status;
+  return status.usage;
 }
 
 /** Looks up keys in ascending order, and skips the pages between them. */

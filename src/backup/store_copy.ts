@@ -17,17 +17,15 @@ import {
   type PageOptions,
   ReadError,
   readPage,
-  statusOf,
   type StoredItem,
   type StorePage,
+  usageOf,
 } from "./store_contents.ts";
 import { pickContent } from "../state/store/row.ts";
 
 /** The lasting keys of a store. They can be read repeatedly until the copy is disposed. */
 export interface StoreCopy extends Disposable {
   readonly origin: Origin;
-  /** Whether the cluster can still go back to release 0.3, which refuses a backup with unknown fields. */
-  readonly isBeforeVersion4: boolean;
   /** The node that sent the last page. */
   readonly node: string;
   /** At least the number of items. */
@@ -93,7 +91,7 @@ class Copier {
     let page = await read();
     const { clusterId } = client;
     const cursor = new ChangeCursor(client, { key: prefix, prefix: true }, revisionAt(page.instance) - 1);
-    const { usage, rules } = await statusOf(client, page, options) ?? {};
+    const usage = await usageOf(client, page, options);
     const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
     for (let keys = 0, previous = page;; page = await read(previous.items.at(-1)!.key)) {
@@ -116,7 +114,6 @@ class Copier {
         instance: page.instance,
         ...(prefix !== "" ? { prefix } : quota !== DEFAULT_QUOTA_BYTES && { quota }),
       },
-      isBeforeVersion4: (rules?.version ?? 0) < 4,
       node: page.node,
       size: this.#size,
       *items() {

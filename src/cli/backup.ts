@@ -1,4 +1,4 @@
-import { save } from "./backup/save_command.ts";
+import { CHECKSUM, save } from "./backup/save_command.ts";
 import { TASK_TIMEOUT } from "./shared/cluster.ts";
 import { type Command, command, CONFIG } from "./shared/command.ts";
 
@@ -8,6 +8,7 @@ export const backup: Command = command({
   parameters: ["FILE"],
   options: {
     local: "save the newest local copy of any node; works without a quorum",
+    ...CHECKSUM,
     ...TASK_TIMEOUT,
     ...CONFIG,
   },

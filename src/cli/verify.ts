@@ -1,4 +1,3 @@
-import { hasLostPrefix } from "../backup/checksum.ts";
 import { exportFormat, readAs } from "../backup/import/formats.ts";
 import { type Backup, quotaFor } from "../backup/item.ts";
 import { sizeOf } from "../backup/plan.ts";
@@ -16,26 +15,39 @@ export const verify: Command = command({
   summary: "check a backup, without a cluster",
   parameters: ["FILE"],
   help: [
-    "Reads FILE (`-` for standard input) as `paxos restore` does, compares its checksum, and says what it holds. It needs " +
+    "Reads FILE (`-` for standard input) as `paxos restore` does, compares its checksum if it has one, and says what it holds. It needs " +
     "no configuration. Above 4 MB, it needs room for all values in $TMPDIR.",
-    "Exit codes: 0 intact, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable or invalid, 3 valid, but without a checksum.",
+    "Exit codes: 0 valid, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable, invalid or no backup.",
   ],
   examples: { "paxos verify values.json": "before you delete an older backup" },
 }, async ({ FILE: file }, terminal) => {
   using progress = new TaskProgress();
-  const warn = progress.around((text) => terminal.note(escapeForTerminal(text)));
+  let hasWarned = false;
+  const warn = progress.around((text) => {
+    hasWarned = true;
+    terminal.note(escapeForTerminal(text));
+  });
   const print = progress.around((text) => terminal.print(escapeForTerminal(text)));
-  const input = await inputOf(terminal, file, "the backup", "Name a file that `paxos backup` wrote");
+  const advice = "Name a file that `paxos backup` wrote";
+  const input = await inputOf(terminal, file, "the backup", advice);
   using backup = readAs(input, exportFormat, { warn, onProgress: progress.report });
+  const { peer, origin: { cluster, instance, prefix } } = backup;
+  if (peer ? backup.count === 0 : cluster === undefined || instance === undefined) {
+    const lacking = peer ? "keys" : '"cluster", "instance" or "values"';
+    throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
+  }
   const bytes = measure(backup);
-  const [code, verdict] = backup.isIntact === undefined
-    ? [EXIT.unknown, "is valid, but has no checksum: a changed value or a missing key would go unnoticed"]
-    : backup.isIntact
+  // No release writes what the reader warns of, such as a checksum with a damaged name.
+  const isDamaged = peer ? backup.hasLostText : hasWarned;
+  const [code, verdict] = backup.isIntact
     ? [EXIT.done, "is intact: its checksum matches"]
+    : !isDamaged
+    ? [EXIT.done, "is valid, but without backup --checksum, a changed value or a missing key goes unnoticed"]
     : [EXIT.no, "has changed since it was saved, although it can still be restored"];
   print(`${backup.source} ${verdict}`);
   print(`holds: ${counted(backup.count, "value")}, ${bytes} bytes in a store`);
-  print(`from: ${originOf(backup)}`);
+  const part = prefix ? `the prefix ${prefix}` : "the whole store";
+  print(`from: ${peer ?? `${part} of cluster ${cluster} at instance ${instance}`}`);
   if (bytes > DEFAULT_QUOTA_BYTES) print(`needs: more than the default quota, such as ${quotaFor(bytes) / 1e6} MB`);
   print("checked: the syntax to the end of the file, every key and value, and the limits of any store");
   print(
@@ -55,14 +67,4 @@ function measure(backup: Backup): number {
   if (bytes > MAX_QUOTA_BYTES) problem ??= REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES);
   if (problem !== null) throw new ConfigurationError(`No cluster can restore all of ${backup.source}: ${problem}.`);
   return bytes;
-}
-
-function originOf({ origin }: Backup): string {
-  const { cluster, instance, prefix } = origin;
-  const isWhole = instance !== undefined && !hasLostPrefix(origin);
-  return [
-    prefix ? `the prefix ${prefix}` : isWhole ? "the whole store" : "an unknown part",
-    cluster === undefined ? "of an unknown cluster" : `of cluster ${cluster}`,
-    ...instance === undefined ? [] : [`at instance ${instance}`],
-  ].join(" ");
 }

@@ -35,6 +35,11 @@ async function start() {
     output: async (line: string) => (await run(line)).printed.join("\n"),
     changes: expect.bind(null, 0),
     refuses: (line: string, input: string, error: string) => expect(2, line, input, "", error),
+    async needsForce(line: string, input: string, error: string, deleted: string): Promise<void> {
+      await expect(2, line, input, "", error);
+      assertEquals((await run(`${line} --force`, input)).code, 0);
+      assertEquals((await takeChanges()).replace(/\+\S+ ?/g, ""), deleted);
+    },
     [Symbol.asyncDispose]: () => servers[Symbol.asyncDispose](),
   };
 }
@@ -42,7 +47,6 @@ async function start() {
 const valuesOf = (...keys: string[]) => Object.fromEntries(keys.map((key) => [key, "1"]));
 const edited = (file: string, fields: object) => JSON.stringify({ ...JSON.parse(file), ...fields });
 const withKeys = (file: string, ...keys: string[]) => edited(file, { values: valuesOf(...keys) });
-const withoutChecksum = (file: string) => edited(file, { backup_checksum: undefined });
 
 /** Returns flat JSON, and the exports of Consul and etcd. */
 function foreignFiles(...keys: string[]): string[] {
@@ -55,40 +59,64 @@ function foreignFiles(...keys: string[]): string[] {
 
 systemTest("--delete spares the originals of an edited export, and accepts consistent edits", async () => {
   await using store = await start();
-  const { output, changes, refuses } = store;
+  const { output, changes, refuses, needsForce } = store;
   const [saved, slashless] = [await output("kv export prod/"), await output("kv export prod")];
-  for (const line of ["kv import - --delete", "restore - --delete"]) {
-    for (const file of [saved, withoutChecksum(slashless)]) {
-      await refuses(line, withKeys(file, "test/a", "test/b"), "--strip-prefix prod/");
-      await refuses(line, withKeys(file, "test/a", "prod/b"), "would remove prod/a");
-      await refuses(line, edited(file, { prefix: "test/" }), "would remove test/old");
-      await changes(line, withKeys(file, "prod/a", "extra"), "+extra -prod/b", "applies only to prod");
+  for (const [line, file] of [["kv import - --delete", saved], ["restore - --delete", slashless]] as const) {
+    await needsForce(line, edited(file, { values: { "test/a": "2" } }), "--strip-prefix prod/", "-prod/a -prod/b");
+    for (const key of ["test/a", "prod-eu/a", "app/a", "a"]) {
+      await needsForce(line, withKeys(file, key, "prod/b"), "would remove prod/a", "-prod/a");
     }
-    await refuses(line, withKeys(slashless, "prod2/a", "prod2/b"), "under other names");
-    await refuses(line, withKeys(saved), "has no keys");
-    await refuses(line, saved.slice(0, -5), "ends too early");
-    await changes(line, withoutChecksum(withKeys(saved)), "-prod/a -prod/b");
-    await changes(line, saved.replaceAll("prod/", "test/"), "+test/a +test/b -test/old", "checksum");
-    await changes(line, edited(saved, { prefix: "unused/" }), "", "applies only to unused/");
+    await refuses(line, withKeys(file, "prod-eu/a", "prod-eu/b"), "add --force");
+    await refuses(line, edited(file, { prefix: "test/" }), "would remove test/old");
+    await refuses(line, file.slice(0, -5), "ends too early");
+    await changes(line, withKeys(file, "prod/a", "shared/smtp_b"), "+shared/smtp_b -prod/b", "removes prod/b");
+    await changes(
+      line,
+      edited(file, { values: { "prod/a": "1", "shared/b": "2" } }),
+      "+shared/b -prod/b",
+      "removes prod/b",
+    );
+    await changes(line, withKeys(file), "-prod/a -prod/b");
+    await changes(line, file.replaceAll("prod", "test"), "+test/a +test/b -test/old");
   }
   await refuses("restore - --delete --prefix prod/", withKeys(saved, "test/a"), "would remove 2 keys");
-  await refuses("restore - --delete --prefix test/", withKeys(saved, "test/a", "prod/b"), "cannot apply to test/");
-  await changes("restore - --delete --prefix test/", withKeys(saved, "test/a"), "+test/a -test/old", "checksum");
-  await changes("restore - --delete --prefix prod/", withKeys(saved, "test/a", "prod/b"), "-prod/a", "checksum");
-
-  const bare = edited(saved, { prefix: undefined });
-  await refuses("restore - --delete", bare, 'lost its "prefix"');
-  await refuses("restore - --delete --prefix app/", bare, 'lost its "prefix"');
+  await needsForce("restore - --delete --prefix test/", withKeys(saved, "test/a"), "cannot apply", "-test/old");
   const others = "-app.x -app/a -app/sub/b -app2/c -test/old";
-  await changes("restore - --delete", withoutChecksum(bare), others, "add --prefix prod/");
-  await refuses("kv import - --delete --prefix app/ --format paxos", '{"value": "1", "values": {}}', "has no keys");
+  await changes("restore - --delete", edited(saved, { prefix: undefined }), others, "--prefix prod/");
+});
+
+systemTest("--delete rolls back copies and moves with an unedited file", async () => {
+  await using store = await start();
+  const { kv, output, changes } = store;
+  const [backup, saved, slashless] = [
+    await output("backup -"),
+    await output("kv export app/"),
+    await output("kv export app"),
+  ];
+  await kv.put("app/c", "1");
+  await changes("restore - --delete", slashless, "");
+  for (const file of [backup, saved, slashless]) {
+    await kv.txn([{ op: "delete", key: "app/sub/b" }, { op: "set", key: "app/b", value: "1" }]);
+    await changes("restore - --delete", file, "");
+  }
+});
+
+systemTest("--delete needs --force if the input is empty or has lost text", async () => {
+  await using store = await start();
+  const line = "kv import - --delete --prefix test/";
+  await store.needsForce(`${line} --format paxos`, '{"value": "1", "values": {}}', "has no keys", "-test/old");
+  for (const file of ['A="x\nold="#fff"', "A='b'#c'", "A=1\nold", foreignFiles("??ld")[1]!]) {
+    await store.needsForce(`${line} --literal`, file, "lost text", "-test/old");
+  }
 });
 
 systemTest("a prefix without a slash deletes in other folders only if the file may cover them, and warns", async () => {
   await using store = await start();
-  const { kv, output, changes, refuses } = store;
+  const { kv, output, changes, needsForce } = store;
   const [line, advice] = ["restore - --prefix app --delete", "--prefix app/ --delete"];
-  for (const file of foreignFiles("app/a")) await refuses(line, file, "would remove app2/c");
+  for (const file of foreignFiles("app/a")) {
+    await needsForce(line, file, "would remove app2/c", "-app.x -app/sub/b -app2/c");
+  }
   for (const file of foreignFiles("app/a", "app.x")) await changes(line, file, "-app/sub/b -app2/c", advice);
   await changes(line, await output("backup -"), "");
   await kv.txn([{ op: "delete", key: "app.x" }, { op: "delete", key: "app2/c" }]);
@@ -100,7 +128,7 @@ systemTest("a prefix without a slash deletes in other folders only if the file m
 
 systemTest("--strip-prefix renames the keys of every format, and moves --delete with them", async () => {
   await using store = await start();
-  const { output, changes, refuses } = store;
+  const { output, changes, refuses, needsForce } = store;
   const copy = (from: string, to = "test/") => `kv import - --strip-prefix ${from} --prefix ${to} --delete`;
   const [backup, saved] = [await output("backup -"), await output("kv export app/sub/")];
   for (const file of [backup, ...foreignFiles("a", "prod/a", "prod/b", "test/a")]) {
@@ -108,9 +136,9 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
   }
   await changes(copy("APP_"), "APP_A=1\n", "+test/A -test/old");
   await changes(copy("app/"), saved, "+test/sub/b");
-  await changes(copy("none/"), await output("kv export none/"), "-test/old");
+  await needsForce(copy("none/"), await output("kv export none/"), "no keys in none/", "-test/old");
   await changes("restore - --strip-prefix app/ --prefix app/sub/ --delete", backup, "+sub/b");
-  await refuses(copy("app/sub/", "app/"), saved, "the originals in app/sub/");
+  await needsForce(copy("app/sub/", "app/"), saved, "without --delete, and then", "-app/a -app/sub/b");
   await refuses(copy("typo/"), backup, "check --strip-prefix");
   await refuses(copy("prod"), backup, "--strip-prefix prod/");
   await refuses(copy(""), backup, "is empty");

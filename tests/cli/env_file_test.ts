@@ -19,6 +19,12 @@ Deno.test("a .env file that the tools read alike is accepted, with a warning if 
     ["A=secret \\", "secret \\", "only in a shell"],
     ['A={"secret #c"}', '{"secret', "ends at a #"],
     ['A="C:\\new\\secret"', "C:\new\\secret", "Windows path"],
+    ['A="logs\\reports"', "logs\reports", "Windows path"],
+    ['A="secret\nB="#fff"', "secret\nB=", "ends at a #"],
+    ['A="secret\nB=" #fff"', "secret\nB=", "ends at a #"],
+    ['A="["#secret"]"', "[", "ends at a #"],
+    ["A='a'#secret'", "a", "ends at a #"],
+    ['A="a" # see "docs"', "a"],
   ];
   for (const [text, A, warning] of files) {
     const { values, notes } = readEnv(text);
@@ -29,15 +35,30 @@ Deno.test("a .env file that the tools read alike is accepted, with a warning if 
 
 Deno.test("an ambiguous value is refused with the advice --literal, which keeps it as it is written", () => {
   const unquoted = ["$B", "${B:-x}", "$$", "a#b", "`a`"].map((value) => [value, `${value} # note`]);
-  const quoted = ["$B\\n", "C:\\temp\\new", "\\\\host\\share", "C:\\dir\\", '{"a": 1}'].map((
+  const quoted = [
+    "$B\\n",
+    "C:\\temp\\new",
+    "\\\\host\\share",
+    "\\\\nas\\reports",
+    '{"a": " #b"}',
+    "C:\\dir\\",
+    '{"a": 1}',
+  ].flatMap((
     value,
-  ) => [value, `"${value}"`]);
+  ) => [[value, `"${value}"`], [value, `"${value}" # see "docs"`]]);
   for (const [A, written] of [...unquoted, ...quoted, ["a\\'#b\nc", "'a\\'#b\nc'"]]) {
     const text = `A=${written}\nB="1\\n2"`;
     assertEquals([readEnv(text).values, readEnv(text, true)], [null, { values: { A: A!, B: "1\n2" }, notes: [] }]);
     assertStringIncludes(readEnv(text).notes[0]!, "add --literal");
   }
   assertEquals(readEnv('A="C:\\new"\nB=${A}', true).values, { A: "C:\\new", B: "${A}" });
+});
+
+Deno.test("a backslash before the closing quote does not swallow the next line", () => {
+  for (const A of ["C:\\dir\\", "dir\\"]) {
+    const text = `A="${A}"\nB="#fff"`;
+    assertEquals([readEnv(text).values, readEnv(text, true).values], [null, { A, B: "#fff" }]);
+  }
 });
 
 Deno.test("a list of words is refused, and so is a replaced value that was malformed or has been used", () => {

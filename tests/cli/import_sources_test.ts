@@ -35,10 +35,13 @@ Deno.test("a snapshot is refused with the export command of its store", () => {
   }
 });
 
-Deno.test("Consul's keys are repaired if PowerShell has clearly garbled them", () => {
-  assertEquals(read(redirected(consul("é/日本😀"))).pairs, [["é/日本😀", ""]]);
-  for (const key of ["caf├⌐", "caf├®"]) assertEquals(read(utf16(consul(key))).pairs, [["café", ""]]);
-  for (const key of ["café", "ÍÑIGO", "рад", "日本"]) assertEquals(read(utf16(consul(key))).pairs, [[key, ""]]);
+Deno.test("garbled keys are read as they are, with a warning", () => {
+  for (const key of ["caf├⌐", "caf├®", "citt├Ā", "цЧецЬм"]) {
+    const { pairs, warned } = read(utf16(consul(key)));
+    assertEquals(pairs, [[key, ""]]);
+    assertStringIncludes(warned, "Set-Content -Encoding Oem");
+  }
+  for (const key of ["café", "ÍÑIGO", "рад", "日本", "├── a"]) assertEquals(read(utf16(consul(key))).warned, "");
   assertEquals(read(Buffer.from(consul("├⌐"))), { pairs: [["├⌐", ""]], warned: "" });
   assertStringIncludes(read(Buffer.from(consul("caf??"))).warned, "may have lost characters");
 });
@@ -54,20 +57,27 @@ systemTest(
   "exports survive PowerShell, and etcd's leading slashes cause a warning unless they are removed",
   async () => {
     await using servers = await startStore();
-    const run = (args: string[], input = "") =>
+    const run = (args: string[], input: string | Uint8Array = "") =>
       paxos([...args, "--config", `${servers.directory}/paxos.json`], new FakeTerminal(Buffer.from(input)));
     await run(["kv", "import", "-", "--literal"], "größe=$A\\日本😀");
     for (const command of [["kv", "export"], ["backup", "-"]]) {
       const saved = redirected((await run(command)).printed.join("\n"));
       assertEquals(read(saved), { pairs: [["größe", "$A\\日本😀"]], warned: "" });
     }
+    const replace = ["kv", "import", "-", "--prefix", "x/", "--delete"];
+    assertEquals((await run(replace, redirected(consul("é")))).code, 2);
+    assertEquals((await run(replace, redirected("A=é"))).code, 0);
     const etcd = '{"header": {}, "kvs": [{"key": "L2E=", "value": "MQ=="}]}';
     for (const command of [["kv", "import", "-"], ["restore", "-"]]) {
       assertStringIncludes(
         (await run(command, etcd)).noted[0]!,
-        "such as /a: to load those without it, add --strip-prefix /",
+        "such as /a: load them with --strip-prefix /. If they have been written, delete them",
       );
       assertEquals((await run([...command, "--strip-prefix", "/"], etcd)).noted, []);
     }
+    const notes = async (line: string) => (await run(`kv import - ${line}`.split(" "), etcd)).noted.join();
+    assertStringIncludes(await notes("--strip-prefix / --prefix /x/"), "begin with a slash, such as /x/a");
+    assertStringIncludes(await notes("--prefix etcd/"), "two slashes in a row, such as etcd//a");
+    assertEquals(await notes("--strip-prefix / --prefix etcd/"), "");
   },
 );

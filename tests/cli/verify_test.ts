@@ -1,6 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { limitedTo, Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
@@ -34,11 +33,24 @@ systemTest("verify notices a flipped bit or a truncation at every position", asy
   }
 });
 
+systemTest("verify exits with 1 for a changed file, and with 2 for an oversized value or other JSON", async () => {
+  assertEquals((await verify(SAVED.replace("é", "e"))).code, 1);
+  for (const file of [SAVED.replace("é", "e".repeat(3e6)), "{}", "[]", '{"error":"Access Denied"}', '{"values":{}}']) {
+    assertEquals((await verify(file)).code, 2);
+  }
+});
+
 systemTest(
-  "verify has different exit codes for a changed file, an oversized value and a missing checksum",
+  "verify accepts the backups of all releases and Consul's export, and says what it cannot check",
   async () => {
-    const files = [SAVED.replace("é", "e"), SAVED.replace("é", "e".repeat(3e6)), '{"a": "1"}'];
-    for (const [index, file] of files.entries()) assertEquals((await verify(file)).code, index + 1);
+    const files = ["0.4.0", "cc7f528", "e2bfcbf"].map((release) =>
+      Deno.readTextFileSync(new URL(`../promises/${release}/backup.json`, import.meta.url))
+    );
+    for (const file of [...files, '[{"key": "a", "flags": 0, "value": ""}]']) {
+      const { code, printed } = await verify(file);
+      assertEquals(code, 0);
+      assertStringIncludes(printed[0]!, "a changed value or a missing key goes unnoticed");
+    }
   },
 );
 
@@ -51,21 +63,15 @@ systemTest("backups and exports with bytes, flags and odd keys are intact", asyn
     ["k/😀", "k/\uffff", "10", "9", "backup_checksum"].map((key) => ({ op: "set", key, value: key, flags: "7" })),
   );
   for (const args of [["backup", "-"], ["kv", "export", "k/"]]) {
-    const { printed } = await paxos([...args, "--config", `${servers.directory}/paxos.json`]);
+    const { printed } = await paxos([...args, "--checksum", "--config", `${servers.directory}/paxos.json`]);
     assertStringIncludes(printed.join(), '"flags"');
-    assertEquals((await verify(printed.join("\n"))).code, 0);
+    assertStringIncludes((await verify(printed.join("\n"))).printed[0]!, "is intact");
   }
 });
 
-systemTest("a backup has only the fields that 0.3 accepts while the cluster can go back to it", async () => {
-  await using servers = new Servers();
-  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { nodeClass: limitedTo(3) })));
-  await servers.until(
-    "all use version 3",
-    () => servers.running.values().every(({ node }) => node.state.version === 3),
-  );
+systemTest("a backup has only the fields that 0.3 accepts by default", async () => {
+  await using servers = await startStore();
   const config = `${servers.directory}/paxos.json`;
-  Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
   const { printed } = await paxos(["backup", "-", "--config", config]);
   assertEquals(Object.keys(JSON.parse(printed.join("\n"))), ["cluster", "cluster_id", "instance", "value", "values"]);
 });

@@ -1,5 +1,5 @@
 // Windows PowerShell's `>` decodes a program's UTF-8 with the OEM code page, and saves the result as UTF-16: é becomes ├⌐.
-import { textOf } from "../../client/kv/encoding.ts";
+import { isUtf8 } from "node:buffer";
 
 /** Bytes 128 to 255 of code pages 437 (US), 850 (Western Europe), 852 (Central Europe) and 866 (Cyrillic). */
 const CODE_PAGES: readonly string[] = [
@@ -12,32 +12,21 @@ const CODE_PAGES: readonly string[] = [
   "АБВГДЕЖЗИЙКЛМНОПРСТУФХЦЧШЩЪЫЬЭЮЯабвгдежзийклмноп░▒▓│┤╡╢╖╕╣║╗╝╜╛┐" +
   "└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀рстуфхцчшщъыьэюяЁёЄєЇїЎў°∙·√№¤■\xa0",
 ];
-const BEYOND_ASCII = /[\x80-\uffff]+/g;
+/** Words such as ÍÑIGO and рад are UTF-8 by chance. Garbled text mixes cases and symbols. */
+const WORD = /^\p{Lu}*$|^\p{Lu}?\p{Ll}*$/u;
+/** The other code pages have the same characters for the first byte of an accented Latin letter. */
+const GARBLED_LATIN = /^[├─┼][^\s\u2500-\u25ff]/;
 
 /** Encoding the text with the same code page yields the program's bytes again. */
 export const MAY_BE_GARBLED = "PowerShell's > may have garbled the text beyond ASCII. If so, repair it there with " +
   "`Get-Content FILE | Set-Content -Encoding Oem NEW_FILE`, and load that file instead";
 
-/** Returns the other texts that PowerShell would have turned into this one. Nearly all real text has none. */
-export function originalsOf(text: string): string[] {
-  if (text.search(BEYOND_ASCII) === -1) return [];
-  const originals = CODE_PAGES.map((page) => {
+/** Judges by the first runs of characters beyond ASCII, because PowerShell garbles all of them. */
+export function looksGarbled(text: string): boolean {
+  // Twelve bytes are a whole number of characters of any one length.
+  return text.matchAll(/([\x80-\uffff]{2,12})[\x80-\uffff]*/g).take(100).some(([, run = ""]) => {
     // 255 never occurs in UTF-8.
-    const byteOf = (one: string) =>
-      one < "\x80" ? one.charCodeAt(0) : page.includes(one) ? 128 + page.indexOf(one) : 255;
-    return textOf(Uint8Array.from(text, byteOf));
+    const bytesIn = (page: string) => Uint8Array.from(run, (one) => page.includes(one) ? 128 + page.indexOf(one) : 255);
+    return !WORD.test(run) && (GARBLED_LATIN.test(run) || CODE_PAGES.map(bytesIn).some(isUtf8));
   });
-  return [...new Set(originals)].filter((original) => original !== null);
-}
-
-/** Words such as ÍÑIGO and рад have an original by chance. Garbled text mixes scripts and symbols. */
-export function mayBeWords(text: string): boolean {
-  return /^[\p{ASCII}\p{sc=Latin}]*$|^[\p{ASCII}\p{sc=Cyrillic}]*$/u.test(text);
-}
-
-/** Judges a chunk by its first characters beyond ASCII. The sample may end within a garbled character. */
-export function looksGarbled(chunk: string): boolean {
-  const sample = chunk.match(BEYOND_ASCII)?.join(" ").slice(0, 200) ?? "";
-  const lengths = sample.length < 200 ? [200] : [197, 198, 199, 200];
-  return lengths.some((length) => originalsOf(sample.slice(0, length)).length > 0);
 }

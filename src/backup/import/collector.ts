@@ -16,6 +16,7 @@ const MAX_WARNINGS = 20;
 export class Collector {
   #size = 0;
   #warnings = 0;
+  #hasLostText = false;
   readonly #errors: string[] = [];
 
   private constructor(
@@ -37,7 +38,8 @@ export class Collector {
     }
     if (keys.#warnings > MAX_WARNINGS) options.warn(`warning: and ${keys.#warnings - MAX_WARNINGS} more`);
     const kept = owned.move();
-    return { source, origin: {}, count, items: () => keys.#items(), [Symbol.dispose]: () => kept.dispose() };
+    const [hasLostText, items] = [keys.#hasLostText, () => keys.#items()];
+    return { source, origin: {}, count, hasLostText, items, [Symbol.dispose]: () => kept.dispose() };
   }
 
   add(line: number, key: string, content: string | Uint8Array, flags = "0"): void {
@@ -52,6 +54,13 @@ export class Collector {
 
   warn(line: number, text: string): void {
     if (++this.#warnings <= MAX_WARNINGS) this.options.warn(`warning: ${this.#locate(line)}: ${text}`);
+  }
+
+  /** The first loss is shown even after many warnings, because it stops `--delete`. */
+  warnOfLoss(line: number, text: string): void {
+    if (this.#hasLostText) return this.warn(line, text);
+    this.#hasLostText = true;
+    this.options.warn(`warning: ${this.#locate(line)}: ${text}`);
   }
 
   /** Leaves out a key that the input names. */

@@ -16,6 +16,8 @@ const ESCAPES: Readonly<Record<string, string>> = { "\\n": "\n", "\\r": "\r", '\
 const VARIABLE = /\$\{\w+\}|\$[A-Za-z_{$]/g;
 const ESCAPE = /\\[^]/g;
 const ESCAPE_OR_VARIABLE = new RegExp(`${ESCAPE.source}|${VARIABLE.source}`, "g");
+const WINDOWS_PATH = /^([A-Za-z]:|\.\.?|%\w+%|\\\\[\w.-]+)\\[^\\]|\w\\r[a-z]/;
+const CUT = "ends at a # that seems to belong to a value: check the quotes";
 const NO_ASSIGNMENT = "this line is not NAME=VALUE: correct it, or make it a comment with #";
 const USE_LITERAL = "add --literal to keep such values as they are written";
 
@@ -27,8 +29,6 @@ class BadValue {
 export interface EnvOptions {
   /** Keeps a value as it is written if it would be expanded, or refused as ambiguous. */
   readonly literal?: boolean;
-  /** The keys that the file lacks will be deleted, so no line may be left out. */
-  readonly delete?: boolean;
 }
 
 interface Assignment {
@@ -69,9 +69,9 @@ class EnvFile {
       if (text === "" || text.startsWith("#")) continue;
       const [start = "", name] = ASSIGNMENT.exec(text) ?? [];
       if (name !== undefined) this.#assign(name, text.slice(start.length));
-      else if (BARE_NAME.test(text) && !this.options.delete) {
+      else if (BARE_NAME.test(text)) {
         firstSkipped ??= this.#line;
-        this.keys.warn(this.#line, "this line is left out, because it has no =");
+        this.keys.warnOfLoss(this.#line, "this line is left out, because it has no =");
       } else this.#errors.set(this.#line, NO_ASSIGNMENT);
     }
     // Any list of words would pass for an empty .env file.
@@ -95,7 +95,9 @@ class EnvFile {
     }
     if (earlier?.isForgivable) this.#errors.delete(earlier.line);
     if (earlier && earlier.value !== next.value) this.#remarks.add(`replaces that of line ${earlier.line}`);
-    for (const remark of this.#remarks) this.keys.warn(line, `the value of ${name} ${remark}`);
+    for (const remark of this.#remarks) {
+      this.keys[remark === CUT ? "warnOfLoss" : "warn"](line, `the value of ${name} ${remark}`);
+    }
     this.#values.set(name, next);
   }
 
@@ -111,12 +113,12 @@ class EnvFile {
       this.#remarks.add("keeps its $(…), which only a shell would run");
     }
     if (!isQuoted) return text.replace(VARIABLE, (found) => this.#expand(found, text));
-    const escapes = Array.from(text.matchAll(ESCAPE), ([found]) => found[1]).join("");
-    // Beside a backslash that stands for itself, as in "\\server\share", a pair may be meant as two.
-    if (/[abftv0']/.test(escapes) || (/[^nr"\\$]/.test(escapes) && /["\\$]/.test(escapes))) {
+    const escapes = Array.from(text.replaceAll("\\r\\n", "\\n").matchAll(ESCAPE), ([found]) => found[1]).join("");
+    // Beside a backslash that may stand for itself, as in "\\nas\reports", a pair may be meant as two.
+    if (/[abftv0']/.test(escapes) || (/[^n"\\$]/.test(escapes) && /["\\$]/.test(escapes))) {
       throw new BadValue("has a \\ that is no escape in some programs: use single quotes", text);
     }
-    if (/^([A-Za-z]:|\.\.?|%\w+%)\\[^\\]/.test(text) && /[nr"\\$]/.test(escapes)) {
+    if (WINDOWS_PATH.test(text) && /[nr"\\$]/.test(escapes)) {
       if (this.options.literal) return text;
       this.#remarks.add(`looks like a Windows path, but has an escape such as \\n: ${USE_LITERAL}`);
     }
@@ -127,11 +129,10 @@ class EnvFile {
   }
 
   #unquoted(written: string): string {
-    const [start, comment] = written.split(/[ \t]#/, 2);
-    const text = start!.trim();
-    if (comment !== undefined && ['"', "'"].some((quote) => text.split(quote).length % 2 === 0)) {
-      this.#remarks.add("ends at a # after an open quote: if that is no comment, quote the whole value");
-    }
+    const [start = ""] = written.split(/[ \t]#/, 1);
+    const text = start.trim();
+    const isCut = (quote: string) => text.split(quote).length % 2 === 0 && written.includes(quote, start.length);
+    if (isCut('"') || isCut("'")) this.#remarks.add(CUT);
     if (/^[“”„‘’«]/.test(text)) this.#remarks.add(`keeps its ${text[0]}: to quote it, use straight quotes (' or ")`);
     if (/\s\\$/.test(text)) this.#remarks.add("keeps its last \\, which only in a shell continues the line");
     if (text[0] === "`" && this.#line <= this.#lastBacktick) {
@@ -149,16 +150,25 @@ class EnvFile {
       parts.push(this.lines[this.#line++]!);
     }
     const last = parts.pop()!;
-    if (end !== -1 && /^\s*($|#)/.test(last.slice(end + 1))) {
-      return [...parts, last.slice(0, end)].join("\n");
+    const [text, rest] = [[...parts, last.slice(0, end)].join("\n"), last.slice(end + 1)];
+    // The quote may have been meant to open something, as in COLOR="#fff" after an unclosed value.
+    const opensValue = parts.length > 0 && last[end - 1] === "=";
+    const isCut = rest.includes(quote) && (rest[0] === "#" || opensValue);
+    // The programs agree on such a value only if it has no escaped quote.
+    const isDisputed = isCut && rest[0] === "#" && text.includes(`\\${quote}`);
+    if (end !== -1 && /^\s*($|#)/.test(rest) && !isDisputed) {
+      if (isCut) this.#remarks.add(CUT);
+      return text;
     }
     const problem = end === -1
       ? `has no closing ${quote}: add it`
       : `goes on after the ${quote} on line ${this.#line}: close each quote, and write \\" within double quotes`;
-    if (!first.trimEnd().endsWith(quote)) throw new BadValue(problem);
+    // The literal value ends before a comment, but not at a quote that opens an inner string, as in "{"a": " #b"}".
+    const literalEnd = first.search(new RegExp(String.raw`${quote}\s*$|(?<![:=,[] ?)${quote}\s+#`));
+    if (literalEnd === -1) throw new BadValue(problem);
     // Such as "C:\dir\" or "{"a": 1}". Going back stays linear, because the search ends at the next opening quote.
     this.#line = line;
-    throw new BadValue(problem, first.trimEnd().slice(0, -1));
+    throw new BadValue(problem, first.slice(0, literalEnd));
   }
 
   /** The importing shell's environment is not the application's, so only the file counts. */

@@ -2,18 +2,13 @@
 import { textOf } from "../../client/kv/encoding.ts";
 import { excerpt } from "../../config/json_document.ts";
 import type { JsonScanner } from "../json_scanner.ts";
-import { MAY_BE_GARBLED, mayBeWords, originalsOf } from "./code_pages.ts";
 import type { Collector } from "./collector.ts";
 
 const CONSUL = 'use the output of `consul kv export`, or for other JSON an object, such as {"key": "value"}';
 const ETCD = "use the output of `etcdctl get --prefix PREFIX -w json`";
 
 /** Also reads Consul's HTTP answers, whose names have capitals. `isGuess` is set unless the user has named the format. */
-export function readConsul(
-  scanner: JsonScanner,
-  keys: Collector,
-  { isGuess, mayBeGarbled }: { readonly isGuess: boolean; readonly mayBeGarbled: boolean },
-): void {
+export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boolean): void {
   for (const entry of entriesOf(scanner, keys, CONSUL)) {
     const [key, flags = "0"] = [entry.text("key")!, entry.json("flags")];
     if (!/^\d{1,20}$/.test(flags) || BigInt(flags) >= 2n ** 64n) {
@@ -29,20 +24,11 @@ export function readConsul(
       );
     }
     if (key.includes("??")) {
-      keys.warn(entry.line, `${key} may have lost characters in a pipe of Windows PowerShell: if so, use cmd`);
+      keys.warnOfLoss(entry.line, `${key} may have lost characters in a pipe of Windows PowerShell: if so, use cmd`);
     }
-    keys.add(entry.line, mayBeGarbled ? repaired(key, entry.line, keys) : key, bytes, flags);
+    keys.add(entry.line, key, bytes, flags);
   }
   scanner.end();
-}
-
-/** Consul's keys are the only text in either export that base64 does not protect. */
-function repaired(key: string, line: number, keys: Collector): string {
-  const [original, other] = originalsOf(key);
-  if (original === undefined) return key;
-  const isClear = other === undefined && !mayBeWords(key);
-  keys.warn(line, isClear ? `${key} is read as ${original}, which PowerShell's > has garbled` : MAY_BE_GARBLED);
-  return isClear ? original : key;
 }
 
 export function readEtcd(scanner: JsonScanner, keys: Collector): void {

@@ -29,8 +29,8 @@ export function readAs(
   env: EnvOptions = {},
 ): Backup {
   const { source } = input;
-  let mayBeGarbled = false;
-  const rest = decodeChunks(input, (encoding) => mayBeGarbled = encoding === "utf-16le", options.onProgress);
+  let [isUtf16, isGarbled] = [false, false];
+  const rest = decodeChunks(input, (encoding) => isUtf16 = encoding === "utf-16le", options.onProgress);
   using _ = { [Symbol.dispose]: () => void rest.return() };
   const head = extend(rest, HEAD_UNITS, source);
   if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
@@ -38,18 +38,16 @@ export function readAs(
   const format = isGuess ? expected(head, source) : expected;
   function* chunks(): Generator<string, void> {
     for (let chunk: string | void = head; chunk !== undefined; chunk = rest.next().value) {
-      // Consul's keys are repaired. Other text may have been typed as it is.
-      if (mayBeGarbled && format !== "consul" && looksGarbled(chunk)) {
+      if (isUtf16 && !isGarbled && looksGarbled(chunk)) {
         options.warn(`warning: ${source}: ${MAY_BE_GARBLED}`);
-        mayBeGarbled = false;
+        isGarbled = true;
       }
       yield chunk;
     }
   }
   const scanner = new JsonScanner(chunks(), source);
-  if (format === "paxos") return readBackup(scanner, options);
-  const contents = Collector.collect(source, options, (keys) => {
-    if (format === "consul") return readConsul(scanner, keys, { isGuess, mayBeGarbled });
+  const contents = format === "paxos" ? readBackup(scanner, options) : Collector.collect(source, options, (keys) => {
+    if (format === "consul") return readConsul(scanner, keys, isGuess);
     if (format === "etcd") return readEtcd(scanner, keys);
     if (format === "json") {
       const outline = new Outline();
@@ -62,7 +60,9 @@ export function readAs(
     if (text.length > MAX_ENV_UNITS) keys.refuse(0, `a .env file may have ${MAX_ENV_UNITS} characters: split it`);
     readEnvFile(text, keys, env);
   });
-  return { ...contents, isFromEtcd: format === "etcd" };
+  const hasLostText = contents.hasLostText ||
+    (isGarbled && Iterator.from(contents.items()).some(({ key }) => looksGarbled(key)));
+  return { ...contents, hasLostText, ...((format === "consul" || format === "etcd") && { peer: format }) };
 }
 
 /** Recognizes what a store has exported. Any other input is read as a backup, so that a damaged one is refused. */

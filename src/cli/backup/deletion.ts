@@ -1,15 +1,11 @@
 // Decides which keys `--delete` may remove: only those that the file would have had.
-//
-// The checks examine the planned deletions, so a doubtful command that removes nothing still runs. They refuse if the file
-// shows that something else was meant, and otherwise warn, because scripts rely on plain prefixes and on edited files.
-import { hasLostPrefix } from "../../backup/checksum.ts";
+// The rules guess what the user meant, so `--force` overrides each of them.
 import type { Backup, Item, Items } from "../../backup/item.ts";
-import type { Action, Plan } from "../../backup/plan.ts";
+import { type Action, fingerprintOf, type Plan } from "../../backup/plan.ts";
 import { Spool } from "../../backup/spool.ts";
-import { ConfigurationError, UsageError } from "../../platform/errors.ts";
+import { ConfigurationError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { counted } from "../shared/counted.ts";
-import { asTyped } from "../shared/self.ts";
 import { lacksSeparator, renamed, type Selection } from "./selection.ts";
 
 export class Deletion {
@@ -21,141 +17,118 @@ export class Deletion {
   /** `source` holds the selected and renamed keys of the file. */
   constructor(
     private readonly file: Backup,
-    private readonly selection: Selection,
+    selection: Selection,
     private readonly source: Items,
-    private readonly warn: (text: string) => void,
+    private readonly options: { readonly force: boolean; warn(text: string): void },
   ) {
     const [{ only }, { prefix: saved = "" }] = [selection, file.origin];
-    const isElsewhere = !saved.startsWith(only) && !only.startsWith(saved);
-    // If all keys were renamed, the field is out of date, and the command line decides.
-    if (isElsewhere && (source.count === 0 || hasKeyIn(file, saved))) {
-      throw new UsageError(`${file.source} is an export of ${saved}, so --delete cannot apply to ${only}`);
-    }
     this.#covered = saved.startsWith(only) ? saved : only;
     this.prefix = renamed(this.#covered, selection);
+    if (!this.#covered.startsWith(saved)) {
+      this.#refuse(`${file.source} is an export of ${saved}, so --delete cannot apply to ${only}`, "Check the prefix");
+    }
+    if (file.hasLostText) {
+      this.#refuse(`${file.source} has garbled or lost text, so --delete could remove the wrong keys`, "Correct it");
+    }
   }
 
   /** Call this before any write. Throws a `ConfigurationError` if the deletions cannot be meant. */
   review(plan: Plan): void {
-    this.#checkEdits(plan);
-    this.#checkPrefixField(plan);
-    this.#checkOriginals(plan);
-    if (lacksSeparator(this.prefix)) this.#checkNeighbours(plan);
-    if (this.prefix === "" && !this.file.isIntact) this.#checkWholeStore(plan);
+    const saved = this.file.origin.prefix;
+    if (this.prefix !== this.#covered) this.#checkCopy(plan);
+    else if (saved) this.#checkExport(plan, saved);
+    this.#checkNeighbours(plan);
   }
 
-  #checkEdits(plan: Plan): void {
-    const { source: name, origin, isIntact, count } = this.file;
-    if (hasLostPrefix(origin) && (this.prefix === "" || this.source.count === 0)) {
-      refuseAny(
-        planned(plan, "delete"),
-        `${name} is an export that has lost its "prefix" field`,
-        'Name the prefix of its keys with --prefix. If it is to stand for the whole store, remove its "backup_checksum"',
-      );
-    }
-    if (count === 0 && isIntact === false) {
-      refuseAny(
-        planned(plan, "delete"),
-        `${name} was edited and has no keys`,
-        'Export it again. If it is meant to be empty, remove its "backup_checksum"',
-      );
-    }
-  }
-
-  #checkPrefixField(plan: Plan): void {
-    const { prefix, file, file: { origin: { prefix: saved } } } = this;
-    // A prefix from the command line says what is meant, if the file has keys under it.
-    if (!saved || (this.#covered === this.selection.only && this.source.count > 0)) return;
-    const folder = lacksSeparator(saved) ? `${saved}/` : saved;
-    const choose =
-      "To choose where to delete, correct that field, or use `paxos restore FILE --prefix PREFIX --delete`";
-    const advice = `${choose}. To copy an unedited export: paxos kv import FILE --strip-prefix ${
-      quoted(folder)
-    } --prefix NEW/`;
-    const stray = keysOf(file).find((key) => !key.startsWith(saved));
-    if (stray !== undefined) {
-      const problem = `${file.source} has ${stray || "the unnamed value"}, although its "prefix" field says ${saved}`;
-      if (!hasKeyIn(file, saved) || this.#deletesRenamedKey(plan, saved)) {
-        refuseAny(planned(plan, "delete"), problem, advice);
-      }
-      this.warn(`warning: ${problem}, so --delete applies only to ${prefix}. ${asTyped(choose)}`);
-    } else if (!file.isIntact && !hasKeyIn(file, folder) && this.#deletesRenamedKey(plan, folder)) {
-      // Keys that were renamed from prod/ to prod2/ still match the field of `kv export prod`.
-      const problem = `${file.source} has keys of ${folder} under other names, and its "prefix" field says ${saved}`;
-      if (file.isIntact === false) refuseAny(planned(plan, "delete"), problem, advice);
-      this.warn(`warning: ${problem}, so --delete removes the originals. ${asTyped(choose)}`);
-    }
-  }
-
-  /** Whether a deleted key is in the file under another prefix than `old`, as after an edit that missed some keys. */
-  #deletesRenamedKey(plan: Plan, old: string): boolean {
-    using endings = new Spool<readonly [ending: string, isDeleted: boolean]>();
-    for (const key of planned(plan, "delete")) endings.add([key.slice(this.prefix.length).replace(/^\//, ""), true]);
-    for (const key of keysOf(this.file).filter((key) => !key.startsWith(old))) {
-      for (const { index } of key.matchAll(/(?<![\p{L}\p{N}])./gsu)) endings.add([key.slice(index), false]);
-    }
-    let deleted: string | undefined;
-    for (const [ending, isDeleted] of endings) {
-      if (isDeleted) deleted = ending;
-      else if (ending === deleted) return true;
-    }
-    return false;
-  }
-
-  #checkOriginals(plan: Plan): void {
+  /** A copy neither empties its target nor removes its originals. */
+  #checkCopy(plan: Plan): void {
     const [from, to] = [this.#covered, this.prefix];
-    if (this.selection.strip === "" || from === to || !from.startsWith(to)) return;
-    refuseAny(
-      planned(plan, "delete").filter((key) => key.startsWith(from)),
-      `the originals in ${from} lie within ${to}`,
-      `Leave out --delete, or to move them, first run: paxos kv del ${quoted(from)} --prefix`,
-    );
+    if (!keysOf(this.source).some((key) => key.startsWith(to))) {
+      const problem = `${this.file.source} has no keys${from && ` in ${from}`}`;
+      this.#refuseAny(planned(plan, "delete"), problem, "Check the prefix that was exported");
+    } else if (from.startsWith(to)) {
+      this.#refuseAny(
+        planned(plan, "delete").filter((key) => key.startsWith(from)),
+        `the originals in ${from} lie within ${to}`,
+        "To move keys, import a current export without --delete, and then delete the originals",
+      );
+    }
   }
 
+  /** An export whose keys were renamed does not remove their originals. */
+  #checkExport(plan: Plan, saved: string): void {
+    const { file } = this;
+    const folder = lacksSeparator(saved) ? `${saved}/` : saved;
+    const outside = (prefix: string) => Iterator.from(file.items()).filter(({ key }) => !key.startsWith(prefix));
+    const [other] = plan.counts.delete > 0 ? outside(folder) : [];
+    if (other === undefined) return;
+    const problem = `${file.source} is an export of ${saved}, but has ${other.key || "the unnamed value"}`;
+    function* suspects(): Generator<Item, void> {
+      yield* outside(saved);
+      // An unedited export of prod may have prod-eu/a. Unless it has been moved since, so has the cluster.
+      for (const [, item] of plan.select("create", "replace", "shrink", "conflict")) {
+        if (item.key.startsWith(saved) && !item.key.startsWith(folder)) yield item;
+      }
+    }
+    const hasKeyIn = (prefix: string) => keysOf(file).some((key) => key.startsWith(prefix));
+    this.#refuseAny(
+      hasKeyIn(saved) ? originalsOf(suspects(), plan, folder) : planned(plan, "delete"),
+      `${problem}: its keys look renamed`,
+      `To copy keys, import the unedited export with --strip-prefix ${quoted(folder)} --prefix NEW/`,
+    );
+    // A renamed key whose value was edited too cannot be told from a new one.
+    if (hasKeyIn(folder) && outside(saved).next().done) return;
+    this.options.warn(`warning: ${problem}, and --delete removes ${describe(planned(plan, "delete"))}`);
+  }
+
+  /** A file of one folder says nothing about the others, unless it is a backup, which shows that they did not exist. */
   #checkNeighbours(plan: Plan): void {
-    const { prefix, file, selection: { strip, add } } = this;
-    const [folder, inFile] = [`${prefix}/`, `${this.#covered}/`];
+    const { prefix, source, file: { source: name, origin } } = this;
+    if (prefix !== "" && !lacksSeparator(prefix)) return;
+    const [first = ""] = keysOf(source);
+    const folder = prefix === "" ? first.slice(0, first.indexOf("/", 1) + 1) : `${prefix}/`;
+    const isOneFolder = keysOf(source).every((key) => key.startsWith(folder));
+    if (prefix === "" && !isOneFolder) return;
     const isNeighbour = (key: string) => key.startsWith(prefix) && key !== prefix && !key.startsWith(folder);
-    const narrower = strip + add === ""
-      ? `paxos restore FILE --prefix ${quoted(folder)}`
-      : `paxos kv import FILE --strip-prefix ${quoted(inFile)} --prefix ${quoted(folder)}`;
-    const advice = `To change only ${folder}, use \`${narrower} --delete\``;
-    // A backup shows that the other folders did not exist. Any other file of one folder says nothing about them.
-    const isBackup = file.origin.prefix || (file.origin.instance !== undefined && !hasLostPrefix(file.origin));
-    if (!isBackup && keysOf(file).every((key) => key.startsWith(inFile))) {
-      refuseAny(
-        planned(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length)),
-        `${file.source} has only keys in ${inFile}, but the prefix ${prefix} also matches other folders`,
-        `${advice}. To remove those too, first run: paxos kv del FOLDER/ --prefix`,
-      );
+    const problem = `${prefix ? `the prefix ${prefix}` : "a backup of the whole store"} reaches beyond ${folder}`;
+    const command = prefix === this.#covered ? "restore" : `kv import --strip-prefix ${quoted(`${this.#covered}/`)}`;
+    const advice = `To change only ${folder}, use ${command} --prefix ${quoted(folder)} --delete`;
+    if (isOneFolder && origin.instance === undefined && !origin.prefix) {
+      const others = planned(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length));
+      this.#refuseAny(others, `${problem}, the only folder in ${name}`, advice);
     }
     const reached = describe(planned(plan, "delete", "shrink", "replace").filter(isNeighbour));
-    if (reached === null) return;
-    this.warn(
-      `warning: the prefix ${prefix} reaches beyond ${folder}, and deletes or replaces ${reached}. ${asTyped(advice)}`,
-    );
+    if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
   }
 
-  /** Without a checksum, an export whose `prefix` was removed looks like a backup of a store with one folder. */
-  #checkWholeStore(plan: Plan): void {
-    const [first = ""] = keysOf(this.source);
-    const folder = first.slice(0, first.indexOf("/", 1) + 1);
-    if (!keysOf(this.source).every((key) => key.startsWith(folder))) return;
-    const reached = describe(planned(plan, "delete").filter((key) => !key.startsWith(folder)));
-    if (reached === null) return;
-    this.warn(
-      `warning: ${this.file.source} has only keys in ${folder}, but stands for the whole store, so --delete also removes ` +
-        `${reached}. To change only ${folder}, add --prefix ${quoted(folder)}`,
-    );
+  #refuseAny(deleted: Iterable<string>, problem: string, advice: string): void {
+    const keys = describe(deleted);
+    if (keys !== null) this.#refuse(`${problem}, and --delete would remove ${keys}`, advice);
+  }
+
+  #refuse(problem: string, advice: string): void {
+    if (this.options.force) return;
+    throw new ConfigurationError(`${problem}. Nothing was written. ${advice}. To delete anyway, add --force.`);
+  }
+}
+
+/** Yields the deleted keys whose value and ending, from the folder's separator on, are those of one of the items. */
+function* originalsOf(items: Iterable<Item>, plan: Plan, folder: string): Generator<string, void> {
+  using endings = new Spool<readonly [valueAndEnding: string, deletedKey?: string]>();
+  for (const { key, value } of items) {
+    const [fingerprint, path] = [fingerprintOf(value), folder.at(-1) + key];
+    for (const { index } of path.matchAll(/[^\p{L}\p{N}]/gu)) endings.add([`${fingerprint} ${path.slice(index)}`]);
+  }
+  for (const [key, fingerprint] of plan.deleted()) endings.add([`${fingerprint} ${key.slice(folder.length - 1)}`, key]);
+  let inFile: string | undefined;
+  for (const [ending, deletedKey] of endings) {
+    if (deletedKey === undefined) inFile = ending;
+    else if (ending === inFile) yield deletedKey;
   }
 }
 
 function keysOf(source: Items): IteratorObject<string> {
   return Iterator.from<Item>(source.items()).map(({ key }) => key);
-}
-
-function hasKeyIn(source: Items, prefix: string): boolean {
-  return keysOf(source).some((key) => key.startsWith(prefix));
 }
 
 function planned(plan: Plan, ...actions: Action[]): IteratorObject<string> {
@@ -168,10 +141,4 @@ function describe(keys: Iterable<string>): string | null {
   for (const key of keys) [count, example] = [count + 1, example || key];
   if (count === 0) return null;
   return count === 1 ? example || "the unnamed value" : `${counted(count, "key")}, such as ${example}`;
-}
-
-function refuseAny(deleted: Iterable<string>, problem: string, advice: string): void {
-  const keys = describe(deleted);
-  if (keys === null) return;
-  throw new ConfigurationError(`${problem}, so --delete would remove ${keys}. Nothing was written. ${advice}`);
 }

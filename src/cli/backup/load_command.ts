@@ -17,6 +17,7 @@ import { ReadError } from "../../backup/store_contents.ts";
 import { TaskProgress } from "./task_progress.ts";
 
 export const LOAD_OPTIONS = {
+  force: "with --delete: go on even if the deletions look like a mistake",
   overwrite: "also replace values that are different in the cluster",
   "dry-run": "list the changes, and write nothing",
   ...TASK_TIMEOUT,

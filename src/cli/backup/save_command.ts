@@ -20,18 +20,22 @@ import type { Terminal } from "../shared/terminal.ts";
 /** Deno would open the second only with `--allow-all`. */
 const STANDARD_OUTPUT = ["-", "/dev/stdout"];
 
+export const CHECKSUM = { checksum: "add a checksum for paxos verify; 0.3 refuses such a file" } as const;
+
 class ClosedOutput extends Error {}
 
 export interface SaveOptions {
   readonly file: string;
   readonly prefix: string;
   readonly local: boolean;
+  readonly checksum: boolean;
   readonly config: string | undefined;
   readonly timeout: string | undefined;
 }
 
 /** Copies the store into a file, and returns the exit code. */
-export async function save({ file, prefix, local, config, timeout }: SaveOptions, terminal: Terminal): Promise<number> {
+export async function save(given: SaveOptions, terminal: Terminal): Promise<number> {
+  const { file, prefix, local, checksum, config, timeout } = given;
   const waitMs = timeoutMs(timeout);
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
@@ -48,9 +52,9 @@ export async function save({ file, prefix, local, config, timeout }: SaveOptions
 
   const write = async (copy: StoreCopy, cluster: string): Promise<number> => {
     const header = { cluster, ...copy.origin };
-    const origin = copy.isBeforeVersion4
-      ? header
-      : { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) };
+    const origin = checksum
+      ? { ...header, backup_checksum: checksumOf(header, items("computing the checksum")) }
+      : header;
     function* items(task = "writing"): Generator<Item, void> {
       let count = 0;
       for (const item of copy.items()) {

@@ -33,7 +33,7 @@ export function renamed(key: string, { strip, add }: Selection): string {
 
 export function selectItems(file: Backup, selection: Selection, { warn }: ReadOptions): Items {
   const { only, strip, add } = selection;
-  if (file.isFromEtcd && strip + add === "") warnOfSlashes(file, only, warn);
+  if (file.peer === "etcd") warnOfSlashes(file, selection, warn);
   if (only + add === "") return file;
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
   let [count, others, example] = [0, 0, ""];
@@ -53,11 +53,17 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
 }
 
 /** etcd's keys usually begin with a slash, which Consul's clients remove from the keys that they ask for. */
-function warnOfSlashes(file: Items, only: string, warn: ReadOptions["warn"]): void {
-  const found = Iterator.from(file.items()).find(({ key }) => key.startsWith("/") && key.startsWith(only));
-  if (found === undefined) return;
-  warn(
-    `warning: Consul's clients cannot see keys that begin with a slash, such as ${found.key}: ` +
-      "to load those without it, add --strip-prefix /",
-  );
+function warnOfSlashes(file: Items, selection: Selection, warn: ReadOptions["warn"]): void {
+  const { only, strip, add } = selection;
+  const check = (start: string, problem: string, advice: string) => {
+    const found = Iterator.from(file.items()).find(({ key }) => key.startsWith(only) && key.startsWith(start));
+    if (found === undefined) return;
+    const cleanUp = "If they have been written, delete them afterwards, or both names will exist";
+    warn(`warning: ${problem}, such as ${renamed(found.key, selection)}: load them ${advice}. ${cleanUp}`);
+  };
+  const hidden = "Consul's clients cannot see keys that begin with a slash";
+  if (add.startsWith("/")) check("", hidden, "with a --prefix that does not");
+  if (add === "" || add.endsWith("/")) {
+    check(`${strip}/`, add ? "keys get two slashes in a row" : hidden, `with --strip-prefix ${quoted(`${strip}/`)}`);
+  }
 }

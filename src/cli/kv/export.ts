@@ -1,4 +1,4 @@
-import { save } from "../backup/save_command.ts";
+import { CHECKSUM, save } from "../backup/save_command.ts";
 import { TASK_TIMEOUT } from "../shared/cluster.ts";
 import { type Command, command, CONFIG } from "../shared/command.ts";
 
@@ -7,7 +7,12 @@ export const kvExport: Command = command(
     name: "kv export",
     summary: "print all keys, or those with a prefix, as JSON to import",
     parameters: ["PREFIX?"],
-    options: { "output FILE": "replace this file atomically, instead of printing", ...TASK_TIMEOUT, ...CONFIG },
+    options: {
+      "output FILE": "replace this file atomically, instead of printing",
+      ...CHECKSUM,
+      ...TASK_TIMEOUT,
+      ...CONFIG,
+    },
     help: [
       "Writes what `paxos backup` does: the keys of one instance, without expiring ones. `paxos kv import` and `paxos restore` read it.",
       "Exit codes: 0 done, 1 the output cannot be written, 3 no majority of the nodes answered in time.",

@@ -55,12 +55,12 @@ export const kvImport: Command = command({
   if (isUnexpectedlyEmpty && strip !== "") {
     throw new UsageError(`no key in ${contents.source} is under ${strip}: check --strip-prefix`);
   }
-  const deletion = given.delete ? new Deletion(contents, selection, source, load.warn) : null;
+  const deletion = given.delete ? new Deletion(contents, selection, source, { ...given, warn: load.warn }) : null;
   if (deletion?.prefix === "") {
     throw new UsageError("--delete needs --prefix; to limit it without renaming keys, use paxos restore --prefix");
   }
   // A failed step of a script often leaves an empty directory or list.
-  if (given.delete && isUnexpectedlyEmpty) {
+  if (given.delete && isUnexpectedlyEmpty && contents.count === 0) {
     throw new UsageError(`${contents.source} has no keys, so --delete would remove all: use paxos kv del --prefix`);
   }
   return await load.run({ subject: contents.source, verb: "imported", source, deletion });
