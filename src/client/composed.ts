@@ -1,7 +1,8 @@
 import type { Answer, Arguments, Names } from "../machine/definition.ts";
 import { DeprecatedCalls } from "./deprecated.ts";
 import type { HeldLease, LeaseOptions } from "./leases/lease.ts";
-import { type Silence, Term } from "./leases/term.ts";
+import type { LastRead } from "./leases/holder_writes.ts";
+import { Term } from "./leases/term.ts";
 import {
   type CallOptions,
   type GetOptions,
@@ -48,7 +49,7 @@ export interface MachineClient<Machine extends MachineType> {
 /** Higher-level client operations built on `get`, `propose` and `watch`. */
 export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #terms = new Set<Term>();
-  readonly #silences = new Map<string, Silence>();
+  readonly #lastReads = new Map<string, LastRead>();
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   #isClosed = false;
@@ -79,13 +80,13 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    */
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
     refuseMisspeltTtl("acquire", options);
-    const [term, removeListener] = this.#startTerm(key, options);
+    const [term, removeListener] = this.#startTerm(key, options, options.timeoutMs ?? Infinity);
     return await this.#waitFor(term).finally(removeListener);
   }
 
   /**
    * Returns the lease of this name each time that this program gets it. When the body of the loop ends, it releases the lease and contends
-   * again. Leaving the loop releases it, too. `timeoutMs` limits each wait.
+   * again. Leaving the loop releases it, too. It ignores `timeoutMs`, because a standby must go on waiting.
    *
    * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until the body has ended.
    */
@@ -93,7 +94,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     refuseMisspeltTtl("terms", options);
     const isOver = () => this.#isClosed || options.signal?.aborted;
     while (!isOver()) {
-      const [term, removeListener] = this.#startTerm(key, options);
+      const [term, removeListener] = this.#startTerm(key, options, Infinity);
       try {
         yield await this.#waitFor(term);
       } catch (error) {
@@ -109,9 +110,9 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     return term.acquire().finally(this.#limitOutage((reason) => term.abandon(reason)));
   }
 
-  #startTerm(key: string, options: LeaseOptions): [term: Term, removeListener: () => void] {
+  #startTerm(key: string, options: LeaseOptions, timeoutMs: number): [term: Term, removeListener: () => void] {
     const { signal } = options;
-    const term = new Term(this, key, options, this.#terms, this.#silences);
+    const term = new Term(this, key, options, timeoutMs, this.#terms, this.#lastReads);
     const interrupt = () => term.interrupt(signal?.reason);
     if (signal?.aborted) interrupt();
     // The term detects the reserved key by reading it, but a read does not reveal that a key is too long.

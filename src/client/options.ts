@@ -107,6 +107,9 @@ export function readOptions({ node, key, local }: GetOptions, timeoutMs: number)
 const CONDITION =
   /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
 const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
+/** Anchored, because `cacheTtl` or `throttle` is the program's own setting, and `lease` belongs to other calls. */
+const LOCK_EXPIRY =
+  /^(?!leases?$)(lease|(lease|lock)?(ttl|expir(e|es|y|ation)))(at|in|after|ttl|time|duration)?(m?s|millis|(milli)?sec(ond)?s?|min(ute)?s?)?$/i;
 
 /** Beside a key, a string is the program's own setting. */
 export function asksForPrefix({ key, prefix }: { readonly key?: unknown; readonly prefix?: unknown }): boolean {
@@ -149,9 +152,8 @@ export function refuseIgnored(
 /** Like `refuseIgnored`, for `acquire` and `terms`. Conditions are meant for other calls, and so is any expiry beside `ttlMs`. */
 export function refuseMisspeltTtl(method: string, options: { readonly ttlMs?: number }): void {
   if (options.ttlMs !== undefined) return;
-  const spelling = new RegExp(EXPIRY, "i");
   for (const [name, value] of Object.entries(options)) {
-    if (!value || !spelling.test(name.replaceAll("_", ""))) continue;
+    if (!value || !LOCK_EXPIRY.test(name.replaceAll("_", ""))) continue;
     throw new TypeError(`${method} does not support the option ${name}: use ttlMs, in milliseconds`);
   }
 }

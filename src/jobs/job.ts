@@ -1,18 +1,14 @@
 import type { ProposeOutcome } from "../client/client.ts";
 import { type Claim, type ClaimRead, fingerprintOf } from "../client/leases/claim.ts";
 import { type Contender, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { DISPLACED, Election, type Lease } from "../client/leases/election.ts";
+import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../client/leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
-import { blindTakeoverNotice, futureRunNotice, longWaitNotice, lostRunNotice, otherJobNotice } from "./notices.ts";
+import { clearingNotice, futureRunNotice, lostRunNotice, otherJobNotice, silenceNotice } from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
 import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
 import { RunClassifier, type RunStatus } from "./run_classifier.ts";
 
 const SIGTERM = 15;
-/** How long to try to release the lease after a stop signal. */
-const RELEASE_MS = 5000;
-
-export type { JobOptions };
 
 /** The result of the last read. */
 interface LastRead {
@@ -45,11 +41,13 @@ export class Job implements Contender {
   #probe: "needed" | "sent" | "passed" = "needed";
   /** Deadline for starting the command. */
   #untilMs: number;
+  /** Set if the command may no longer start, and this host stays only to free the key of a dead holder. */
+  #isClearing = false;
   #reason = "";
   #wasRefused = false;
 
   constructor(readonly options: JobOptions) {
-    this.#election = new Election(options.ttlMs, options.renewMs);
+    this.#election = new Election(options.ttlMs, renewalMs(options.ttlMs));
     this.#classifier = new RunClassifier(options);
     this.#untilMs = options.waitMs;
   }
@@ -69,8 +67,9 @@ export class Job implements Contender {
       this.#isRunning = true;
       this.#logStart(lease);
       return { kind: "start", lease, run: formatTime(this.#claimedMs) };
-    } else if (lease === null && this.#isLate(nowMs) && this.#reason !== "" && !this.#mayClaim(step.kind)) {
-      return { kind: "exit", code: this.#giveUp(nowMs) };
+    } else if (lease === null && nowMs >= this.#untilMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
+      if (!this.#election.mustOutstay(this.#untilMs, nowMs)) return { kind: "exit", code: this.#giveUp(nowMs) };
+      this.#isClearing = !this.options.stretchesWait;
     }
     if (this.#needsProbe(nowMs)) {
       this.#probe = "sent";
@@ -82,6 +81,10 @@ export class Job implements Contender {
     if (step.kind === "look" || this.#needsRead) {
       const leftMs = this.#isRunning ? lease!.stopAtMs - nowMs : Math.max(this.#untilMs - nowMs, MIN_READ_TIMEOUT_MS);
       return { kind: "read", timeoutMs: Math.min(leftMs, this.options.ttlMs) };
+    }
+    if (this.#isClearing) {
+      const { record } = this.#lastRead!;
+      return { ...step, kind: "write", value: record && formatRecord({ ...record, state: "failed" }) };
     }
     if (this.#instance === null) this.#claim(nowMs);
     const { name, token, ttlMs, identity } = this.options;
@@ -119,6 +122,10 @@ export class Job implements Contender {
     if (this.#resultWriter !== null) return this.#resultWriter.onWrite(outcome, nowMs);
     if (this.#probe === "sent") return this.#probed(outcome, nowMs);
     if (outcome.outcome !== "unknown") this.#wasRefused = false;
+    if (outcome.outcome === "chosen" && this.#isClearing) {
+      this.#code = ELECT_EXIT.notStarted;
+      return this.options.log(clearingNotice(this.#lastRead!.record?.name ?? "the holder"), true);
+    }
     if (outcome.outcome === "chosen") {
       this.#instance = outcome.instanceNumber;
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
@@ -167,16 +174,9 @@ export class Job implements Contender {
     else this.#election.spare(nowMs + this.options.ttlMs / 3);
   }
 
-  /** If every invocation gave up before a dead holder's ttl had passed, the job would never run again. */
-  #isLate(nowMs: number): boolean {
-    const { holderTtlMs, ttlMs, silentSinceMs } = this.#election;
-    const isStretched = this.options.stretchesWait && holderTtlMs > ttlMs && silentSinceMs < this.#untilMs;
-    return nowMs >= this.#untilMs + (isStretched ? 2 * holderTtlMs : 0);
-  }
-
   /** Whether a last claim is allowed although the start deadline has passed. */
   #mayClaim(step: string): boolean {
-    return step === "try" && !this.#needsRead;
+    return step === "try" && !this.#needsRead && !this.#isClearing;
   }
 
   #claim(nowMs: number): void {
@@ -189,23 +189,29 @@ export class Job implements Contender {
 
   #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
     const { value, instanceNumber, claim } = found;
-    const { ttlMs, waitMs, log, identity, deleteCommand } = this.options;
+    const { ttlMs, waitMs, log, identity, name, isNameAmbiguous, keyAdvice } = this.options;
     const isOtherJob = !!record?.run && claim?.fingerprint !== undefined &&
       claim.fingerprint !== fingerprintOf(identity, record.run.token);
     const status = this.#classifier.classify(value, instanceNumber, nowMs);
     const before = this.#lastRead;
     this.#lastRead = { instanceNumber, record, status, isOtherJob, atMs: nowMs };
     if (status.kind === "done") {
-      log(isOtherJob ? otherJobNotice(record!.name, this.options) : `${record!.name} has the job`, isOtherJob);
+      // Releases up to 0.4 leave no fingerprint.
+      const isDoubtful = isNameAmbiguous && claim?.fingerprint === undefined && record!.name !== name;
+      if (isOtherJob) log(otherJobNotice("was skipped", record!.name, this.options), true);
+      else log(`${record!.name} has the job${isDoubtful ? `, or a different one. ${keyAdvice}` : ""}`, false);
       // Only the holder's host warns, to avoid duplicate cron mail.
-      if (record!.run !== null && record!.name === this.options.name) this.#warnIfSkipped(record!.run.dueMs);
+      if (record!.run !== null && record!.name === name) this.#warnIfSkipped(record!.run.dueMs);
       this.#code = 0;
       return;
     }
     if (status.kind === "ahead") {
-      log(futureRunNotice(record!.name, status.dueMs, nowMs, this.options), true);
+      log(futureRunNotice(record!, instanceNumber, nowMs, this.options), true);
       // Going on risks a duplicate run.
       if (!this.options.retries) return void (this.#code = ELECT_EXIT.notStarted);
+    }
+    if (isOtherJob && !before?.isOtherJob && (status.kind === "busy" || (status.kind === "free" && status.dueMs))) {
+      log(otherJobNotice(status.kind === "busy" ? "must wait" : "counts as a retry", record!.name, this.options), true);
     }
     if (status.kind !== "busy") {
       this.#reason = "no host is running the job";
@@ -214,23 +220,31 @@ export class Job implements Contender {
     }
     // Stay on standby while the holder keeps renewing, in case it dies.
     if (status.isOurs && before?.instanceNumber !== instanceNumber) this.#untilMs = nowMs + waitMs;
+    this.#isClearing &&= nowMs >= this.#untilMs;
     // Time in which this host was suspended or could not read does not count against the holder.
     if (before !== null && nowMs - before.atMs > Math.max(ttlMs, claim?.ttlMs ?? 0) / 2) this.#election.forget();
     else if (before !== null) this.#election.excuse(nowMs - before.atMs);
     this.#election.observed(instanceNumber, nowMs, false, claim);
-    const [holder, isOverdue] = [record?.name ?? value!, this.#election.isOverdue(nowMs)];
+    const [holder, isOverdue] = [record?.name ?? value!, this.#election.isOverdue];
     const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
-    this.#reason = isOverdue ? longWaitNotice(holder, this.#election, deleteCommand) : `${holder} runs ${what}`;
+    this.#reason = isOverdue
+      ? silenceNotice(holder, instanceNumber, this.#election, this.options)
+      : `${holder} runs ${what}`;
     log(`candidate: ${this.#reason}`, isOverdue);
   }
 
   /** Logs why the command did not start in time, and returns the exit code. */
   #giveUp(nowMs: number): number {
     const { name, configHint, log } = this.options;
-    const { record = null, status, isOtherJob } = this.#lastRead ?? {};
-    if (status?.kind === "busy") {
-      if (isOtherJob) log(otherJobNotice(record!.name, this.options), true);
-      if (status.isOurs && !this.#needsRead && !this.#election.isOverdue(nowMs)) return 0;
+    const { record = null, instanceNumber = null, status, isOtherJob } = this.#lastRead ?? {};
+    const { isSuspect, isOverdue, holderTtlMs } = this.#election;
+    if (status?.kind === "busy" && record !== null) {
+      if (isOtherJob) log(otherJobNotice("was skipped", record.name, this.options), true);
+      // A short wait sees no silence, but the record shows its age.
+      if (!isOverdue && (isSuspect || this.#classifier.isOlderThan(record, holderTtlMs, nowMs))) {
+        log(`giving up: ${silenceNotice(record.name, instanceNumber, this.#election, this.options)}`, true);
+      }
+      if (status.isOurs && !this.#needsRead && !isOverdue) return 0;
     }
     // If the previous run overran, only its host warns, to avoid duplicate cron mail.
     const isElsewhere = !this.#needsRead && record !== null && record.name !== name;
@@ -244,9 +258,7 @@ export class Job implements Contender {
     this.#reason = "";
     log(`elected: running the command, fencing token ${fence}`, false);
     this.#warnIfSkipped(this.#claimedMs);
-    if (this.#lost === null) return;
-    if (this.#election.isGuessing) log(blindTakeoverNotice(this.#lost.name, this.#election), false);
-    log(lostRunNotice(this.#lost, this.#claimedMs), true);
+    if (this.#lost !== null) log(lostRunNotice(this.#lost, this.#claimedMs), true);
   }
 
   /** Warns if this invocation's run was merged into a later one, as happens after an outage. */

@@ -3,17 +3,17 @@ import type { ClassifierOptions } from "./run_classifier.ts";
 
 export interface JobOptions extends ClassifierOptions {
   readonly ttlMs: number;
-  /** Interval between lease renewals. */
-  readonly renewMs: number;
   /** Time limit for starting the command, and again for recording its result. */
   readonly waitMs: number;
-  /** Whether `waitMs` is only a default, which stretches until a silent holder's longer ttl has passed. */
+  /** Whether `waitMs` is only a default, so that the command may still start once a dead holder's longer ttl has passed. */
   readonly stretchesWait?: boolean;
   readonly name: string;
   /** The same on all hosts of a job, and different for other jobs. Only its fingerprint is stored. */
   readonly identity: string;
   /** What to type if another job uses the same key. */
   readonly keyAdvice: string;
+  /** Whether the user gave a name but no key, and so may have meant to name the lock. */
+  readonly isNameAmbiguous?: boolean;
   /** Random ID by which this process recognizes its own writes. */
   readonly token: string;
   /** The command line that deletes the key, for error messages. */

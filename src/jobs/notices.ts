@@ -3,25 +3,28 @@ import type { Election } from "../client/leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
 import { formatTime, type JobRecord } from "./record.ts";
 
-export const UNPUBLISHED =
-  "the cluster has no transactions or no room, so other hosts cannot see this host's --ttl: give none of them a shorter one";
-
-/** Explains why a silent holder is not replaced after this host's own ttl. */
-export function longWaitNotice(holder: string, { holderTtlMs }: Election, deleteCommand: string): string {
-  return `${holder} has stopped renewing, but its command may still run: waiting for its TTL of ${
-    Math.ceil(holderTtlMs / 1000)
-  } s. If you are sure that it has stopped, end the wait with: ${deleteCommand}`;
+/** The user may run it much later, so it must not delete the key of a new holder. */
+function deletion({ deleteCommand }: Pick<JobOptions, "deleteCommand">, instanceNumber: number | null): string {
+  return `${deleteCommand} --expect-instance ${instanceNumber}`;
 }
 
-/** Qualifies a takeover from a holder that has not published its ttl. Its failed renewal leaves no trace to check. */
-export function blindTakeoverNotice(holder: string, { holderTtlMs }: Election): string {
-  return `taking over from ${holder} after ${
-    Math.ceil(holderTtlMs / 1000)
-  } s without a renewal; if it has a longer --ttl and release 0.4 or older, its command may still run`;
+/** Explains why a silent holder has not been replaced. */
+export function silenceNotice(
+  holder: string,
+  instanceNumber: number | null,
+  { holderTtlMs }: Election,
+  options: Pick<JobOptions, "deleteCommand">,
+): string {
+  return `${holder} has stopped renewing, but a takeover must wait for a TTL of ${Math.ceil(holderTtlMs / 1000)} s. ` +
+    `If you are sure that its command has stopped, free the key with: ${deletion(options, instanceNumber)}`;
 }
 
-export function otherJobNotice(holder: string, { keyAdvice }: JobOptions): string {
-  return `the command was skipped, because ${holder} started a different one under the same key. ${keyAdvice}. ` +
+export function clearingNotice(holder: string): string {
+  return `the command was not started in time: ${holder} may have died, and its TTL outlasted --wait. Freeing the key for the next invocation`;
+}
+
+export function otherJobNotice(effect: string, holder: string, { keyAdvice }: JobOptions): string {
+  return `the command ${effect}, because ${holder} started a different one under the same key. ${keyAdvice}. ` +
     "If both are one job, add the same --job LABEL on all its hosts";
 }
 
@@ -31,7 +34,13 @@ export function lostRunNotice({ name, run }: JobRecord, claimedMs: number): stri
   return `${which} never reported a result: ${name} may have died${next}`;
 }
 
-export function futureRunNotice(holder: string, dueMs: number, nowMs: number, options: JobOptions): string {
-  const [there, here] = [dueMs, Math.floor(options.wallMs + nowMs)].map(formatTime);
-  return `a clock is wrong: on ${holder} it was ${there} when the job ran, and here it is ${here}. Set the clocks. To forget that run: ${options.deleteCommand}`;
+export function futureRunNotice(
+  { name, run }: JobRecord,
+  instance: number | null,
+  nowMs: number,
+  options: JobOptions,
+): string {
+  const command = deletion(options, instance);
+  const [there, here] = [run!.dueMs, Math.floor(options.wallMs + nowMs)].map(formatTime);
+  return `a clock is wrong: on ${name} it was ${there} when the job ran, and here it is ${here}. Set the clocks. To forget that run: ${command}`;
 }

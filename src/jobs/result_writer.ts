@@ -1,5 +1,6 @@
 import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
 import type { Claim } from "../client/leases/claim.ts";
+import { renewalMs } from "../client/leases/election.ts";
 import type { Log, Step } from "./contender.ts";
 import { formatRecord, type JobRecord, parseRecord, type RunId } from "./record.ts";
 
@@ -22,7 +23,7 @@ export interface FinishedRun {
   /** The instance of this host's last write. */
   readonly instanceNumber: number;
   readonly onceMs: number;
-  readonly renewMs: number;
+  readonly ttlMs: number;
   /** Deadline for recording the result. */
   readonly untilMs: number;
   readonly log: Log;
@@ -48,7 +49,7 @@ export class ResultWriter {
 
   /** Returns the next step, or `null` when the process may exit. */
   next(nowMs: number): Step | null {
-    const { untilMs, run, name, renewMs, claim } = this.ended;
+    const { untilMs, run, name, ttlMs, claim } = this.ended;
     if (this.#isOver) return null;
     const timeoutMs = untilMs - nowMs;
     if (timeoutMs <= 0) {
@@ -59,7 +60,7 @@ export class ResultWriter {
       return nowMs < this.#retryAtMs ? { kind: "wait", untilMs: this.#retryAtMs } : { kind: "read", timeoutMs };
     }
     if (this.#recordedAtMs !== null) {
-      const nextAtMs = Math.min(this.#recordedAtMs + renewMs, this.#lingerUntilMs);
+      const nextAtMs = Math.min(this.#recordedAtMs + renewalMs(ttlMs), this.#lingerUntilMs);
       if (nowMs < nextAtMs) return { kind: "wait", untilMs: nextAtMs };
     }
     if (this.#state === "done" && nowMs >= this.#lingerUntilMs) this.#state = "over";

@@ -1,5 +1,7 @@
 import { dueTime, type JobRecord, parseRecord } from "./record.ts";
 
+const CLOCK_SKEW_MS = 60_000;
+
 export interface ClassifierOptions {
   /** Invocations within this interval share one run. */
   readonly onceMs: number;
@@ -52,6 +54,11 @@ export class RunClassifier {
   newRun(nowMs: number): number {
     const wallMs = this.options.wallMs + nowMs;
     return wallMs > this.dueMs + this.options.onceMs ? Math.ceil(wallMs / 1000) * 1000 : this.dueMs;
+  }
+
+  /** Whether the record was written over `ms` ago, if clocks are right. Its host started within `onceMs` of the due time. */
+  isOlderThan({ run, ageMs }: JobRecord, ms: number, nowMs: number): boolean {
+    return run !== null && this.options.wallMs + nowMs > run.dueMs + this.options.onceMs + ageMs + ms + CLOCK_SKEW_MS;
   }
 
   /** Release 0.1 records the holder's uptime instead of a due time, which is only usable in a fresh record. */

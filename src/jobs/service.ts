@@ -1,8 +1,8 @@
 import type { ProposeOutcome } from "../client/client.ts";
 import type { ClaimRead } from "../client/leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
-import { DISPLACED, Election, type Lease, RELEASE_MS } from "../client/leases/election.ts";
-import { blindTakeoverNotice, longWaitNotice } from "./notices.ts";
+import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../client/leases/election.ts";
+import { clearingNotice, silenceNotice } from "./notices.ts";
 
 export interface ServiceOptions {
   readonly ttlMs: number;
@@ -23,17 +23,19 @@ export interface ServiceOptions {
 export class Service implements Contender {
   readonly #election: Election;
   #phase: "candidate" | "running" | "releasing" | "over" = "candidate";
-  /** The instance of this host's last write. Releasing the lease is conditional on it. */
+  /** The instance of this host's last write, or of a dead holder's. Releasing the lease is conditional on it. */
   #instance: number | null = null;
   #code = 0;
   #isInterrupted = false;
   #hasRead = false;
   #hasAdvised = false;
-  #holder = "";
+  #isLate = false;
+  /** `null` if the key is free or could not be read. */
+  #holder: string | null = null;
   #reason = "";
 
   constructor(readonly options: ServiceOptions) {
-    this.#election = new Election(options.ttlMs);
+    this.#election = new Election(options.ttlMs, renewalMs(options.ttlMs));
   }
 
   get lease(): Lease | null {
@@ -61,10 +63,18 @@ export class Service implements Contender {
           this.options.log(`elected: running the command, fencing token ${lease.fence}`, false);
           return { kind: "start", lease, run: null };
         }
-        if (lease === null && step.kind !== "try" && this.#hasRead && nowMs >= this.options.waitMs) {
+        this.#isLate ||= lease === null && step.kind !== "try" && this.#hasRead && nowMs >= this.options.waitMs;
+        if (!this.#isLate) break;
+        if (this.#holder === null || !this.#election.mustOutstay(this.options.waitMs, nowMs)) {
           this.options.log(`the command was not started in time: ${this.#reason}`, true);
           return { kind: "exit", code: ELECT_EXIT.notStarted };
         }
+        if (step.kind !== "try") break;
+        this.options.log(clearingNotice(this.#holder), true);
+        this.#instance = step.condition.expectInstance ?? null;
+        this.#code = ELECT_EXIT.notStarted;
+        this.#phase = "releasing";
+        return this.next(nowMs);
     }
     if (step.kind === "look") {
       const { ttlMs, waitMs } = this.options;
@@ -77,6 +87,7 @@ export class Service implements Contender {
 
   onRead(found: ClaimRead, nowMs: number): void {
     this.#hasRead = true;
+    this.#holder = found.outcome === "value" ? found.value : null;
     if (found.outcome !== "value") {
       this.#reason = `cannot read the value: ${found.reason}; ${this.options.configHint}`;
       this.options.log(this.#reason, false);
@@ -89,10 +100,9 @@ export class Service implements Contender {
       this.#hasAdvised = true;
       this.options.log(`standing by, even if the holder runs a different command. ${keyAdvice}`, false);
     }
-    this.#holder = value ?? "nobody";
-    this.#reason = this.#election.isOverdue(nowMs)
-      ? longWaitNotice(this.#holder, this.#election, this.options.deleteCommand)
-      : `${this.#holder} holds the lease`;
+    this.#reason = this.#election.isOverdue
+      ? silenceNotice(value!, instanceNumber, this.#election, this.options)
+      : `${value ?? "nobody"} holds the lease`;
     this.options.log(`candidate: ${this.#reason}`, false);
   }
 
@@ -101,9 +111,8 @@ export class Service implements Contender {
       this.#phase = "over";
       return;
     }
-    const { lease, isGuessing } = this.#election;
+    const { lease } = this.#election;
     if (outcome.outcome === "chosen") {
-      if (lease === null && isGuessing) this.options.log(blindTakeoverNotice(this.#holder, this.#election), false);
       const advice = this.#election.adviceOn(nowMs - sentAtMs);
       if (advice !== null) this.options.log(advice, true);
       this.#instance = outcome.instanceNumber;

@@ -5,7 +5,7 @@ import { systemTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
-systemTest("jobs describes the records of every release, and leaves out data", async () => {
+systemTest("jobs describes the records since release 0.2, and leaves out data", async () => {
   await using servers = await startStore();
   const { kv } = await servers.client();
   const jobs = async (...args: string[]) => {
@@ -20,7 +20,7 @@ systemTest("jobs describes the records of every release, and leaves out data", a
   const exited = (exitCode: number) => flagsFor({ ttlMs: 0, fingerprint: 1, exitCode });
   const rows = [
     ["", record("over"), exited(0)],
-    ["0.1", "over 10 h", "0"],
+    ["status", "failed 3 times", "0"],
     ["0.3", record("failed"), "0"],
     ["0.4", record("over"), ELECTION_FLAGS],
     ["data", "x".repeat(600_000), exited(0)],
@@ -32,7 +32,6 @@ systemTest("jobs describes the records of every release, and leaves out data", a
     0,
     "KEY|KIND|HOLDER|STATE|LAST RUN|RESULT",
     `(no --key)|job|h|idle|${due}|succeeded`,
-    "0.1|job of 0.1, or data|h|idle|-|finished, exit code unknown",
     `0.3|job|h|idle|${due}|failed, exit code unknown`,
     `0.4|job|h|idle|${due}|finished, exit code unknown`,
     `slow|job|h|idle|${due}|failed with exit code 124`,

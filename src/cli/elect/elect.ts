@@ -1,4 +1,4 @@
-import { renewalMs, TTL_MS } from "../../client/leases/election.ts";
+import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
 import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
 import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
@@ -15,7 +15,6 @@ import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "../../jobs/contender.ts";
 import { GuardedCommand } from "./guarded.ts";
 import { Job } from "../../jobs/job.ts";
-import { UNPUBLISHED } from "../../jobs/notices.ts";
 import { parseRecord } from "../../jobs/record.ts";
 import { Service } from "../../jobs/service.ts";
 import { warnIfInit } from "../shared/child.ts";
@@ -48,7 +47,7 @@ export const elect: Command = command({
   },
   help: [
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
-    "NAME identifies this host (default: the host name), not the lock: each job or service needs its own --key.",
+    "NAME identifies this host (default: the host name), not the lock: each job or service needs its own --key, the same on all its hosts.",
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
     "job waits to start, one run serves both.",
@@ -111,10 +110,10 @@ export const elect: Command = command({
     const contender: Contender = isJob
       ? new Job({
         ...options,
-        renewMs: renewalMs(ttlMs),
         stretchesWait: given.wait === undefined,
         identity: JSON.stringify(given.job ?? program),
         keyAdvice,
+        isNameAmbiguous: key === undefined && given.NAME !== undefined,
         onceMs,
         retries: !given["no-retry"],
         name: value,
@@ -122,7 +121,7 @@ export const elect: Command = command({
         wallMs: Date.now(),
       })
       : new Service({ ...options, value, ...(key === undefined && { keyAdvice }) });
-    const calls = withinOneCluster(new HolderWrites(client, () => given.ttl !== undefined && log(UNPUBLISHED, false)));
+    const calls = withinOneCluster(new HolderWrites(client, (text) => log(text, true)));
     const candidacy = new Candidacy({
       client: key === undefined ? warningOfValue(calls, value, log) : calls,
       key,
@@ -146,13 +145,10 @@ export const elect: Command = command({
 
 /** In `etcdctl lock` and `consul lock`, the first word names the lock, and people expect that here. */
 function adviceOnKey(key: string | undefined, name: string | undefined): string {
-  if (key !== undefined) return "Give each job its own --key";
-  if (name === undefined) return "All commands without --key share one lock: give each its own --key";
-  return `${
-    JSON.stringify(name)
-  } names this host, and all commands without --key share one lock. To name the lock, begin with \`${
-    commandLine("elect", { key: name })
-  }\``;
+  const advice = "Give each job or service its own --key, and use that same key on all its hosts";
+  if (key !== undefined) return advice;
+  const host = name === undefined ? "" : `${JSON.stringify(name)} names this host, not the lock. `;
+  return `${host}All commands without --key share one lock. ${advice}`;
 }
 
 /** Without `--key` the lease shares the unnamed value with `paxos propose`, so what is stored there may be somebody's data. */
@@ -167,7 +163,7 @@ function warningOfValue(calls: ValueCalls, own: string, log: Log): ValueCalls {
       hasWarned = true;
       const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
       log(
-        `warning: without --key, elect replaces the unnamed value ${shown} unless another elect renews it; add --key NAME to keep it`,
+        `warning: without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`,
         true,
       );
       return found;

@@ -34,8 +34,7 @@ export function tableOf(all: readonly Elected[], isTerminal: boolean): string {
       const { item: { key, value }, record, state } = elected;
       return [
         key === "" ? "(no --key)" : keyField(key, isTerminal),
-        // Data such as "done 3 tasks" looks like a record of release 0.1.
-        record === null ? "service" : record.run === null ? "job of 0.1, or data" : "job",
+        record === null ? "service" : "job",
         keyField(record?.name ?? value, isTerminal),
         STATES[state],
         record?.run ? formatTime(record.run.dueMs) : "-",

@@ -25,7 +25,8 @@ export const jobs: Command = command({
     "Lists the keys of `paxos elect`, and as services those of the client's `acquire`. It reads all keys that begin with PREFIX, " +
     "so give one if the store is large.",
     "A holder is shown as running only once it has renewed its lease, which takes up to 4 seconds. A silent one is dead or cut off, " +
-    "or has a long --ttl on release 0.4 or older. Those releases record no exit code, and a service is listed only from release 0.4 and protocol version 3 on.",
+    "or has a long --ttl on release 0.4 or older. Those releases record no exit code. Jobs are listed from release 0.2 on, and services from 0.4 and protocol version 3 on. " +
+    "A lock of `acquire` is renewed three times per TTL, and is shown as claimed if --wait is too short for that.",
     "Exit code 1 means that there are none.",
   ],
   examples: { "paxos jobs cron/ --json": "the jobs whose key begins with cron/" },

@@ -47,8 +47,10 @@ export async function awaitRenewals(
 ): Promise<Elected[]> {
   const all: (Elected | null)[] = [...found];
   const untilMs = performance.now() + waitMs;
+  const isDue = (elected?: Elected | null): boolean =>
+    elected?.state === "claimed" && !(elected.claim?.isLibrary && elected.claim.ttlMs / 3 >= waitMs);
   while (waitMs > 0) {
-    const open = [...all.keys()].filter((index) => all[index]?.state === "claimed");
+    const open = [...all.keys()].filter((index) => isDue(all[index]));
     if (open.length === 0) break;
     onProgress("waiting for holders to renew", open.length, null);
     await pause(Math.max(Math.min(POLL_MS, untilMs - performance.now()), 0));
@@ -57,8 +59,10 @@ export async function awaitRenewals(
       const old = all[index]!;
       const item = await readAgain(client, old.item, options);
       const isSame = item?.value === old.item.value && item.revision === old.item.revision;
-      if (!isSame) all[index] = item && decode(item, "running");
-      else if (isLast) all[index] = { ...old, state: "silent" };
+      // The end of a key lease changes the revision too.
+      const isRevoked = item?.value === old.item.value && old.item.lease !== undefined && item.lease === undefined;
+      if (!isSame && !isRevoked) all[index] = item && decode(item, "running");
+      else all[index] = { ...old, item, state: isLast ? "silent" : "claimed" };
     };
     while (open.length > 0) await Promise.all(open.splice(0, PARALLEL_READS).map(check));
   }
@@ -82,8 +86,8 @@ async function readAgain(
 /** `held` is the state if the key names a holder. Returns `null` for data. */
 function decode(item: StoredItem, held: Elected["state"]): Elected | null {
   const [parsed, claim] = [parseRecord(item.value), claimOf(item.value, item)];
-  // Only release 0.1 wrote records without a run, and it set no flags.
-  const record = parsed?.run || item.flags === undefined ? parsed : null;
+  // A record of release 0.1 has no run, and cannot be told from data such as "failed 3 times".
+  const record = parsed?.run ? parsed : null;
   if (record === null && (claim === undefined || claim.fingerprint !== undefined)) return null;
   return { item, record, claim, state: record === null || record.state === "running" ? held : "idle" };
 }

@@ -24,8 +24,8 @@ export const lease: Command = {
   usage: "lease <COMMAND> [ARGUMENTS]",
   examples: { "paxos lease list": "each lease with its remaining time and keys" },
   help: [
-    "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too; " +
-    "`paxos elect` does not. A session's TTL here is twice the one that it asked for. `paxos help lease grant` explains a command.",
+    "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too. " +
+    "A service of `paxos elect` or a client's lock publishes any TTL but the default in one: revoking that keeps the key, but stops the holder. A session's TTL here is twice the one that it asked for. `paxos help lease grant` explains a command.",
   ],
   subcommands,
   run([word = ""]) {

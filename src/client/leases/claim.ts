@@ -1,7 +1,7 @@
 // What a holder publishes in the attributes of its key. The value cannot carry it, because users and older releases read that.
 //
 // A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are exactly
-// `ELECTION_FLAGS`. So it attaches the key to a key lease that never expires, and whose ID states the ttl.
+// `ELECTION_FLAGS`. So it attaches the key to a key lease whose ID states the ttl.
 import { addText, finish } from "../../state/store/digest.ts";
 import { ELECTION_FLAGS, JOB_FLAGS } from "../../state/store/row.ts";
 import type { GrantStep, KeyAttributes } from "../../state/store/steps.ts";
@@ -15,12 +15,15 @@ export interface Claim extends HolderTtl {
   readonly exitCode?: number;
 }
 
-/** A read of an election's key. */
-export type ClaimRead = GetOutcome & { readonly claim?: Claim | undefined };
+/** A read of an election's key. `sinceMs` is when this write was first read, on the clock of `performance.now()`. */
+export type ClaimRead = GetOutcome & { readonly claim?: Claim | undefined; readonly sinceMs?: number };
 
 const FINGERPRINTS = 100_000;
 const NO_EXIT_CODE = 999;
-const LEASE_ID = /^elect-ttl-(\d{1,8})ms-/;
+const LEASE_ID = /^(elect|acquire)-ttl-(\d{1,8})ms-/;
+const RUNNING_JOB = /^running \d+ .*Z [0-9a-f]{8}$/s;
+/** A key lease outlasts the ttl by this much. Without an expiry, those of abandoned locks would fill the table. */
+const LEASE_MARGIN_MS = 3_600_000;
 
 /**
  * Hashes what identifies a job, usually its command line. That may hold secrets, so few digits are kept. The token of the run is the
@@ -40,12 +43,14 @@ export function flagsFor(claim: Claim | undefined): string {
 /** Returns the grant of the key lease that a claim needs; `null` if the flags say it all. */
 export function grantFor(claim: Claim | undefined): GrantStep | null {
   if (claim === undefined || claim.fingerprint !== undefined || claim.ttlMs === TTL_MS.usual) return null;
-  const lease = `elect-ttl-${Math.ceil(claim.ttlMs)}ms-${crypto.randomUUID().slice(-12)}`;
+  const ttlMs = Math.ceil(claim.ttlMs);
+  const lease = `${claim.isLibrary ? "acquire" : "elect"}-ttl-${ttlMs}ms-${crypto.randomUUID().slice(-12)}`;
+  const name = "TTL of a lock; revoking stops its holder";
   // Revoking it must not delete the key, which would let a contender start at once.
-  return { op: "grant", lease, behavior: "release", endsWhenEmpty: true };
+  return { op: "grant", lease, name, ttlMs: ttlMs + LEASE_MARGIN_MS, behavior: "release", endsWhenEmpty: true };
 }
 
-/** Decodes a key; `undefined` if it has no flags of an election, as before release 0.4. */
+/** Decodes a key; `undefined` for data, and for what looks like it without flags, such as a service before release 0.4. */
 export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes): Claim | undefined {
   const [, seconds, fingerprint, exitCode] = JOB_FLAGS.exec(flags)?.map(Number) ?? [];
   if (seconds !== undefined) {
@@ -55,8 +60,9 @@ export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes
       ...(exitCode !== NO_EXIT_CODE && { exitCode: exitCode! }),
     };
   }
+  if (RUNNING_JOB.test(value)) return { ttlMs: TTL_MS.job, isAssumed: true };
   if (flags !== ELECTION_FLAGS) return undefined;
-  const [, ttlMs] = LEASE_ID.exec(lease) ?? [];
-  if (ttlMs !== undefined) return { ttlMs: Number(ttlMs) };
-  return { ttlMs: /^running \d+ /.test(value) ? TTL_MS.job : TTL_MS.usual, isAssumed: true };
+  const [, owner, ttlMs] = LEASE_ID.exec(lease) ?? [];
+  if (ttlMs === undefined) return { ttlMs: TTL_MS.usual, isAssumed: true };
+  return { ttlMs: Number(ttlMs), ...(owner === "acquire" && { isLibrary: true }) };
 }

@@ -39,20 +39,22 @@ export function leaseMs(ttlMs: number): { readonly stopMs: number; readonly kill
   return { stopMs: STOP * ttlMs, killMs: KILL * ttlMs };
 }
 
-/** Contenders up to release 0.4 ignore the holder's ttl, so a holder renews often enough for their default. */
+/** Contenders up to release 0.4 ignore the holder's ttl, so `paxos elect` renews often enough for their default. */
 export function renewalMs(ttlMs: number): number {
   return RENEW * Math.min(ttlMs, TTL_MS.usual);
 }
 
 /** What a holder reports if its key changes under a valid lease. */
 export const DISPLACED =
-  "the key changed before the lease expired, so two holders may have overlapped; contenders of release 0.4 or older need at least this holder's TTL";
+  "the key changed while the lease was valid: it was written or deleted, its key lease was revoked, or the cluster was recovered. If another holder took over, the two may have overlapped";
 
 /** What a key tells about the ttl of its holder. */
 export interface HolderTtl {
   readonly ttlMs: number;
-  /** Set if this is only the default: the holder either uses that, or runs release 0.4 with any ttl. */
+  /** Set if this is only the default: the holder either uses that, or has not published its own. */
   readonly isAssumed?: true;
+  /** Set for `acquire` and `terms`, which renew only three times per ttl. */
+  readonly isLibrary?: true;
 }
 
 /** Permission to run the command. */
@@ -85,8 +87,8 @@ interface Sighting {
   /** How long it must stay unchanged; 0 if nobody holds the lease. */
   readonly ttlMs: number;
   readonly takeAtMs: number;
-  /** Whether the holder has not published its ttl. */
-  readonly isGuess?: boolean;
+  /** A healthy holder writes again well within this time. */
+  readonly suspectMs?: number;
   /** The intervals between the last writes; absent if the previous write was not seen. */
   readonly gapsMs?: readonly number[];
 }
@@ -99,13 +101,16 @@ export class Election {
   #lease: Lease | null = null;
   /** The last observed write, and when the lease may be claimed if no other follows. */
   #seen: Sighting | null = null;
+  /** How long reads have shown that write, not counting outages, in which the holder could not renew. */
+  #silentMs = 0;
+  #readAtMs = 0;
   #nextAtMs = -Infinity;
   /** Latencies of the current run of slow writes. */
   #slowMs: number[] = [];
   #hasAdvised = false;
 
   /** `ttlMs`: a contender takes the lease after this long without a change. `renewMs`: the holder writes this often. */
-  constructor(readonly ttlMs: number, readonly renewMs: number = renewalMs(ttlMs)) {}
+  constructor(readonly ttlMs: number, readonly renewMs: number = RENEW * ttlMs) {}
 
   /** The lease, if `next` has confirmed that it is still valid; otherwise `null`. */
   get lease(): Lease | null {
@@ -140,7 +145,9 @@ export class Election {
     if (isFree) this.#seen = { instanceNumber, sinceMs: nowMs, ttlMs: 0, takeAtMs: nowMs };
     else if (this.#seen === null || this.#seen.instanceNumber !== instanceNumber) {
       this.#seen = this.#sight(instanceNumber, nowMs, holder);
-    }
+      this.#silentMs = 0;
+    } else this.#silentMs += Math.min(nowMs - this.#readAtMs, this.#pollMs + MAX_POLL_MS);
+    this.#readAtMs = nowMs;
     this.#nextAtMs = Math.min(nowMs + this.#pollMs, Math.max(nowMs, this.#seen.takeAtMs));
   }
 
@@ -152,7 +159,8 @@ export class Election {
     // Older releases reveal their ttl by the pace of their renewals. A gap beyond our own ttl was an outage.
     const paceMs = Math.min(...gapsMs);
     if (isGuess && paceMs > RENEW * ttlMs + this.#pollMs && paceMs < ttlMs) ttlMs = (paceMs + this.#pollMs) / RENEW;
-    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs: nowMs + ttlMs, isGuess, ...(before && { gapsMs }) };
+    const suspectMs = STOP * (isGuess || holder.isLibrary ? ttlMs : Math.min(holder.ttlMs, TTL_MS.usual));
+    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs: nowMs + ttlMs, suspectMs, ...(before && { gapsMs }) };
   }
 
   /** How long the observed holder may stay silent; 0 if there is none. */
@@ -160,25 +168,29 @@ export class Election {
     return this.#seen?.ttlMs ?? 0;
   }
 
-  /** Whether `holderTtlMs` may be too short, because the holder has not published its ttl. */
-  get isGuessing(): boolean {
-    return this.#seen?.isGuess ?? false;
-  }
-
-  /** When the holder's last write was first read; `Infinity` if the value is unknown. */
-  get silentSinceMs(): number {
-    return this.#seen?.sinceMs ?? Infinity;
+  /** Whether the holder has missed a renewal although the cluster answers. */
+  get isSuspect(): boolean {
+    return this.#silentMs >= (this.#seen?.suspectMs ?? Infinity);
   }
 
   /** Whether the holder has missed several renewals, and only its longer ttl delays the takeover. */
-  isOverdue(nowMs: number): boolean {
-    // An older release may renew only three times per ttl.
-    const patienceMs = Math.max(this.ttlMs, TTL_MS.usual, this.isGuessing ? this.holderTtlMs / 2 : 0);
-    return nowMs - this.silentSinceMs >= patienceMs && this.holderTtlMs > patienceMs + MAX_POLL_MS;
+  get isOverdue(): boolean {
+    const patienceMs = Math.max(this.ttlMs, TTL_MS.usual);
+    return this.isSuspect && this.#silentMs >= patienceMs && this.holderTtlMs > patienceMs + MAX_POLL_MS;
+  }
+
+  /**
+   * Whether to stay beyond a deadline, because only the holder's longer ttl has prevented a takeover by then. If every contender
+   * left, a dead holder would keep the key forever.
+   */
+  mustOutstay(untilMs: number, nowMs: number): boolean {
+    const { holderTtlMs, ttlMs } = this;
+    return holderTtlMs > ttlMs && this.#seen!.sinceMs + ttlMs < untilMs && nowMs < untilMs + 2 * holderTtlMs;
   }
 
   /** Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that. */
   notObserved(nowMs: number): void {
+    this.#silentMs = 0;
     this.#nextAtMs = nowMs + this.#pollMs;
   }
 

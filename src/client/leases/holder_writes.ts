@@ -10,6 +10,10 @@ export { ELECTION_FLAGS };
 
 /** A subclass of `Values` may take only plain writes. After this many in a row, no more time is spent on transactions. */
 const MAX_FALLBACKS = 3;
+const MAX_LAST_READS = 1000;
+
+const UNPUBLISHED =
+  "cannot publish this holder's TTL, because the cluster has no transactions or no room: a contender with a shorter one could overlap with it. Use the same TTL on all hosts, and check `paxos status` and `paxos lease list`";
 
 /** Why a plain write must decide. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
 type Fallback = "unsupported" | "no_room" | "rejected";
@@ -17,7 +21,7 @@ type Fallback = "unsupported" | "no_room" | "rejected";
 type WriteOptions = Parameters<ValueCalls["propose"]>[1];
 type TimeLeft = () => { readonly timeoutMs: number };
 /** `lease`: the key lease that the write has attached. */
-type Written = ProposeOutcome & { readonly lease?: string; readonly isPublished?: true };
+type Written = ProposeOutcome & { readonly lease?: string; readonly isPublished?: boolean };
 
 /** A write of the key. */
 interface Version {
@@ -25,18 +29,26 @@ interface Version {
   readonly clusterId: unknown;
 }
 
+/** What a contender knows about a key. */
+export interface LastRead extends Version {
+  /** Tells holders apart as far as possible: the value, and the revision that created the key. */
+  readonly holder: string;
+  readonly claim: Claim | undefined;
+  readonly sinceMs: number;
+}
+
 /** Sends the conditional writes of one election as transactions with the flags, and as plain writes where those fail. */
 export class HolderWrites implements ValueCalls {
   #hasTransactions = true;
   #fallbacks = 0;
   #last: Version & { readonly revision?: number; readonly lease?: string } | null = null;
-  #lastRead: Version & { readonly claim: Claim | undefined } | null = null;
   #isPublished = true;
 
-  /** `onUnpublished` is called when writes begin to succeed only without their claim. */
+  /** Calls of `acquire` share `lastReads`, or those that wait less than a ttl could never replace a dead holder. */
   constructor(
     private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> },
-    private readonly onUnpublished?: () => void,
+    private readonly warn?: (text: string) => void,
+    private readonly lastReads: Map<string, LastRead> = new Map(),
   ) {}
 
   get clusterId(): string | undefined {
@@ -47,17 +59,24 @@ export class HolderWrites implements ValueCalls {
   async get(options: GetOptions): Promise<ClaimRead> {
     const left = countDown(options);
     const found = await this.client.get(options);
-    const { client: { kv }, clusterId } = this;
-    if (kv === undefined || found.outcome !== "value" || found.value === null) return found;
-    if (this.#is(this.#lastRead, found.instanceNumber)) return { ...found, claim: this.#lastRead!.claim };
-    const row = await kv.get(options.key ?? "", { keysOnly: true, ...left() });
+    if (found.outcome !== "value" || found.value === null || found.instanceNumber === null) return found;
+    const { client: { kv }, clusterId, lastReads } = this;
+    const { key = "" } = options;
+    const { value, instanceNumber } = found;
+    const last = lastReads.get(key) ?? null;
+    if (this.#is(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
+    const row = await kv?.get(key, { keysOnly: true, ...left() });
     // Going on without an answer could cut the holder's ttl short.
-    if (row.outcome !== "value") return row.outcome === "unknown" || row.cause === "busy" ? row : found;
-    if (row.entry === null) return found;
+    if (row?.outcome === "unknown" || (row?.outcome === "refused" && row.cause === "busy")) return row;
     // If this is a later write, a takeover from the earlier one fails whatever its ttl.
-    const claim = claimOf(found.value, row.entry);
-    const { instanceNumber } = row.entry;
-    if (instanceNumber === found.instanceNumber) this.#lastRead = { instanceNumber, clusterId, claim };
+    const entry = row?.outcome === "value" ? row.entry : null;
+    const holder = `${entry?.createRevision} ${value}`;
+    let claim = claimOf(value, entry ?? {});
+    // Revoking the key lease erases the ttl, but the holder may still rely on it.
+    const isErased = last?.holder === holder && (claim === undefined || claim.isAssumed);
+    if (isErased && (last.claim?.ttlMs ?? 0) > (claim?.ttlMs ?? 0)) claim = last.claim;
+    lastReads.set(key, { instanceNumber, clusterId, holder, claim, sinceMs: performance.now() });
+    if (lastReads.size > MAX_LAST_READS) lastReads.delete(lastReads.keys().next().value!);
     return { ...found, claim };
   }
 
@@ -79,7 +98,8 @@ export class HolderWrites implements ValueCalls {
       if (outcome.outcome !== "chosen") return outcome;
       this.#last = { ...outcome, clusterId: this.clusterId };
     }
-    if (this.#isPublished && !outcome.isPublished) this.onUnpublished?.();
+    const exceedsAssumed = (claim?.ttlMs ?? 0) > (claimOf(value, {})?.ttlMs ?? 0);
+    if (this.#isPublished && !outcome.isPublished && exceedsAssumed) this.warn?.(UNPUBLISHED);
     this.#isPublished = outcome.isPublished ?? false;
     // Revisions came with transactions, so this also notices an upgrade.
     this.#hasTransactions = outcome.revision !== undefined;
@@ -109,13 +129,15 @@ export class HolderWrites implements ValueCalls {
     }
     const set = { op: "set", key, value, flags: flagsFor(claim), ifRevision } as const;
     const kept = isOwn ? this.#last!.lease : undefined;
-    const grant = kept === undefined ? grantFor(claim) : null;
-    const lease = kept ?? grant?.lease;
-    const attached = lease !== undefined && { lease };
-    let outcome = await kv.txn([...grant ? [grant] : [], { ...set, ...attached }], left());
-    if (outcome.outcome === "chosen") return { ...outcome, ...attached, isPublished: true };
-    // Without room for a key lease, the flags still protect the key from `restore --delete`.
-    if (grant && outcome.outcome === "not_chosen" && outcome.cause === "no_room") outcome = await kv.txn([set], left());
+    const step = kept === undefined ? grantFor(claim) : { op: "renew", lease: kept } as const;
+    let attached = step && { lease: step.lease };
+    let outcome = await kv.txn([...step ? [step] : [], { ...set, ...attached }], left());
+    // A full table may refuse even a renewal. Without a key lease, the flags still protect the key from `restore --delete`.
+    if (step && outcome.outcome === "not_chosen" && outcome.cause === "no_room") {
+      if (kept === undefined) attached = null;
+      outcome = await kv.txn([{ ...set, ...attached }], left());
+    }
+    if (outcome.outcome === "chosen") return { ...outcome, ...attached, isPublished: !step || attached !== null };
     if (outcome.outcome !== "not_chosen" || outcome.cause === "busy") return outcome;
     return outcome.unsupported ? "unsupported" : outcome.cause === "no_room" ? "no_room" : "rejected";
   }

@@ -11,8 +11,8 @@ export interface LeaseOptions {
    */
   readonly ttlMs?: number;
   /**
-   * Gives up with a `LeaseError` after waiting this many milliseconds; 0 tries once. It never ends a lease that is held. By default
-   * there is no limit.
+   * `acquire` gives up with a `LeaseError` after waiting this many milliseconds; 0 tries once. It never ends a lease that is held. By default
+   * there is no limit. `terms` ignores it.
    */
   readonly timeoutMs?: number;
   /** Ends the wait for the lease. */

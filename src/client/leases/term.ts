@@ -8,25 +8,25 @@ import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
 import { Deadline, SleepClock } from "./clock.ts";
 import { type Condition, DISPLACED, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
-import { HolderWrites } from "./holder_writes.ts";
+import { HolderWrites, type LastRead } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
 /** How often a holder checks for host suspension, during which timers do not advance. */
 const CHECK_MS = 100;
 /** Longer delays overflow the timers of all runtimes. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
-const MAX_SILENCES = 1000;
 const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
 
 interface Calls extends ValueCalls {
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
-/** Since when a client has seen a key unchanged. It outlives a call, or calls that wait less than a ttl could never replace a dead holder. */
-export interface Silence {
-  readonly clusterId: string | undefined;
-  readonly instanceNumber: number | null;
-  readonly sinceMs: number;
+/** A program may take thousands of locks, so it is warned once. */
+let hasWarned = false;
+
+function warnOnce(text: string): void {
+  if (!hasWarned) console.warn(`paxos: ${text}`);
+  hasWarned = true;
 }
 
 /** One lease from contention to release. */
@@ -56,8 +56,9 @@ export class Term {
     readonly client: Calls,
     readonly key: string,
     options: LeaseOptions,
+    timeoutMs: number,
     readonly open: Set<Term>,
-    private readonly silences: Map<string, Silence>,
+    lastReads: Map<string, LastRead>,
   ) {
     const { ttlMs = TTL_MS.usual, value = `client-${crypto.randomUUID().slice(0, 8)}` } = options;
     if (!(ttlMs >= TTL_MS.least && ttlMs <= TTL_MS.most)) {
@@ -67,8 +68,8 @@ export class Term {
       throw new RangeError(`the key is ${JSON.stringify(key)}: use a string of at most ${MAX_KEY_UNITS} characters`);
     }
     this.#value = String(value);
-    this.#timeoutMs = Math.max(options.timeoutMs ?? Infinity, 0);
-    this.#calls = withinOneCluster(new HolderWrites(client));
+    this.#timeoutMs = Math.max(timeoutMs, 0);
+    this.#calls = withinOneCluster(new HolderWrites(client, ttlMs > TTL_MS.usual ? warnOnce : undefined, lastReads));
     this.#election = new Election(ttlMs);
     // Reading the uptime needs a permission. A forward jump of the wall clock only ends the lease early, which is safe.
     this.#deadline = new Deadline(leaseMs(ttlMs).stopMs, new SleepClock(undefined, () => Date.now() / 1000));
@@ -146,7 +147,7 @@ export class Term {
     }
     const { value, instanceNumber, nodeInstanceNumber } = found;
     if (value !== null && instanceNumber === null) return this.abandon(NEEDS_VALUES);
-    if (value !== null) this.#election.observed(instanceNumber, this.#silentSince(instanceNumber), false, found.claim);
+    if (found.sinceMs !== undefined) this.#election.observed(instanceNumber, found.sinceMs, false, found.claim);
     this.#election.observed(instanceNumber, performance.now(), value === null, found.claim);
     const holder = JSON.stringify(value !== null && value.length > 100 ? excerptOf(value) : value);
     this.#obstacle = value === null
@@ -154,16 +155,6 @@ export class Term {
       : `${holder} holds it (to replace a dead holder, wait more than ${Math.ceil(this.#election.holderTtlMs)} ms)`;
     // If watching fails, the next read still shows a release.
     if (value !== null && this.#watching === null) this.#watch(nodeInstanceNumber).catch(() => {});
-  }
-
-  #silentSince(instanceNumber: number | null): number {
-    const { clusterId } = this.client;
-    const known = this.silences.get(this.key);
-    if (known?.instanceNumber === instanceNumber && known.clusterId === clusterId) return known.sinceMs;
-    const sinceMs = performance.now();
-    this.silences.set(this.key, { clusterId, instanceNumber, sinceMs });
-    if (this.silences.size > MAX_SILENCES) this.silences.delete(this.silences.keys().next().value!);
-    return sinceMs;
   }
 
   #timeOut(): void {
@@ -180,7 +171,7 @@ export class Term {
 
   async #write(condition: Condition, timeoutMs: number): Promise<void> {
     const sentAtMs = performance.now();
-    const claim = { ttlMs: this.#election.ttlMs };
+    const claim = { ttlMs: this.#election.ttlMs, isLibrary: true } as const;
     const outcome = await this.#calls.propose(this.#value, { key: this.key, ...condition, timeoutMs, claim });
     this.#election.tried(outcome, sentAtMs, performance.now());
     if (outcome.outcome === "chosen") {

@@ -114,7 +114,7 @@ longTest("service, slow writes: elect suggests a --ttl that works", async () => 
 systemTest("job, slow writes: elect suggests a longer --ttl", async () => {
   await using hosts = await Hosts.create();
   hosts.runtime.delayMs = 150;
-  const slow = await hosts.job("a", { tookMs: 1000 }, { ttlMs: 2000, renewMs: 700, waitMs: 20_000 });
+  const slow = await hosts.job("a", { tookMs: 1000 }, { ttlMs: 2000, waitMs: 20_000 });
   assertEquals(await hosts.runtime.run(slow.left), 124);
   assertMatch(slow.warnings[0]!, /use --ttl \d+ on all machines$/);
 });
@@ -257,7 +257,10 @@ systemTest(
         warnings[0]!,
         "on a it was 2026-02-01T00:00:00Z when the job ran, and here it is 2026-01-31T00:00",
       );
-      assertStringIncludes(warnings[0]!, "To forget that run: paxos propose A --delete --key backup");
+      assertStringIncludes(
+        warnings[0]!,
+        "To forget that run: paxos propose A --delete --key backup --expect-instance ",
+      );
     }
   },
 );

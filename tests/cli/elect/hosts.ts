@@ -3,7 +3,8 @@ import { Candidacy } from "../../../src/cli/elect/candidacy.ts";
 import type { Log } from "../../../src/jobs/contender.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
-import { Job, type JobOptions } from "../../../src/jobs/job.ts";
+import { Job } from "../../../src/jobs/job.ts";
+import type { JobOptions } from "../../../src/jobs/job_options.ts";
 import { Service, type ServiceOptions } from "../../../src/jobs/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Volume } from "../../operator/volume.ts";
@@ -102,6 +103,11 @@ export class Elect {
     return this.#command = new PlannedCommand(run, plan, ttlMs, lease);
   };
 
+  /** Simulates a partition: the command runs until its lease expires. */
+  cutOff(): void {
+    this.#isDead = true;
+  }
+
   /** Simulates a power failure. */
   die(): void {
     this.#isDead = true;
@@ -178,7 +184,9 @@ export class Hosts implements AsyncDisposable {
   }
 
   async #start(elect: Elect, contender: Job | Service): Promise<Candidate> {
-    const client = elect.clientOf(new HolderWrites(await this.runtime.run(this.servers.client())));
+    const client = elect.clientOf(
+      new HolderWrites(await this.runtime.run(this.servers.client()), (text) => elect.log(text, true)),
+    );
     const candidacy = new Candidacy({ client, key: "it", contender, log: elect.log, start: elect.start });
     const left = candidacy.run().then((code) => elect.code = code);
     return Object.assign(elect, { candidacy, left });

@@ -2,7 +2,8 @@
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import type { Claim } from "../../../src/client/leases/claim.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
-import { Job, type JobOptions } from "../../../src/jobs/job.ts";
+import { Job } from "../../../src/jobs/job.ts";
+import type { JobOptions } from "../../../src/jobs/job_options.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/random.ts";
 
@@ -67,7 +68,6 @@ export const BEGIN_MS: number = Date.UTC(2026, 0, 31);
 
 export const JOB: Omit<JobOptions, "name" | "token" | "wallMs" | "log"> = {
   ttlMs: 60_000,
-  renewMs: 10_000 / 3,
   onceMs: 60_000,
   waitMs: 600_000,
   retries: true,

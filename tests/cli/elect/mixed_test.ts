@@ -25,7 +25,7 @@ systemTest("a service waits for a dead holder's longer TTL, also the default one
     const standby = await hosts.service("b", {}, { ttlMs: 3000 });
     await hosts.advance(ttlMs - 100);
     assertEquals(hosts.started(), ["a"]);
-    if (ttlMs > 10_000) assertMatch(standby.infos.at(-1)!, /its TTL of 30 s.*--delete/);
+    if (ttlMs > 10_000) assertMatch(standby.infos.at(-1)!, /TTL of 30 s.*--delete.* --expect-instance \d+$/);
     await hosts.advance(1000);
     assertEquals(hosts.started(), ["a", "b"]);
   }
@@ -86,17 +86,15 @@ systemTest("a claim has its TTL even if the key is released between its transact
   assertEquals((await run(writes.get({ key }))).claim, claim);
 });
 
-systemTest("a job's default wait outlasts a dead holder's longer TTL, and a given one ends with 124", async () => {
+systemTest("a job's default wait outlasts a dead holder's longer TTL", async () => {
   await using hosts = await start();
   const holder = await hosts.job("a", {}, { ttlMs: 30_000 });
   await hosts.advance(1000);
   holder.die();
-  const short = { ttlMs: 6000, renewMs: 2000, waitMs: 12_000 };
-  const given = await hosts.job("b", {}, short);
+  const short = { ttlMs: 6000, waitMs: 12_000 };
   await hosts.job("c", {}, { ...short, stretchesWait: true });
   await hosts.advance(29_900);
-  assertEquals([hosts.started(), given.code], [["a"], 124]);
-  assertMatch(given.warnings.at(-1)!, /its TTL of 30 s.*--delete/);
+  assertEquals(hosts.started(), ["a"]);
   await hosts.advance(2000);
   assertEquals(hosts.started(), ["a", "c"]);
 });
@@ -115,7 +113,7 @@ systemTest(
       await hosts.advance(10_000);
       for (const [same, other] of skipped) {
         assertEquals([same!.code, same!.warnings, other!.code], [0, [], 0]);
-        assertMatch(other!.warnings.join("\n"), /^the command was skipped.*its own --key.*$/);
+        assertMatch(other!.warnings.at(-1)!, /^the command was skipped.*its own --key.*$/);
       }
     }
     assertEquals(hosts.started(), ["a"]);
@@ -140,3 +138,126 @@ systemTest("a listing tells a live holder from a dead one, and shows the failure
   holder.die();
   assertEquals(await list(), ["b", "silent", null, null]);
 });
+
+for (const kind of ["job", "service"] as const) {
+  systemTest(`a ${kind} whose --wait is below a dead holder's TTL frees the key for the next invocation`, async () => {
+    await using hosts = await start();
+    const holder = await hosts[kind]("a", {}, { ttlMs: 20_000 });
+    await hosts.advance(2000);
+    holder.die();
+    const short = { ttlMs: 4000, waitMs: 8000, onceMs: 1000 };
+    const late = [await hosts[kind]("b", {}, short), await hosts[kind]("c", {}, short)];
+    await hosts.advance(19_900);
+    assertEquals(late.map(({ code }) => code), [null, null]);
+    await hosts.advance(2000);
+    assertEquals([hosts.started(), late.map(({ code }) => code)], [["a"], [124, 124]]);
+    assertMatch(late.flatMap(({ warnings }) => warnings).join(), /a may have died.*Freeing the key/);
+    await hosts[kind]("d", {}, short);
+    await hosts.advance(1000);
+    assertEquals(hosts.started(), ["a", "d"]);
+  });
+}
+
+systemTest("a job that gives up warns of a silent holder or an old record, but not of a live holder", async () => {
+  await using hosts = await start();
+  const holder = await hosts.job("a");
+  await hosts.advance(10_000);
+  const warningsAfter = async (waitMs: number) => {
+    const job = await hosts.job("b", {}, { waitMs, onceMs: 1000 });
+    assertEquals(await hosts.run(job.left), 124);
+    return job.warnings.join();
+  };
+  assertEquals(await warningsAfter(8000), "");
+  holder.die();
+  assertMatch(await warningsAfter(8000), /a has stopped renewing/);
+  await hosts.advance(120_000);
+  assertMatch(await warningsAfter(0), /a has stopped renewing/);
+});
+
+systemTest("a standby blames the holder neither for an outage nor in an ordinary failover", async () => {
+  await using hosts = await start();
+  const holder = await hosts.service("a", {}, { ttlMs: 60_000 });
+  await hosts.advance(1000);
+  const second = await hosts.service("b");
+  await hosts.advance(1000);
+  holder.cutOff();
+  await hosts.stopNodes("B", "C");
+  await hosts.advance(14_000);
+  await hosts.startNodes("B", "C");
+  await hosts.advance(4000);
+  await hosts.run(hosts.client.propose(null, { key: "it" }));
+  await hosts.advance(2000);
+  second.die();
+  const third = await hosts.service("c");
+  await hosts.advance(11_000);
+  assertEquals(hosts.started(), ["a", "b", "c"]);
+  assertEquals([...second.infos, ...third.infos].filter((line) => /renew/.test(line)), []);
+});
+
+systemTest("revoking a key lease neither shortens a standby's wait nor counts as a renewal", async () => {
+  await using hosts = await start();
+  const { client, run } = hosts;
+  const holder = await hosts.service("a", {}, { ttlMs: 30_000 });
+  await hosts.advance(1000);
+  await hosts.service("b");
+  await hosts.advance(1000);
+  holder.cutOff();
+  const found = await run(findElected(client, {}, () => {}));
+  await run(client.kv.txn([{ op: "revoke", lease: found[0]!.item.lease! }]));
+  assertEquals((await run(awaitRenewals(client, found, 5000, {}, () => {})))[0]!.state, "silent");
+  await hosts.advance(27_000);
+  assert(hosts.runs[1]!.startMs > hosts.runs[0]!.endMs);
+});
+
+systemTest(
+  "acquire renews its key and its expiring key lease at a third of the TTL, and is not called silent",
+  async () => {
+    await using hosts = await start();
+    const { client, run } = hosts;
+    const held = await run(client.acquire("it", { ttlMs: 60_000 }));
+    const standby = await hosts.service("b");
+    const found = await run(findElected(client, {}, () => {}));
+    assertEquals((await run(awaitRenewals(client, found, 5000, {}, () => {})))[0]!.state, "claimed");
+    for (const [ms, isRenewed] of [[19_000, false], [2000, true]] as const) {
+      await hosts.advance(ms);
+      const listed = await run(client.kv.leases());
+      assert(listed.outcome === "value");
+      const { ttlMs, revision, createRevision } = listed.leases[0]!;
+      assertEquals([ttlMs, revision > createRevision], [3_660_000, isRenewed]);
+    }
+    assertEquals(standby.infos.filter((line) => /renew/.test(line)), []);
+    await run(held.release());
+  },
+);
+
+systemTest("the pace of an older holder's renewals prevents an overlap when it is cut off", async () => {
+  await using hosts = await start();
+  const holder = await hosts.older("a", {}, null, 24_000);
+  await hosts.advance(1000);
+  await hosts.service("b");
+  await hosts.advance(18_000);
+  holder.cutOff();
+  await hosts.advance(30_000);
+  assert(hosts.runs[1]!.startMs > hosts.runs[0]!.endMs);
+});
+
+systemTest(
+  "a different job warns as soon as it waits or retries, and hints at --key after an older release",
+  async () => {
+    await using hosts = await start();
+    const { client, run } = hosts;
+    await hosts.job("a", { tookMs: 5000, code: 1 });
+    await hosts.advance(1000);
+    const waiting = await hosts.job("b", { tookMs: 100, code: 1 }, { identity: "report" });
+    await hosts.advance(3000);
+    assertMatch(waiting.warnings.join("\n"), /^the command must wait.*$/);
+    await run(waiting.left);
+    const retrying = await hosts.job("c", { tookMs: 100 }, { identity: "cleanup" });
+    await run(retrying.left);
+    assertMatch(retrying.warnings.join("\n"), /^the command counts as a retry.*$/);
+    await run(client.propose("over 10 backup 2026-01-31T00:00:00Z 5f3a91c2", { key: "it" }));
+    const skipped = await hosts.job("report", {}, { isNameAmbiguous: true });
+    assertEquals([await run(skipped.left), skipped.warnings], [0, []]);
+    assertMatch(skipped.infos.join(), /or a different one.*--key/);
+  },
+);

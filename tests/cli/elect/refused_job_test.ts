@@ -4,7 +4,7 @@ import { assertEquals, assertMatch } from "../../assert.ts";
 Deno.test("a job whose renewals are refused reports that, although its last request times out", () => {
   const lines: string[] = [];
   const job = new Job({
-    ...{ ttlMs: 6000, renewMs: 1000, waitMs: 1000, onceMs: 60_000, wallMs: 0, retries: false },
+    ...{ ttlMs: 6000, waitMs: 1000, onceMs: 60_000, wallMs: 0, retries: false },
     ...{ name: "a", token: "t", identity: "", keyAdvice: "", deleteCommand: "", configHint: "" },
     log: (text) => lines.push(text),
   });

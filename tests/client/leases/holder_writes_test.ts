@@ -7,7 +7,7 @@ type Refusal = Pick<Extract<ProposeOutcome, { outcome: "not_chosen" }>, "cause" 
 
 /** A holder whose plain writes succeed, and whose transactions get `refusal` while it is set. */
 function createHolder(refusal: Refusal | null) {
-  const cluster = { refusal, calls: [] as string[], instanceNumber: 0 };
+  const cluster = { refusal, calls: [] as string[], warnings: 0, instanceNumber: 0 };
   const chosen = () => {
     const instanceNumber = ++cluster.instanceNumber;
     const revision = cluster.refusal?.unsupported ? {} : { revision: instanceNumber };
@@ -25,7 +25,7 @@ function createHolder(refusal: Refusal | null) {
         return Promise.resolve(refusal ? { outcome: "not_chosen", reason: "", node: "A", ...refusal } : chosen());
       },
     },
-  });
+  }, () => cluster.warnings++);
   /** Claims or renews several times, and returns the calls that this took. */
   async function write(times: number): Promise<string> {
     for (; times > 0; times--) {
@@ -61,4 +61,13 @@ Deno.test("a job's probe keeps its condition on the value", async () => {
   const { cluster, writes } = createHolder(null);
   await writes.propose("token", { expect: "token" });
   assertEquals(cluster.calls, ["plain"]);
+});
+
+Deno.test("a holder that cannot publish its ttl warns, unless contenders assume as much", async () => {
+  const record = "running 0 a 2026-01-31T03:00:00Z 5f3a91c2";
+  for (const [value, ttlMs, warnings] of [[record, 60_000, 0], [record, 61_000, 1], ["a", 60_000, 1]] as const) {
+    const { cluster, writes } = createHolder({ cause: "no_room" });
+    await writes.propose(value, { expect: null, claim: { ttlMs } });
+    assertEquals(cluster.warnings, warnings);
+  }
 });

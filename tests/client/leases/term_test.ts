@@ -212,15 +212,14 @@ longTest(
 );
 
 Deno.test(
-  "timeoutMs limits the wait of acquire() and terms(), but not a held lease",
+  "timeoutMs limits the wait of acquire(), but not a held lease",
   withFixture(async ({ ann, bob, network }) => {
     const leases = [await ann.acquire("k", { timeoutMs: 100, value: "ann" }), await ann.acquire("l", { timeoutMs: 0 })];
     await assertRejects(() => bob.acquire("k", { timeoutMs: 0 }), LeaseError, '"ann" holds it');
     await assertRejects(() => bob.acquire("k", { timeoutMs: 2500 }), LeaseError, "2500 ms");
-    await assertRejects(() => bob.terms("k", { timeoutMs: 2500 }).next(), LeaseError, "2500 ms");
     network.nodes.B = silent;
     await assertRejects(() => bob.acquire("k", { timeoutMs: 2000 }), LeaseError, "has not answered");
-    assertEquals([network.nowMs, ...leases.map(({ signal }) => signal.aborted)], [7000, false, false]);
+    assertEquals([network.nowMs, ...leases.map(({ signal }) => signal.aborted)], [4500, false, false]);
   }),
 );
 
@@ -239,13 +238,28 @@ Deno.test(
 Deno.test(
   "acquire() and terms() refuse a misspelt expiry, but take the options of other calls",
   withFixture(async ({ ann }) => {
-    for (const name of ["ttl", "ttlSeconds", "expiresIn", "ttlms", "ttl_ms"]) {
+    const names =
+      "ttl ttlSeconds expiresIn ttlms ttl_ms ttlSecs ttlS ttlMillis ttlInMs expiresInMs expireSeconds expireAfter leaseTtl leaseMs";
+    for (const name of names.split(" ")) {
       await assertRejects(() => ann.acquire("k", { [name]: 30 }), TypeError, name);
       await assertRejects(() => ann.terms("k", { [name]: 30 }).next(), TypeError, name);
     }
     const shared: object[] = [{ expect: null, lease: "l", timeoutMs: Infinity }, { ttl: 30, ttlMs: 30_000 }, {
       ttl: 0,
+      cacheTtl: 1,
+      throttle: 1,
     }];
     for (const options of shared) await (await ann.acquire("k", options)).release();
+  }),
+);
+
+Deno.test(
+  "terms() goes on waiting after timeoutMs",
+  withFixture(async ({ ann, bob }) => {
+    const lease = await ann.acquire("k");
+    const terms = bob.terms("k", { timeoutMs: 1000 });
+    const [{ done }] = await Promise.all([terms.next(), sleep(2500).then(() => lease.release())]);
+    assertEquals(done, false);
+    await terms.return();
   }),
 );
