@@ -83,12 +83,12 @@ for (const scope of ["group", "tree"] as const) {
       `pid=$( (sleep 20 & exec setsid sleep 20) > /dev/null & echo $!); echo $pid > ${parent.file}; sleep 20`;
     const ended = run(["sh", "-c", script], stop.signal, { scope, terminal, keepsDaemons: true });
     const pid = await parent.started();
-    const children = () => listFromProc().filter(({ parent }) => parent === pid).length;
-    await until("the daemon detaches", () => listFromProc().some(({ session }) => session === pid));
-    const before = children();
+    const children = async () => (await listFromProc()).filter(({ parent }) => parent === pid).length;
+    await until("the daemon detaches", async () => (await listFromProc()).some(({ session }) => session === pid));
+    const before = await children();
     stop.abort();
     await ended;
-    const after = children();
+    const after = await children();
     const isSpared = isRunning(pid);
     signalProcess(pid, "SIGKILL");
     assertEquals([terminal.noted, before, after, isSpared], [[], 1, 0, true]);

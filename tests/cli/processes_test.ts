@@ -43,7 +43,7 @@ systemTest("/proc and ps list a process whose name imitates their fields", async
   await using child = new Deno.Command("sh", { args: ["-c", script], detached: true }).spawn();
   await step.started();
   for (const list of [listFromProc, listFromPs]) {
-    const { parent, group, session, started, name } = list().find(({ pid }) => pid === child.pid)!;
+    const { parent, group, session, started, name } = (await list()).find(({ pid }) => pid === child.pid)!;
     assertEquals([parent, group, session, started > 0], [Deno.pid, child.pid, child.pid, true]);
     assertMatch(name, /^a\) Z 1.1 \(b$/s);
   }
@@ -60,7 +60,7 @@ systemTest("a process that may not be signalled is named and waited for", async 
     },
   });
   const options = { marker: "UNUSED_MARKER", keepsDaemons: false, terminal, hasLostLease: () => true };
-  using descendants = new Descendants({ known: [[child.pid, null]], ...options });
+  await using descendants = new Descendants({ known: [[child.pid, null]], ...options });
   const stopped = descendants.stop(0).then(() => "stopped");
   await until("it is reported", () => terminal.noted.length > 0);
   assertEquals(await Promise.race([stopped, "waiting"]), "waiting");

@@ -64,7 +64,7 @@ async function takeOver(cluster: Cluster, index: number, ttls: readonly [number,
   let problem = "";
   try {
     await untilTicks("holder", 1);
-    const guard = listProcesses().find(({ pid, parent, group }) => parent === holder.pid && group === pid)!;
+    const guard = (await listProcesses()).find(({ pid, parent, group }) => parent === holder.pid && group === pid)!;
     hosts.push(start("standby", ttls[1]));
     // Long enough for a standby with a short TTL to mistake the pause between two renewals for a failure.
     await sleep(5000);

@@ -73,9 +73,7 @@ export const elect: Command = command({
   if (given.timeout !== undefined && !isJob) {
     throw new UsageError("--timeout is for jobs: add --once, or use --wait to limit the wait for the lease");
   }
-  const timeoutMs = given.timeout === undefined
-    ? Infinity
-    : duration("--timeout", given.timeout, 0.001, MAX_ONCE_SECONDS);
+  const timeoutMs = given.timeout === undefined ? null : duration("--timeout", given.timeout, 0.001, MAX_ONCE_SECONDS);
   // No other host repeats a job that has succeeded, and restarting a daemon may be its purpose.
   const keepsDaemons = given["keep-daemons"] ? "always" : isJob ? "on-success" : "never";
   const limit = outageLimit(given["max-outage"]);

@@ -1,12 +1,13 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { integerInRange } from "../shared/arguments.ts";
 import { startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";
-import { Descendants, describeProcesses, markerFor, type Origin } from "../processes/descendants.ts";
+import { Descendants, describeProcesses, GRACE_MS, markerFor, type Origin } from "../processes/descendants.ts";
 import { OrphanKiller } from "../processes/orphan_killer.ts";
 import { signalGroup } from "../processes/process_group.ts";
 import { adoptOrphans } from "../processes/subreaper.ts";
-import { type CommandLimits, TERMINATE } from "./guarded.ts";
+import { type CommandLimits, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
 import { flushNotes, type Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
@@ -18,30 +19,27 @@ const MAX_TICK_MS = 250;
 const TIMEOUT_GRACE_MS = 10_000;
 /** The exit code of timeout(1). */
 const TIMED_OUT = 124;
+/** After an upgrade the parent may be of an older release, which sends no limits. */
+const NO_LIMITS: CommandLimits = { timeoutMs: null, keepsDaemons: "always" };
 
 /**
  * `paxos elect-guard`: runs the command of `paxos elect` in its own session, and kills all its descendants and then
  * itself if the parent dies or fails to renew the lease. Otherwise it exits with the command's code, once the
  * descendants have ended. The guard connects to the parent's port, sends the token and its clock reading, and receives
- * deadlines on that clock, one per line. After an upgrade the parent may be of an older release, which gives no options.
+ * the limits as JSON and then deadlines on that clock, one per line.
  */
 export const electGuard: Command = command({
   name: "elect-guard",
   summary: "run the command of `paxos elect`, which starts this by itself",
   parameters: ["TTL_MS", "PORT", "TOKEN", "-- COMMAND..."],
-  options: { "keep-daemons WHEN": "always, on-success or never", "timeout MS": "the command's time limit" },
-}, async ({ TTL_MS, PORT, TOKEN, COMMAND, timeout, "keep-daemons": when }, terminal) => {
-  const limits: CommandLimits = {
-    ttlMs: integerInRange("TTL_MS", TTL_MS, 1, 2 ** 52),
-    timeoutMs: timeout === undefined ? Infinity : integerInRange("--timeout", timeout, 1, 2 ** 52),
-    keepsDaemons: when === "never" || when === "on-success" ? when : "always",
-  };
+}, async ({ TTL_MS, PORT, TOKEN, COMMAND }, terminal) => {
+  const guard = new Guard(integerInRange("TTL_MS", TTL_MS, 1, 2 ** 52), terminal);
   // The command may have filled the pipe of standard error.
   terminal.unblockNotes?.();
   // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
   onStopSignal(() => {}, true);
   const orders = ordersFrom(integerInRange("PORT", PORT, 1, 65_535), TOKEN);
-  const code = await new Guard(limits, terminal).run(COMMAND, markerFor(TOKEN), orders);
+  const code = await guard.run(COMMAND, markerFor(TOKEN), orders);
   await flushNotes();
   if (code !== null) return code;
   signalGroup(Deno.pid, "SIGKILL");
@@ -52,7 +50,7 @@ export const electGuard: Command = command({
 async function* ordersFrom(port: number, token: string): AsyncGenerator<string, void, void> {
   try {
     const parent = await Deno.connect({ hostname: "127.0.0.1", port });
-    await parent.write(new TextEncoder().encode(`${token} ${performance.now()}\n`));
+    await parent.write(new TextEncoder().encode(`${token} ${performance.now()} ${TAKES_ORDERS}\n`));
     yield* linesOf(parent.readable);
   } catch {
     // The parent was killed, or has given up.
@@ -66,8 +64,8 @@ class Guard {
   readonly #causes: Set<"lease" | "signal" | "timeout"> = new Set();
   #killed: Promise<void> | null = null;
 
-  constructor(readonly limits: CommandLimits, readonly terminal: Terminal) {
-    const { stopMs, killMs } = leaseMs(limits.ttlMs);
+  constructor(ttlMs: number, readonly terminal: Terminal) {
+    const { stopMs, killMs } = leaseMs(ttlMs);
     this.#deadline = new Deadline(stopMs);
     this.#graceMs = killMs - stopMs;
   }
@@ -78,12 +76,14 @@ class Guard {
     marker: string,
     orders: AsyncGenerator<string, void, void>,
   ): Promise<number | null> {
-    const { limits, terminal } = this;
+    const { terminal } = this;
+    let first = await orders.next();
+    const limits: CommandLimits = !first.done && first.value.startsWith("{") ? JSON.parse(first.value) : NO_LIMITS;
+    if (limits !== NO_LIMITS) first = await orders.next();
     const keepsDaemons = limits.keepsDaemons === "always";
     const reap = keepsDaemons ? null : adoptOrphans();
     await using killer = new OrphanKiller();
     await killer.follow({ known: [[Deno.pid, null]], marker, keepsDaemons });
-    const first = await orders.next();
     if (!first.done) this.#deadline.extend(Number(first.value));
     if (this.#deadline.leftMs() <= 0) return null;
     const streams = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
@@ -91,21 +91,42 @@ class Guard {
     if (typeof child === "number") return child;
     const origin: Origin = { known: [[Deno.pid, null], [child.pid, null]], marker, keepsDaemons };
     killer.follow(origin);
-    using all = new Descendants({ ...origin, killer, terminal, hasLostLease: () => this.#causes.has("lease") });
+    await using all = new Descendants({ ...origin, killer, terminal, hasLostLease: () => this.#causes.has("lease") });
     const awaited = new Set([child.pid]);
-    let timeoutAtMs = performance.now() + limits.timeoutMs;
+    const startMs = performance.now();
+    let timeoutMs = limits.timeoutMs ?? Infinity;
     this.#follow(orders, all);
     setInterval(() => {
-      this.#enforce(all, timeoutAtMs);
+      this.#enforce(all, performance.now() - startMs, timeoutMs);
       reap?.(awaited);
     }, Math.min(this.#graceMs / 10, MAX_TICK_MS));
     const { code } = await child.status;
     awaited.clear();
-    timeoutAtMs = Infinity;
-    const result = this.#causes.has("lease") ? null : this.#causes.has("timeout") ? TIMED_OUT : code;
-    if (this.#causes.size > 0 || keepsDaemons) await all.stop();
-    else await this.#cleanUp(all, origin, code === 0 && limits.keepsDaemons === "on-success");
+    const hasTimedOut = this.#causes.has("timeout");
+    if (!hasTimedOut) timeoutMs = Infinity;
+    const result = this.#causes.has("lease") ? null : hasTimedOut ? TIMED_OUT : code;
+    const sparesDaemons = code === 0 && limits.keepsDaemons === "on-success" && this.#causes.size === 0;
+    if (this.#causes.size === 0 && keepsDaemons && limits !== NO_LIMITS) await this.#warnOfSteps(all);
+    if (this.#causes.size > 0 || keepsDaemons) await all.stop(hasTimedOut ? TIMEOUT_GRACE_MS : GRACE_MS);
+    else await this.#cleanUp(all, origin, sparesDaemons);
+    if (reap === null || sparesDaemons) return result;
+    // These have child processes too.
+    await Promise.all([this.#killed, all[Symbol.asyncDispose](), killer[Symbol.asyncDispose]()]);
+    await this.#awaitUnlisted(all, () => reap(awaited));
     return result;
+  }
+
+  /** The kernel knows of children that no scan shows, because /proc hides them or they keep forking. */
+  async #awaitUnlisted(all: Descendants, hasChildren: () => boolean): Promise<void> {
+    for (let round = 0; hasChildren(); round++) {
+      if (round === 2) {
+        this.terminal.note(
+          `warning: waiting for processes of the command that still run, but cannot be listed. As root, kill the children of PID ${Deno.pid}`,
+        );
+      }
+      await all.kill();
+      await sleep(MAX_TICK_MS);
+    }
   }
 
   async #follow(orders: AsyncGenerator<string, void, void>, all: Descendants): Promise<void> {
@@ -116,10 +137,10 @@ class Guard {
     this.#terminate(all, "lease");
   }
 
-  #enforce(all: Descendants, timeoutAtMs: number): void {
-    const [leftMs, overMs] = [this.#deadline.leftMs(), performance.now() - timeoutAtMs];
+  #enforce(all: Descendants, ranMs: number, timeoutMs: number): void {
+    const [leftMs, overMs] = [this.#deadline.leftMs(), ranMs - timeoutMs];
     if (overMs >= 0 && this.#causes.size === 0) {
-      this.terminal.note(`the command has reached its --timeout of ${this.limits.timeoutMs / 1000} s: stopping it`);
+      this.terminal.note(`the command has reached its --timeout of ${timeoutMs / 1000} s: stopping it`);
       this.#terminate(all, "timeout");
     }
     if (leftMs <= 0) this.#terminate(all, "lease");
@@ -131,13 +152,22 @@ class Guard {
     all.terminate();
   }
 
+  /** Whoever asks to keep daemons may expect that of `nohup server &` too. */
+  async #warnOfSteps(steps: Descendants): Promise<void> {
+    const names = describeProcesses(await steps.list());
+    if (names === "") return;
+    this.terminal.note(
+      `warning: stopping the command's background processes: ${names}. To keep one as a daemon, start it with setsid`,
+    );
+  }
+
   /** Stops what a command that exited by itself has left running. Its daemons may be intended, so their fate is reported. */
   async #cleanUp(all: Descendants, origin: Origin, sparesDaemons: boolean): Promise<void> {
     const { terminal } = this;
-    if (all.list().length === 0) return;
-    using steps = new Descendants({ ...origin, keepsDaemons: true, terminal });
-    await steps.stop();
-    const daemons = describeProcesses(all.list());
+    if ((await all.list()).length === 0) return;
+    const steps = new Descendants({ ...origin, keepsDaemons: true, terminal });
+    await steps.stop().finally(() => steps[Symbol.asyncDispose]());
+    const daemons = describeProcesses(await all.list());
     if (daemons === "") return;
     const isSpared = sparesDaemons && this.#causes.size === 0;
     const fate = isSpared ? "they keep running without the lease" : "stopping them, since another host may start next";

@@ -9,13 +9,14 @@ import type { Lease } from "../../client/leases/election.ts";
 export type CommandEnvironment = Readonly<Record<`PAXOS_${string}`, string>>;
 
 export interface CommandLimits {
-  readonly ttlMs: number;
-  /** How long the command may run; `Infinity` for no limit. */
-  readonly timeoutMs: number;
+  /** How long the command may run; `null` for no limit. */
+  readonly timeoutMs: number | null;
   /** When the daemons that it has started may outlive the lease. */
   readonly keepsDaemons: "always" | "on-success" | "never";
 }
 
+/** Ends the greeting of a guard that takes limits and `TERMINATE`. After a downgrade, the guard may be an older one. */
+export const TAKES_ORDERS = "orders";
 /** The line that tells the guard to stop the command, while the lease is still renewed. */
 export const TERMINATE = "terminate";
 
@@ -38,21 +39,18 @@ export class GuardedCommand {
   #offsetMs = 0;
   #killTimer: ReturnType<typeof setTimeout> | undefined;
   #killed: Promise<void> | null = null;
+  #takesOrders = false;
   #wasSignalled = false;
 
   constructor(
     command: readonly string[],
-    { ttlMs, timeoutMs, keepsDaemons }: CommandLimits,
+    { ttlMs, ...limits }: CommandLimits & { readonly ttlMs: number },
     lease: Lease,
     environment: CommandEnvironment,
     terminal: Terminal,
   ) {
     const { port } = this.#listener.addr as Deno.NetAddr;
-    const options = [
-      `--keep-daemons=${keepsDaemons}`,
-      ...timeoutMs < Infinity ? [`--timeout=${Math.ceil(timeoutMs)}`] : [],
-    ];
-    const args = ["elect-guard", String(ttlMs), String(port), this.#token, ...options, "--", ...command];
+    const args = ["elect-guard", String(ttlMs), String(port), this.#token, "--", ...command];
     const self = selfCommand(args, ["--allow-run", "--allow-ffi"]);
     // Detached: the guard leads a session, so a signal to this process's group leaves it able to stop the command.
     try {
@@ -67,12 +65,13 @@ export class GuardedCommand {
     this.#descendants = new Descendants({
       known: [[this.#guard.pid, null]],
       marker: markerFor(this.#token),
-      keepsDaemons: keepsDaemons === "always",
+      guardPid: this.#guard.pid,
+      keepsDaemons: limits.keepsDaemons === "always",
       hasLostLease: () => performance.now() >= this.#lease.stopAtMs,
       terminal,
     });
     this.#lease = lease;
-    this.#acceptGuard().catch(() => {});
+    this.#acceptGuard(limits, terminal).catch(() => {});
     this.ended = this.#end();
     this.extend(lease);
   }
@@ -96,19 +95,16 @@ export class GuardedCommand {
   signal(signal: "SIGTERM" | "SIGKILL"): void {
     this.#wasSignalled = true;
     if (signal === "SIGKILL") this.#kill();
-    else if (this.#deadlines !== null) this.#send(TERMINATE);
-    else {
-      // The command has not started, and never does without a deadline.
-      signalGroup(this.#guard.pid, signal);
-      this.stop();
-    }
+    else if (this.#takesOrders) this.#send(TERMINATE);
+    else signalGroup(this.#guard.pid, signal);
   }
 
   /** Accepts the guard's connection, and measures the offset between the two clocks. */
-  async #acceptGuard(): Promise<void> {
+  async #acceptGuard(limits: CommandLimits, terminal: Terminal): Promise<void> {
     for await (const connection of this.#listener) {
       const lines = linesOf(connection.readable)[Symbol.asyncIterator]();
-      const [token, guardMs] = ((await lines.next()).value ?? "").split(" ");
+      const [token, guardMs, ability] = ((await lines.next()).value ?? "").split(" ");
+      // Without a deadline, the guard never starts the command.
       if (token !== this.#token || this.#wasSignalled) {
         connection.close();
         continue;
@@ -118,6 +114,11 @@ export class GuardedCommand {
       this.#deadlines = connection.writable.getWriter();
       this.#deadlines.closed.catch(() => {});
       this.#closeListener();
+      this.#takesOrders = ability === TAKES_ORDERS;
+      if (this.#takesOrders) this.#send(JSON.stringify(limits));
+      else if (limits.timeoutMs !== null) {
+        terminal.note("warning: --timeout has no effect, because paxos was downgraded");
+      }
       return this.#sendDeadline();
     }
   }
@@ -131,7 +132,7 @@ export class GuardedCommand {
   }
 
   async #end(): Promise<number | null> {
-    using _ = this.#descendants;
+    await using _ = this.#descendants;
     const { code, signal } = await this.#guard.status;
     this.stop();
     // A guard that exits has stopped the rest, unless it cannot list processes.

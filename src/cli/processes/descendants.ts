@@ -1,7 +1,8 @@
 // Finds and stops everything that a command has started. Wrappers such as `timeout` and `su` leave its process group.
+import { setTimeout as sleep } from "node:timers/promises";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { type KnownProcesses, Lineage } from "./lineage.ts";
+import { inOrphanedSessions, type KnownProcesses, Lineage } from "./lineage.ts";
 import { isForbidden, signalGroup, signalProcess } from "./process_group.ts";
 import { havingVariable, type ListedProcess, listProcesses } from "./process_list.ts";
 
@@ -33,6 +34,8 @@ export interface DescendantsOptions extends Origin {
   readonly terminal: Pick<Terminal, "note">;
   /** Whether the command ran under a lease that has ended. */
   readonly hasLostLease?: () => boolean;
+  /** A process that is never paused, because it must finish the work if this one dies. */
+  readonly guardPid?: number;
   /** Is told the origin whenever it may have changed, and is no descendant itself. */
   readonly killer?: { readonly pid: number | undefined; follow(origin: Origin): unknown };
 }
@@ -48,62 +51,75 @@ export function describeProcesses(processes: readonly ListedProcess[]): string {
 }
 
 /** A command and its descendants, never including this process. Disposing of it leaves them running. */
-export class Descendants implements Disposable {
+export class Descendants implements AsyncDisposable {
   readonly #options: DescendantsOptions;
   readonly #lineage: Lineage;
   #since: number | undefined;
-  #scanTimer: ReturnType<typeof setTimeout> | undefined;
-  #reportTimer: ReturnType<typeof setTimeout> | undefined;
-  #wasTerminated = false;
+  /** Scans take turns, so that an old list never replaces a newer one. */
+  #lastScan: Promise<ListedProcess[] | null> = Promise.resolve(null);
+  #lastRepeat: Promise<unknown> = Promise.resolve();
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #phase: "running" | "terminating" | "over" = "running";
+  readonly #terminatedSessions: Set<number> = new Set();
   readonly #reported: Set<string> = new Set();
 
   constructor(options: DescendantsOptions) {
     this.#options = options;
     this.#lineage = new Lineage(options.known);
     this.#since = options.since;
-    if (!options.keepsDaemons) this.#scanAfter(SCAN_MS.least);
+    // A process without the marker, as under `su -`, must be seen before it loses its parent.
+    if (!options.keepsDaemons) {
+      this.#repeat(() => this.#scan(false), SCAN_MS.least, (tookMs) => clamp(tookMs / SCAN_SHARE, SCAN_MS));
+    }
   }
 
   /** Returns those that are running. */
-  list(): ListedProcess[] {
-    return this.#find() ?? [];
+  async list(): Promise<ListedProcess[]> {
+    return await this.#find() ?? [];
   }
 
-  /** Sends SIGTERM to all, but only once: many programs skip their clean-up on a second one. */
+  /**
+   * Starts sending SIGTERM, once to each session. One whose parent process still runs is left to that parent, which may
+   * be shutting it down in order, as PostgreSQL does. Many programs also skip their clean-up on a second signal.
+   */
   terminate(): void {
-    if (this.#wasTerminated) return;
-    this.#wasTerminated = true;
-    // Groups are signalled atomically, and need no pause, to which `su` and `sudo` react by suspending themselves.
-    const isInSharedGroup = ({ group }: ListedProcess) => !this.#lineage.has(group);
-    const found = this.#pause(isInSharedGroup);
-    if (found === null) return this.#signalUnlisted("SIGTERM");
-    const targets = new Set(found.map((process) => isInSharedGroup(process) ? process.pid : -process.group));
-    for (const target of targets) signalProcess(target, "SIGTERM");
-    for (const { pid } of found) signalProcess(pid, "SIGCONT");
-    // `sudo` passes the signal on to processes that this user cannot reach, so give them time.
-    const report = () => this.#reportSurvivors(this.list().filter(({ pid }) => isForbidden(pid)));
-    this.#reportTimer = setTimeout(report, GRACE_MS);
+    if (this.#phase !== "running") return;
+    this.#enter("terminating");
+    const startMs = performance.now();
+    let isFirst = true;
+    const round = async (): Promise<void> => {
+      const found = await this.#terminateOrphans(isFirst);
+      isFirst = false;
+      // `sudo` passes the signal on to processes that this user cannot reach, so give them time.
+      if (performance.now() - startMs >= GRACE_MS) this.#reportSurvivors(found.filter(({ pid }) => isForbidden(pid)));
+    };
+    this.#repeat(round, 0, (tookMs) => Math.max(tookMs, pollMs(startMs)));
   }
 
   /** Sends SIGKILL to all, and resolves only when none is left. Those that survive it are reported. */
   async kill(): Promise<void> {
-    for (const startMs = performance.now();;) {
-      const found = this.#pause(() => true);
-      if (found === null) return this.#signalUnlisted("SIGKILL");
-      if (found.length === 0) return;
-      for (const { pid, group } of found) {
+    this.#enter("over");
+    // The work must end now, not after a scan. A pause can be undone if an ID has been reused.
+    const paused = this.#knownTargets().filter((target) => Math.abs(target) !== this.#options.guardPid);
+    for (const target of paused) signalProcess(target, "SIGSTOP");
+    for (let startMs: number | undefined;;) {
+      const found = await this.#pause((all) => all.filter(({ pid }) => pid !== this.#options.guardPid), paused);
+      if (found === null) this.#signalUnlisted("SIGKILL");
+      for (const { pid, group } of found ?? []) {
         if (group !== Deno.pid && this.#lineage.has(group)) signalGroup(group, "SIGKILL");
         signalProcess(pid, "SIGKILL");
       }
-      await poll(startMs);
-      if (performance.now() - startMs >= DYING_MS) this.#reportSurvivors(this.list());
+      for (const target of paused.splice(0)) signalProcess(target, "SIGCONT");
+      if (!found?.length) return;
+      await sleep(pollMs(startMs ??= performance.now()));
+      if (performance.now() - startMs >= DYING_MS) this.#reportSurvivors(await this.list());
     }
   }
 
   /** Ends what is left after the command's exit: SIGTERM unless that was sent before, then SIGKILL. */
   async stop(graceMs: number = GRACE_MS): Promise<void> {
     const startMs = performance.now();
-    while ((this.#find()?.length ?? this.#unlistedTargets().length) > 0) {
+    while ((await this.#find() ?? this.#knownTargets()).length > 0) {
       this.terminate();
       if (performance.now() - startMs >= graceMs) {
         await this.kill();
@@ -112,34 +128,64 @@ export class Descendants implements Disposable {
           `killed what the command had left running: it did not end within ${graceMs / 1000} s of SIGTERM`,
         );
       }
-      await poll(startMs);
+      await sleep(pollMs(startMs));
     }
   }
 
-  [Symbol.dispose](): void {
-    clearTimeout(this.#scanTimer);
-    clearTimeout(this.#reportTimer);
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#enter("over");
+    await this.#lastRepeat;
   }
 
-  /** A process without the marker, as under `su -`, must be seen before it loses its parent. */
-  #scanAfter(delayMs: number): void {
-    this.#scanTimer = setTimeout(() => {
+  #enter(phase: "terminating" | "over"): void {
+    this.#phase = phase;
+    clearTimeout(this.#timer);
+  }
+
+  /** Repeats an action until the phase changes. */
+  #repeat(act: () => Promise<unknown>, delayMs: number, nextDelayMs: (tookMs: number) => number): void {
+    const phase = this.#phase;
+    this.#timer = setTimeout(async () => {
       const startMs = performance.now();
-      this.#scan(false);
-      this.#scanAfter(clamp((performance.now() - startMs) / SCAN_SHARE, SCAN_MS));
+      await (this.#lastRepeat = act());
+      if (this.#phase === phase) this.#repeat(act, nextDelayMs(performance.now() - startMs), nextDelayMs);
     }, delayMs);
   }
 
+  /** Returns all descendants. */
+  async #terminateOrphans(isFirst: boolean): Promise<ListedProcess[]> {
+    const due = (all: ListedProcess[]) =>
+      inOrphanedSessions(all).filter(({ session }) => !this.#terminatedSessions.has(session));
+    // Groups are signalled atomically, and need no pause, to which `su` and `sudo` react by suspending themselves.
+    const isInSharedGroup = ({ group }: ListedProcess) => !this.#lineage.has(group);
+    const paused: number[] = [];
+    const found = await this.#pause((all) => due(all).filter(isInSharedGroup), paused);
+    // The command's own group may be hidden from this user.
+    const targets = new Set(isFirst && found !== null ? this.#options.known.map(([pid]) => -pid) : []);
+    for (const process of due(found ?? [])) {
+      targets.add(isInSharedGroup(process) ? process.pid : -process.group);
+      this.#terminatedSessions.add(process.session);
+    }
+    if (isFirst && found === null) this.#signalUnlisted("SIGTERM");
+    for (const target of targets) signalProcess(target, "SIGTERM");
+    for (const pid of paused) signalProcess(pid, "SIGCONT");
+    return found ?? [];
+  }
+
   /** A scan is not atomic, and misses a process that forks and exits meanwhile, so an empty result is checked. */
-  #find(): ListedProcess[] | null {
-    const found = this.#scan(true);
-    return found?.length ? found : this.#scan(true);
+  async #find(): Promise<ListedProcess[] | null> {
+    const found = await this.#scan(true);
+    return found?.length ? found : await this.#scan(true);
   }
 
   /** Returns `null` if processes cannot be listed. */
-  #scan(looksForMarker: boolean): ListedProcess[] | null {
+  #scan(looksForMarker: boolean): Promise<ListedProcess[] | null> {
+    return this.#lastScan = this.#lastScan.then(() => this.#scanNow(looksForMarker));
+  }
+
+  async #scanNow(looksForMarker: boolean): Promise<ListedProcess[] | null> {
     const { marker, keepsDaemons, killer } = this.#options;
-    const all = listProcesses();
+    const all = await listProcesses();
     const own = all.find(({ pid }) => pid === Deno.pid);
     if (own === undefined) return null;
     const since = this.#since ??= own.started;
@@ -150,35 +196,37 @@ export class Descendants implements Disposable {
     if (looksForMarker) {
       const others = listed.filter(({ pid, started }) => started >= since && pid !== own.pid && !this.#lineage.has(pid))
         .filter(({ session }) => !keepsDaemons || session === own.session);
-      for (const pid of havingVariable(marker, others.map(({ pid }) => pid))) this.#lineage.add(pid);
+      for (const pid of await havingVariable(marker, others.map(({ pid }) => pid))) this.#lineage.add(pid);
       found = this.#lineage.select(listed);
     }
     killer?.follow({ known: this.#lineage.known, marker, keepsDaemons, since });
     return found.filter(({ pid }) => pid !== own.pid);
   }
 
-  /** Returns all descendants. A shell that kept running could start its next step between the scan and the signal. */
-  #pause(needsPause: (process: ListedProcess) => boolean): ListedProcess[] | null {
-    const paused = new Set<number>();
-    let found = this.#find();
+  /**
+   * Returns all descendants, after pausing some and adding them to `paused`. A shell that kept running could start its
+   * next step between the scan and the signal.
+   */
+  async #pause(select: (all: ListedProcess[]) => ListedProcess[], paused: number[]): Promise<ListedProcess[] | null> {
+    let found = await this.#find();
     for (let round = 0; found !== null && round < MAX_PAUSE_ROUNDS; round++) {
-      const { size } = paused;
-      for (const { pid } of found.filter(needsPause)) if (signalProcess(pid, "SIGSTOP")) paused.add(pid);
-      if (paused.size === size) break;
-      found = this.#find() ?? found;
+      const [{ length }, before] = [paused, new Set(paused)];
+      for (const { pid } of select(found)) if (!before.has(pid) && signalProcess(pid, "SIGSTOP")) paused.push(pid);
+      if (paused.length === length) break;
+      found = await this.#find() ?? found;
     }
     return found;
   }
 
-  /** Without a list, only the known processes and their groups can be reached. */
-  #unlistedTargets(): number[] {
+  /** Returns what can be signalled without a scan: the known processes, or as negative numbers the groups that they lead. */
+  #knownTargets(): number[] {
     const pids = this.#lineage.known.map(([pid]) => pid).filter((pid) => pid !== Deno.pid);
     return pids.flatMap((pid) => [-pid, pid].find((target) => signalProcess(target, 0)) ?? []);
   }
 
   #signalUnlisted(signal: "SIGTERM" | "SIGKILL"): void {
     const reachesOwnGroup = signal === "SIGTERM" && this.#lineage.has(Deno.pid);
-    const targets = this.#unlistedTargets();
+    const targets = this.#knownTargets();
     for (const target of reachesOwnGroup ? [-Deno.pid, ...targets.filter((id) => id < 0)] : targets) {
       signalProcess(target, signal);
     }
@@ -212,6 +260,6 @@ function clamp(value: number, { least, most }: { readonly least: number; readonl
 }
 
 /** Waits longer as time passes, since most processes end at once. */
-function poll(startMs: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, clamp((performance.now() - startMs) / 4, POLL_MS)));
+function pollMs(startMs: number): number {
+  return clamp((performance.now() - startMs) / 4, POLL_MS);
 }

@@ -49,3 +49,11 @@ export class Lineage {
     return [...found];
   }
 }
+
+/** Omits the processes of each session whose leader has its parent among them. */
+export function inOrphanedSessions(processes: readonly ListedProcess[]): ListedProcess[] {
+  const pids = new Set(processes.map(({ pid }) => pid));
+  const leaders = processes.filter(({ pid, parent, session }) => pid === session && pids.has(parent));
+  const managed = new Set(leaders.map(({ pid }) => pid));
+  return processes.filter(({ session }) => !managed.has(session));
+}

@@ -20,7 +20,7 @@ export const killOrphans: Command = command({
 }, async (_, terminal) => {
   const input = await terminal.readInput(MAX_ORIGIN_BYTES) ?? undefined;
   const origin: Origin = JSON.parse(new TextDecoder().decode(input));
-  using descendants = new Descendants({ since: 0, ...origin, terminal });
+  await using descendants = new Descendants({ since: 0, ...origin, terminal });
   await descendants.kill();
   return EXIT.done;
 });
@@ -39,7 +39,7 @@ export class OrphanKiller implements AsyncDisposable {
       this.#shell = new Deno.Command("/bin/sh", {
         args: ["-c", SCRIPT],
         env: { KILL_COMMAND: [self.command, ...self.args].map(quoted).join(" ") },
-        ...{ stdin: "piped", stdout: "null", stderr: "inherit", detached: true },
+        ...{ cwd: "/", stdin: "piped", stdout: "null", stderr: "inherit", detached: true },
       }).spawn();
       this.#input = this.#shell.stdin.getWriter();
     } catch {

@@ -17,11 +17,11 @@ const STAT = /^(\d+) \((.{0,64}?)\) (\S) (\d+) (-?\d+) (-?\d+) (?:-?\d+ ){13}(\d
 const PS_ROW = /^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(\w+ \w+ +\d+ [\d:]+ \d+) +(.*)$/gm;
 
 /** Omits zombies, which nobody may ever reap in a container. The list is empty if it cannot be had. */
-export function listProcesses(): ListedProcess[] {
+export function listProcesses(): Promise<ListedProcess[]> {
   return HAS_PROC ? listFromProc() : listFromPs();
 }
 
-export function listFromProc(): ListedProcess[] {
+export function listFromProc(): Promise<ListedProcess[]> {
   return list("cat /proc/[0-9]*/stat", STAT, ([, pid, name, state, parent, group, session, threads, started]) => {
     // A process whose main thread has exited shows as a zombie while its other threads run.
     if ("ZX".includes(state!) && Number(threads) <= 1) return null;
@@ -29,7 +29,7 @@ export function listFromProc(): ListedProcess[] {
   });
 }
 
-export function listFromPs(): ListedProcess[] {
+export function listFromPs(): Promise<ListedProcess[]> {
   const line = "ps -A -o pid= -o ppid= -o pgid= -o stat= -o lstart= -o comm=";
   return list(line, PS_ROW, ([, pid, parent, group, time, name]) => {
     return { pid: +pid!, parent: +parent!, group: +group!, session: +group!, started: Date.parse(time!), name: name! };
@@ -37,16 +37,21 @@ export function listFromPs(): ListedProcess[] {
 }
 
 /** Returns those of the processes that were started with this environment variable, as far as this user may know. */
-export function havingVariable(name: string, pids: readonly number[]): number[] {
+export async function havingVariable(name: string, pids: readonly number[]): Promise<number[]> {
   if (pids.length === 0) return [];
+  // With -F, the grep of BusyBox stops at the first NUL.
   const found = HAS_PROC
-    ? shellOutput('exec grep -lF "$@"', [`${name}=`, ...pids.map((pid) => `/proc/${pid}/environ`)])
-    : shellOutput('ps -Eww -o pid= -o command= -p "$2" | grep -F "$1"', [` ${name}=`, pids.join()]);
+    ? await shellOutput('exec grep -l "$@"', [`${name}=`, ...pids.map((pid) => `/proc/${pid}/environ`)])
+    : await shellOutput('ps -Eww -o pid= -o command= -p "$2" | grep -F "$1"', [` ${name}=`, pids.join()]);
   return [...found.matchAll(/^(?:\/proc\/| *)(\d+)/gm)].map(([, pid]) => Number(pid));
 }
 
-function list(line: string, row: RegExp, parse: (fields: string[]) => ListedProcess | null): ListedProcess[] {
-  const text = shellOutput(`echo $$; exec ${line}`);
+async function list(
+  line: string,
+  row: RegExp,
+  parse: (fields: string[]) => ListedProcess | null,
+): Promise<ListedProcess[]> {
+  const text = await shellOutput(`echo $$; exec ${line}`);
   const listerPid = parseInt(text);
   const listed = [...text.matchAll(row)].flatMap((fields) => parse(fields) ?? []);
   // The /proc of another PID namespace would direct signals at the wrong processes.
@@ -54,13 +59,19 @@ function list(line: string, row: RegExp, parse: (fields: string[]) => ListedProc
   return isValid ? listed.filter(({ pid }) => pid !== listerPid) : [];
 }
 
-/** Ignores the exit code, because reading fails if a process ends meanwhile. */
-export function shellOutput(script: string, args: readonly string[] = []): string {
+/** Reading takes most of a second on a host with thousands of processes, and must not delay a lease's timers. */
+async function shellOutput(script: string, args: readonly string[] = []): Promise<string> {
   // A signal to this process's group must not cut the output short.
   const setUp = 'trap "" HUP INT TERM; export LC_ALL=C PATH="$PATH:/usr/bin:/bin"';
   try {
-    const shell = new Deno.Command("/bin/sh", { args: ["-c", `${setUp}; ${script}`, "sh", ...args], stderr: "null" });
-    return new TextDecoder().decode(shell.outputSync().stdout);
+    const shell = new Deno.Command("/bin/sh", {
+      args: ["-c", `${setUp}; ${script}`, "sh", ...args],
+      // A deployment may have deleted the working directory.
+      ...{ cwd: "/", stdin: "null", stdout: "piped", stderr: "null" },
+    }).spawn();
+    // The exit code only says whether a process ended meanwhile, and a subreaper may have taken it.
+    const [text] = await Promise.all([new Response(shell.stdout).text(), shell.status.catch(() => {})]);
+    return text;
   } catch {
     return "";
   }

@@ -13,17 +13,18 @@ const FUNCTIONS = {
 
 /**
  * Makes this process a subreaper where that is possible. Returns a function that reaps the orphans that have exited.
- * It leaves the given children alone, because Deno awaits their exit codes.
+ * It leaves the given children alone, because Deno awaits their exit codes, and returns whether any child is left.
  */
-export function adoptOrphans(): (awaited: ReadonlySet<number>) => void {
+export function adoptOrphans(): (awaited: ReadonlySet<number>) => boolean {
   const libc = openLibc();
-  if (libc?.symbols.prctl(PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n) !== 0) return () => {};
+  if (libc?.symbols.prctl(PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n) !== 0) return () => false;
   const info = new Int32Array(SIGINFO_WORDS);
   return (awaited) => {
     while (libc.symbols.waitid(P_ALL, 0, info.fill(0), WEXITED | WNOHANG | WNOWAIT) === 0) {
       const pid = info[SI_PID]!;
-      if (pid === 0 || awaited.has(pid) || libc.symbols.waitpid(pid, null, WNOHANG) !== pid) return;
+      if (pid === 0 || awaited.has(pid) || libc.symbols.waitpid(pid, null, WNOHANG) !== pid) return true;
     }
+    return false;
   };
 }
 

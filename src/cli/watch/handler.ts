@@ -35,7 +35,7 @@ export async function runHandler(options: HandlerOptions): Promise<number> {
   if (typeof child === "number") return child;
   const origin: Origin = { known: [[child.pid, null]], marker, keepsDaemons };
   await killer?.follow(origin);
-  using descendants = killer && new Descendants({ ...origin, killer, terminal });
+  await using descendants = killer && new Descendants({ ...origin, killer, terminal });
   const stop = () => descendants === null ? void signalChild(child, "SIGTERM") : descendants.terminate();
   signal.addEventListener("abort", stop);
   if (signal.aborted) stop();

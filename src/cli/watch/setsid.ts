@@ -1,6 +1,5 @@
 // The leader of a process group cannot start a session: the system call fails, and the program `setsid` forks and returns at once.
 import { startOf } from "../shared/child.ts";
-import { shellOutput } from "../processes/process_list.ts";
 
 const MAX_SCRIPT_BYTES = 65_536;
 const MAX_WORDS = 64;
@@ -48,5 +47,10 @@ function filesOf(command: readonly string[]): string[] {
 /** Asks a shell, because this process has no permission to read PATH. */
 function findOnPath(names: readonly string[]): string[] {
   if (names.length === 0) return [];
-  return shellOutput('for name; do command -v "$name"; done', names).match(/.+/g) ?? [];
+  const args = ["-c", 'for name; do command -v "$name"; done', "sh", ...names];
+  try {
+    return new TextDecoder().decode(new Deno.Command("/bin/sh", { args }).outputSync().stdout).match(/.+/g) ?? [];
+  } catch {
+    return [];
+  }
 }

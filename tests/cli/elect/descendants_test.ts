@@ -10,19 +10,21 @@ import { ESCAPES, isRunning, Step, untilKilled } from "../steps.ts";
 const NEEDS = { needs: ["sh", "ps", "setsid", "timeout"] };
 
 /** Stands in for `paxos elect`. It exits with the command's code, or with 99 if the lease ended. */
-function holder(script: string, limits: Partial<CommandLimits> = {}) {
+function holder(script: string, limits: Partial<CommandLimits> = {}, cwd = Deno.cwd()) {
   const code = `import { GuardedCommand } from "${import.meta.resolve("../../../src/cli/elect/guarded.ts")}";
-    const limits = { ttlMs: 100_000, timeoutMs: Infinity, keepsDaemons: "never", ...JSON.parse(Deno.args[1]) };
+    const limits = { ttlMs: 100_000, timeoutMs: null, keepsDaemons: "never", ...JSON.parse(Deno.args[1]) };
     const lease = { stopAtMs: 60_000, killAtMs: 80_000 };
     const command = new GuardedCommand(["sh", "-c", Deno.args[0]], limits, lease, {}, { note: console.error });
     Deno.addSignalListener("SIGTERM", () => command.signal("SIGTERM"));
     Deno.exit(await command.ended ?? 99);`;
   const map = `--import-map=${import.meta.resolve("../../../src/npm_import_map.json")}`;
   const args = ["eval", "--no-config", map, code, `exec 2> /dev/null; ${script}`, JSON.stringify(limits)];
-  const child = new Deno.Command(Deno.execPath(), { args, stdin: "null", stdout: "null", stderr: "piped" }).spawn();
+  const child = new Deno.Command(Deno.execPath(), { args, cwd, stdin: "null", stdout: "null", stderr: "piped" })
+    .spawn();
   return {
     child,
-    guardPid: () => listProcesses().find(({ parent, pid, group }) => parent === child.pid && group === pid)!.pid,
+    guardPid: async () =>
+      (await listProcesses()).find(({ parent, pid, group }) => parent === child.pid && group === pid)!.pid,
     ended: child.output().then(({ code, stderr }) => ({ code, noted: new TextDecoder().decode(stderr) })),
   };
 }
@@ -34,7 +36,7 @@ for (const fault of ["a stop signal", "SIGKILL of elect", "SIGKILL of the guard"
     const script = ESCAPES.map((escape, index) => `(${escape(steps[index]!.command())}) &`).join(" ");
     const { child, guardPid, ended } = holder(`${script} wait`);
     const pids = await Promise.all(steps.map((step) => step.started()));
-    const guard = guardPid();
+    const guard = await guardPid();
     if (fault === "SIGKILL of both") Deno.kill(guard, "SIGSTOP");
     if (fault !== "SIGKILL of the guard") child.kill(fault === "a stop signal" ? "SIGTERM" : "SIGKILL");
     if (/guard|both/.test(fault)) Deno.kill(guard, "SIGKILL");
@@ -50,7 +52,7 @@ longTest("a daemon outlives its command only after a job's success, or on reques
       ["never", 0, false, /left daemons: .*sh \(PID \d+\).*stopping them.*--keep-daemons/],
       ["on-success", 3, false, /stopping them/],
       ["on-success", 0, true, /keep running without the lease/],
-      ["always", 3, true, /^$/],
+      ["always", 3, true, /^warning: stopping .*timeout \(PID.* start it with setsid\n$/],
     ] as const
   ) {
     using daemon = new Step();
@@ -69,7 +71,10 @@ longTest("the guard reaps the orphans that it adopts", async () => {
   using step = new Step();
   const { child, guardPid, ended } = holder(`setsid -f ${step.command()}; sleep 60`);
   const pid = await step.started();
-  await until("the guard adopts it", () => listProcesses().find((each) => each.pid === pid)?.parent === guardPid());
+  await until(
+    "the guard adopts it",
+    async () => (await listProcesses()).find((each) => each.pid === pid)?.parent === await guardPid(),
+  );
   Deno.kill(pid, "SIGKILL");
   await until("the zombie is gone", () => !signalProcess(pid, 0));
   child.kill("SIGTERM");
@@ -80,4 +85,23 @@ longTest("a command that reaches its time limit fails with 124, whatever its own
   const { code, noted } = await holder("trap 'exit 0' TERM; timeout 60 sleep 60", { timeoutMs: 300 }).ended;
   assertEquals([code, noted], [124, "the command has reached its --timeout of 0.3 s: stopping it\n"]);
   assertEquals(await holder("exit 5", { timeoutMs: 2 ** 32 }).ended, { code: 5, noted: "" });
+}, NEEDS);
+
+longTest("a session gets no SIGTERM while its parent is shutting it down", async () => {
+  using step = new Step();
+  const worker = step.command('trap "echo early > $0; exit" TERM; trap "echo orderly > $0; exit" USR1');
+  const { child, ended } = holder(`trap 'sleep 0.5; kill -USR1 $!; wait' TERM; setsid ${worker} & wait`);
+  await step.started();
+  child.kill("SIGTERM");
+  await ended;
+  assertEquals(step.text, "orderly\n");
+}, NEEDS);
+
+longTest("steps are found after the working directory was deleted", async () => {
+  using step = new Step();
+  const cwd = Deno.makeTempDirSync();
+  const { child, ended } = holder(`rmdir ${cwd}; timeout 60 ${step.command()}; true`, {}, cwd);
+  const pid = await step.started();
+  child.kill("SIGTERM");
+  assertEquals([(await ended).noted, isRunning(pid)], ["", false]);
 }, NEEDS);
