@@ -39,6 +39,11 @@ export const RENAMED: Readonly<Record<string, string>> = {
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
+    {
+      file: "tests/cli/handler_test.ts",
+      test: "a step that has ended is not waited for, even if nobody reaps it",
+      reason: "the internal process list is asynchronous; today's suite has the same test",
+    },
     ...[
       "a .env line that programs read differently is refused with its number, and without its value",
       "a .env file expands earlier names within a limit, and shows all its errors in one run",

@@ -20,6 +20,9 @@ import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
 
+/** A test of 0.4 loads internal modules in this way. Today they import the standard library. */
+const BARE_EVAL = '"eval", "--no-config", code';
+
 /** Up to 0.4, this class picks ports at random, even in the ranges that `freePorts` reserves for other processes. */
 const RESERVED_PORTS = `import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 export class ReservedPorts {
@@ -57,7 +60,9 @@ async function assemble(version: string, tree: string): Promise<string[]> {
   const missing = new Set<string>();
   for (const path of modulesIn(tree, "tests")) {
     const picksAtRandom = path === "tests/support/ports.ts" && read(path).includes("Math.random");
-    const text = picksAtRandom ? RESERVED_PORTS : read(path);
+    const text = picksAtRandom
+      ? RESERVED_PORTS
+      : read(path).replace(BARE_EVAL, `"eval", "--no-config", "${FLAGS[2]}", code`);
     Deno.writeTextFileSync(`${tree}/${path}`, relink(text, source, (name) => missing.add(name)));
   }
   return [...missing].sort();
