@@ -2,7 +2,7 @@ import type { Answer, Arguments, Names } from "../machine/definition.ts";
 import { DeprecatedCalls } from "./deprecated.ts";
 import type { HeldLease, LeaseOptions } from "./leases/lease.ts";
 import type { LastRead } from "./leases/holder_writes.ts";
-import { Term } from "./leases/term.ts";
+import { Term, warnOfMisspeltTimeout } from "./leases/term.ts";
 import {
   type CallOptions,
   type GetOptions,
@@ -81,7 +81,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
     refuseMisspeltTtl("acquire", options);
     const [term, removeListener] = this.#startTerm(key, options, options.timeoutMs ?? Infinity);
-    return await this.#waitFor(term).finally(removeListener);
+    return await this.#waitFor(term).finally(removeListener).finally(warnOfMisspeltTimeout(options));
   }
 
   /**

@@ -3,22 +3,20 @@ import { type Claim, type ClaimRead, fingerprintOf } from "../client/leases/clai
 import { type Contender, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
 import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../client/leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
-import { clearingNotice, futureRunNotice, lostRunNotice, otherJobNotice, silenceNotice } from "./notices.ts";
+import { belongsToOtherJob, type LastRead } from "./last_read.ts";
+import {
+  clearingNotice,
+  futureRunNotice,
+  keyOfServiceNotice,
+  lostRunNotice,
+  otherJobNotice,
+  silenceNotice,
+} from "./notices.ts";
 import { ResultWriter } from "./result_writer.ts";
 import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
-import { RunClassifier, type RunStatus } from "./run_classifier.ts";
+import { RunClassifier } from "./run_classifier.ts";
 
 const SIGTERM = 15;
-
-/** The result of the last read. */
-interface LastRead {
-  readonly instanceNumber: number | null;
-  readonly record: JobRecord | null;
-  readonly status: RunStatus;
-  /** Whether the record is known to belong to a different job. */
-  readonly isOtherJob: boolean;
-  readonly atMs: number;
-}
 
 /** Election logic for a cron job that is started on every host and must run on only one. */
 export class Job implements Contender {
@@ -189,12 +187,13 @@ export class Job implements Contender {
 
   #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
     const { value, instanceNumber, claim } = found;
-    const { ttlMs, waitMs, log, identity, name, isNameAmbiguous, keyAdvice } = this.options;
-    const isOtherJob = !!record?.run && claim?.fingerprint !== undefined &&
-      claim.fingerprint !== fingerprintOf(identity, record.run.token);
+    const { ttlMs, waitMs, log, key, name, isNameAmbiguous, keyAdvice } = this.options;
+    const isOtherJob = belongsToOtherJob(record, claim, this.options);
+    const isService = record === null && claim !== undefined;
     const status = this.#classifier.classify(value, instanceNumber, nowMs);
     const before = this.#lastRead;
-    this.#lastRead = { instanceNumber, record, status, isOtherJob, atMs: nowMs };
+    this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
+    if (isService && !before?.isService) log(keyOfServiceNotice(key, value!), true);
     if (status.kind === "done") {
       // Releases up to 0.4 leave no fingerprint.
       const isDoubtful = isNameAmbiguous && claim?.fingerprint === undefined && record!.name !== name;
@@ -229,7 +228,7 @@ export class Job implements Contender {
     const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
     this.#reason = isOverdue
       ? silenceNotice(holder, instanceNumber, this.#election, this.options)
-      : `${holder} runs ${what}`;
+      : `${holder} runs ${isService ? "a service" : what}`;
     log(`candidate: ${this.#reason}`, isOverdue);
   }
 

@@ -10,6 +10,10 @@ export interface JobOptions extends ClassifierOptions {
   readonly name: string;
   /** The same on all hosts of a job, and different for other jobs. Only its fingerprint is stored. */
   readonly identity: string;
+  /** The identity without `--job`, which a host that lacks the label publishes. */
+  readonly unlabelled?: string;
+  /** For messages. */
+  readonly key?: string | undefined;
   /** What to type if another job uses the same key. */
   readonly keyAdvice: string;
   /** Whether the user gave a name but no key, and so may have meant to name the lock. */

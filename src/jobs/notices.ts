@@ -23,8 +23,27 @@ export function clearingNotice(holder: string): string {
   return `the command was not started in time: ${holder} may have died, and its TTL outlasted --wait. Freeing the key for the next invocation`;
 }
 
-export function otherJobNotice(effect: string, holder: string, { keyAdvice }: JobOptions): string {
-  return `the command ${effect}, because ${holder} started a different one under the same key. ${keyAdvice}. ` +
+function keyName(key: string | undefined): string {
+  return key ? `the key ${key}` : "the unnamed key";
+}
+
+export function keyOfJobNotice(key: string | undefined, { name }: JobRecord): string {
+  return `warning: ${keyName(key)} belongs to a job, last started by the host ${
+    JSON.stringify(name)
+  }. Without --once, this command ` +
+    "is a service, and will erase the job's record, so a run may be repeated. Add the job's --once, or use another --key";
+}
+
+export function keyOfServiceNotice(key: string | undefined, holder: string): string {
+  return `warning: ${keyName(key)} belongs to a service or lock, held by ${
+    JSON.stringify(holder)
+  }, so this job cannot start until that ends. ` +
+    "If both are one command, use --once on all its hosts or on none. Otherwise, use another --key";
+}
+
+export function otherJobNotice(effect: string, holder: string, { key, keyAdvice }: JobOptions): string {
+  return `warning: the command ${effect}, because the host ${JSON.stringify(holder)} used ${keyName(key)} ` +
+    `with a different command line or --job option. ${keyAdvice}. ` +
     "If both are one job, add the same --job LABEL on all its hosts";
 }
 

@@ -2,7 +2,8 @@ import type { ProposeOutcome } from "../client/client.ts";
 import type { ClaimRead } from "../client/leases/claim.ts";
 import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
 import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../client/leases/election.ts";
-import { clearingNotice, silenceNotice } from "./notices.ts";
+import { clearingNotice, keyOfJobNotice, silenceNotice } from "./notices.ts";
+import { parseRecord } from "./record.ts";
 
 export interface ServiceOptions {
   readonly ttlMs: number;
@@ -12,6 +13,8 @@ export interface ServiceOptions {
   readonly waitMs: number;
   /** The command line that deletes the key, for error messages. */
   readonly deleteCommand: string;
+  /** For messages. */
+  readonly key?: string | undefined;
   /** What to type if the holder is a different service. Only given where that is likely. */
   readonly keyAdvice?: string;
   /** Names the configuration in use, for error messages. */
@@ -29,6 +32,7 @@ export class Service implements Contender {
   #isInterrupted = false;
   #hasRead = false;
   #hasAdvised = false;
+  #hasSeenJob = false;
   #isLate = false;
   /** `null` if the key is free or could not be read. */
   #holder: string | null = null;
@@ -95,14 +99,20 @@ export class Service implements Contender {
     }
     const { value, instanceNumber } = found;
     this.#election.observed(instanceNumber, nowMs, value === null, found.claim);
-    const { keyAdvice } = this.options;
+    const { key, keyAdvice } = this.options;
+    const record = parseRecord(value ?? "");
+    if (record?.run) {
+      if (!this.#hasSeenJob) this.options.log(keyOfJobNotice(key, record), true);
+      this.#hasSeenJob = true;
+      this.#holder = `a job on ${record.name}`;
+    }
     if (keyAdvice !== undefined && value !== null && !this.#hasAdvised) {
       this.#hasAdvised = true;
       this.options.log(`standing by, even if the holder runs a different command. ${keyAdvice}`, false);
     }
     this.#reason = this.#election.isOverdue
-      ? silenceNotice(value!, instanceNumber, this.#election, this.options)
-      : `${value ?? "nobody"} holds the lease`;
+      ? silenceNotice(this.#holder!, instanceNumber, this.#election, this.options)
+      : `${this.#holder ?? "nobody"} holds the lease`;
     this.options.log(`candidate: ${this.#reason}`, false);
   }
 

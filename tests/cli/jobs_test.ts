@@ -34,7 +34,7 @@ systemTest("jobs describes the records since release 0.2, and leaves out data", 
     `(no --key)|job|h|idle|${due}|succeeded`,
     `0.3|job|h|idle|${due}|failed, exit code unknown`,
     `0.4|job|h|idle|${due}|finished, exit code unknown`,
-    `slow|job|h|idle|${due}|failed with exit code 124`,
+    `slow|job|h|idle|${due}|failed with exit code 124 (timed out)`,
     "web|service|h\\n|claimed, may be dead|-|-",
   ]);
   assertEquals(await jobs("data", "--json"), [1, '{"jobs":[]}']);

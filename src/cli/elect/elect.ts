@@ -37,8 +37,7 @@ export const elect: Command = command({
     "no-retry": "never run a job twice, even if it fails or its host dies",
     "timeout TIME": "stop a job that has run this long, with SIGTERM and 10 s later SIGKILL; it counts as failed",
     "keep-daemons": "never stop the daemons that COMMAND starts, although they outlive the lease",
-    "wait TIME":
-      "start COMMAND within this time or not at all; 0 tries once (default for jobs: --once, at most 10m, at least twice --ttl, and enough to replace a dead holder; for services: no limit)",
+    "wait TIME": "start COMMAND within this time or not at all; 0 tries once (default: see above)",
     "ttl TIME":
       "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services), or for its own --ttl if that is longer",
     "value TEXT": "what `paxos get` shows while this host holds the lease (default: NAME)",
@@ -51,6 +50,9 @@ export const elect: Command = command({
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
     "job waits to start, one run serves both.",
+    "Without --wait, a service waits without limit. A job waits for its --once time or 10m, whichever is shorter, but at least twice its --ttl. " +
+    "It waits longer if that is needed to replace a dead holder.",
+    "After a short successful job, elect returns only 10 s after its own start, or after --once if that is shorter. Hosts with release 0.1 need that time to see the result.",
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos jobs` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",
@@ -104,12 +106,13 @@ export const elect: Command = command({
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
     const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, config });
     const keyAdvice = adviceOnKey(key, given.NAME);
-    const options = { ttlMs, waitMs, log, configHint, deleteCommand };
+    const options = { key, ttlMs, waitMs, log, configHint, deleteCommand };
     const contender: Contender = isJob
       ? new Job({
         ...options,
         stretchesWait: given.wait === undefined,
         identity: JSON.stringify(given.job ?? program),
+        unlabelled: JSON.stringify(program),
         keyAdvice,
         isNameAmbiguous: key === undefined && given.NAME !== undefined,
         onceMs,

@@ -5,6 +5,8 @@ import type { Elected } from "./survey.ts";
 
 /** Longer cells do not widen their column. */
 const MAX_WIDTH = 40;
+/** The exit code after `elect --timeout`, and that of timeout(1). */
+const TIMED_OUT = 124;
 
 const STATES: Readonly<Record<Elected["state"], string>> = {
   idle: "idle",
@@ -59,5 +61,7 @@ function resultText(elected: Elected): string {
   const [result, exitCode] = [resultOf(elected), elected.claim?.exitCode];
   if (result === null) return elected.record === null ? "-" : "none yet";
   if (exitCode === undefined) return `${result}, exit code unknown`;
-  return exitCode === 0 ? result : `${result} with exit code ${exitCode}`;
+  return exitCode === 0
+    ? result
+    : `${result} with exit code ${exitCode}${exitCode === TIMED_OUT ? " (timed out)" : ""}`;
 }

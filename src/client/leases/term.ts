@@ -21,12 +21,23 @@ interface Calls extends ValueCalls {
   watch(options: WatchOptions): AsyncIterable<WatchEvent>;
 }
 
-/** A program may take thousands of locks, so it is warned once. */
-let hasWarned = false;
+/** A program may take thousands of locks, so it is warned once about each topic. */
+const warned = new Set<string>();
 
-function warnOnce(text: string): void {
-  if (!hasWarned) console.warn(`paxos: ${text}`);
-  hasWarned = true;
+function warnOnce(text: string, topic: "ttl" | "timeout" = "ttl"): void {
+  if (!warned.has(topic)) console.warn(`paxos: ${text}`);
+  warned.add(topic);
+}
+
+/** The option may be meant for another call, so it only warns, once that time has passed. Returns a function that cancels this. */
+export function warnOfMisspeltTimeout(options: LeaseOptions): () => void {
+  const [name, ms] =
+    Object.entries(options).find(([name, ms]) =>
+      /^(timeout|(max_?)?wait)(_?ms)?$/i.test(name) && typeof ms === "number" && ms > 0
+    ) ?? [];
+  if (options.timeoutMs !== undefined || name === undefined || ms > MAX_TIMER_MS) return () => {};
+  const text = `acquire is still waiting, because it ignores the option ${name}: to limit the wait, use timeoutMs`;
+  return platform.startTimer(ms, () => warnOnce(text, "timeout"));
 }
 
 /** One lease from contention to release. */

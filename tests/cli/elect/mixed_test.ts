@@ -113,7 +113,7 @@ systemTest(
       await hosts.advance(10_000);
       for (const [same, other] of skipped) {
         assertEquals([same!.code, same!.warnings, other!.code], [0, [], 0]);
-        assertMatch(other!.warnings.at(-1)!, /^the command was skipped.*its own --key.*$/);
+        assertMatch(other!.warnings.at(-1)!, /^warning: the command was skipped.*its own --key.*$/);
       }
     }
     assertEquals(hosts.started(), ["a"]);
@@ -250,14 +250,28 @@ systemTest(
     await hosts.advance(1000);
     const waiting = await hosts.job("b", { tookMs: 100, code: 1 }, { identity: "report" });
     await hosts.advance(3000);
-    assertMatch(waiting.warnings.join("\n"), /^the command must wait.*$/);
+    assertMatch(waiting.warnings.join("\n"), /^warning: the command must wait.*$/);
     await run(waiting.left);
     const retrying = await hosts.job("c", { tookMs: 100 }, { identity: "cleanup" });
     await run(retrying.left);
-    assertMatch(retrying.warnings.join("\n"), /^the command counts as a retry.*$/);
+    assertMatch(retrying.warnings.join("\n"), /^warning: the command counts as a retry.*$/);
     await run(client.propose("over 10 backup 2026-01-31T00:00:00Z 5f3a91c2", { key: "it" }));
     const skipped = await hosts.job("report", {}, { isNameAmbiguous: true });
     assertEquals([await run(skipped.left), skipped.warnings], [0, []]);
     assertMatch(skipped.infos.join(), /or a different one.*--key/);
   },
 );
+
+systemTest("a job and a service on one key warn once each, but a label on the same command is silent", async () => {
+  await using hosts = await start();
+  await hosts.run((await hosts.job("a", { tookMs: 100 }, { identity: "command" })).left);
+  const labelled = await hosts.job("b", {}, { identity: "label", unlabelled: "command" });
+  assertEquals([await hosts.run(labelled.left), labelled.warnings], [0, []]);
+  const service = await hosts.service("c", {}, { key: "it" });
+  await hosts.advance(12_000);
+  assertMatch(service.warnings.join("\n"), /^warning: the key it belongs to a job.*--once.*$/);
+  assertEquals(service.infos[0], "candidate: a job on a holds the lease");
+  const job = await hosts.job("d");
+  await hosts.advance(5000);
+  assertMatch(job.warnings.join("\n"), /^warning: .* belongs to a service.*"c".*$/);
+});

@@ -263,3 +263,20 @@ Deno.test(
     await terms.return();
   }),
 );
+
+Deno.test(
+  "acquire() warns once if it waits beyond a misspelt timeout",
+  withFixture(async ({ ann, bob }) => {
+    const [{ warn }, warnings] = [console, [] as string[]];
+    using _ = { [Symbol.dispose]: () => void (console.warn = warn) };
+    console.warn = (text) => warnings.push(text);
+    for (const name of ["waitMs", "timeout"]) {
+      const held = await ann.acquire("k", { timeout: 100 } as object);
+      const waiting = bob.acquire("k", { [name]: 500 });
+      await sleep(1000);
+      await held.release();
+      await (await waiting).release();
+    }
+    assertEquals(warnings.map((text) => text.includes("option waitMs")), [true]);
+  }),
+);
