@@ -1,11 +1,16 @@
-// Reads JSON that is too large for one string. It accepts what `parseJson` does, and reports errors in the same words.
+// Reads JSON that is too large for one string. It accepts what `parseJson` does.
 import { ConfigurationError } from "../platform/errors.ts";
-import { endsTooEarly, isEmpty, nestedTooDeeply, notJson } from "../config/json_document.ts";
+import { isEmpty, nestedTooDeeply, notJson } from "../config/json_document.ts";
 import { notUtf8 } from "../config/text_file.ts";
 
 /** The longest string or nested value. The largest value of a store fits, even if each character is escaped. */
 const MAX_UNITS = 13_000_000;
 const MAX_DEPTH = 1000;
+
+/** Unlike a configuration, these files are rarely written by hand. */
+function endsTooEarly(source: string): string {
+  return `${source} seems truncated: its JSON ends too early. Use a complete copy or, if you edited it, close all braces, quotes and comments.`;
+}
 
 /** Thrown by a source of text in place of a chunk that cannot be decoded. */
 export class UndecodableText extends Error {

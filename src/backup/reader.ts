@@ -27,7 +27,8 @@ export const FIELDS: readonly string[] = [...TEXT_FIELDS, "instance", "quota", "
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
 const NOTE = 'is ignored: to restore it as a key, move it into "values"';
-const CHANGED = "does not match its checksum: unless you have edited it, it is damaged, so use another copy";
+const CHANGED = "unless you have edited it, it is damaged, so use another copy";
+const GARBLED = "garbled text would explain that, so verify it again after the repair";
 const REPEATED = "appears twice, and only the last one counts";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
 const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos kv import";
@@ -36,7 +37,7 @@ const USE_IMPORT = "values are strings, so put it in double quotes, or use paxos
  * Reads and checks the whole input. Also accepts a flat JSON object, such as the output of `paxos get --all --json`.
  * Notes and repeated keys only cause a warning, because releases before 0.4 restored such files.
  */
-export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptions): Backup {
+export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptions, isGarbled?: () => boolean): Backup {
   using owned = new DisposableStack();
   const { source } = scanner;
   const document = new BackupDocument(source, owned.use(new Spool()));
@@ -51,7 +52,7 @@ export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptio
   }
   const { backup_checksum: saved } = origin;
   const isIntact = saved === undefined ? undefined : saved === checksumOf(origin, document.items());
-  if (isIntact === false) warn(`warning: ${source} ${CHANGED}`);
+  if (isIntact === false) warn(`warning: ${source} does not match its checksum: ${isGarbled?.() ? GARBLED : CHANGED}`);
   const kept = owned.move();
   return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
 }

@@ -40,7 +40,7 @@ export const restore: Command = command({
   const selection = { only: prefix, strip, add: "" };
   const source = selectItems(backup, selection, load);
   const { count } = source;
-  const deletion = given.delete ? new Deletion(backup, selection, source, { ...given, warn: load.warn }) : null;
+  const deletion = given.delete ? new Deletion(backup, selection, source, load.deletionOptions("restore")) : null;
   if (deletion?.prefix === "" && (strip !== "" || backup.origin.instance === undefined)) {
     throw new UsageError(
       strip === ""

@@ -55,7 +55,7 @@ export function isEmpty(source: string): string {
   return `${source} is empty. Check that it is the right file, and how it was written.`;
 }
 
-export function endsTooEarly(source: string): string {
+function endsTooEarly(source: string): string {
   return `${source} is not JSON: it ends too early. Close all braces, quotes and comments, unless it is an incomplete copy.`;
 }
 

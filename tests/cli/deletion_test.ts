@@ -5,12 +5,15 @@ import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 const KEYS = ["app.x", "app/a", "app/sub/b", "app2/c", "prod/a", "prod/b", "test/old"];
 
-async function start() {
+async function start(isAttended = false) {
   const servers = await startStore();
   const { kv } = await servers.client();
   const config = ["--config", `${servers.directory}/paxos.json`];
   const run = (line: string, input = "") =>
-    paxos([...line.split(" "), ...config], new FakeTerminal(new TextEncoder().encode(input)));
+    paxos(
+      [...line.split(" "), ...config],
+      Object.assign(new FakeTerminal(new TextEncoder().encode(input)), { isAttended: () => isAttended }),
+    );
   const fill = () => kv.txn(KEYS.map((key) => ({ op: "set", key, value: "1" })));
   /** Returns the created and deleted keys, such as `+a -b`, and undoes that. */
   async function takeChanges(): Promise<string> {
@@ -113,7 +116,7 @@ systemTest("--delete needs --force if the input is empty or has lost text", asyn
 systemTest("a prefix without a slash deletes in other folders only if the file may cover them, and warns", async () => {
   await using store = await start();
   const { kv, output, changes, needsForce } = store;
-  const [line, advice] = ["restore - --prefix app --delete", "--prefix app/ --delete"];
+  const [line, advice] = ["restore - --prefix app --delete", "use --prefix app/"];
   for (const file of foreignFiles("app/a")) {
     await needsForce(line, file, "would remove app2/c", "-app.x -app/sub/b -app2/c");
   }
@@ -123,7 +126,7 @@ systemTest("a prefix without a slash deletes in other folders only if the file m
   const [backup, saved] = [await output("backup -"), await output("kv export app")];
   await kv.put("app2/c", "1");
   await changes(line, backup, "-app.x -app2/c", advice);
-  await changes("kv import - --delete", saved, "-app.x -app2/c", advice);
+  await changes("kv import - --delete", saved, "-app.x -app2/c", "use --strip-prefix app/ --prefix app/");
 });
 
 systemTest("--strip-prefix renames the keys of every format, and moves --delete with them", async () => {
@@ -147,4 +150,34 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
     await changes(`${command} - --strip-prefix x/`, foreignFiles("x/", "x/a")[1]!, "+a", "x/ is left out");
     await refuses(`${command} - --strip-prefix prod/ --delete`, backup, "--prefix");
   }
+});
+
+systemTest("a doubtful deletion needs --force on a terminal, and only warns in a script", async () => {
+  for (const isAttended of [true, false]) {
+    await using store = await start(isAttended);
+    const [backup, saved] = [await store.output("backup -"), await store.output("kv export prod/")];
+    const summed = await store.output("kv export prod/ --checksum");
+    const cases = [
+      [" --prefix app", withKeys(backup, "app.x", "app/a", "app/sub/b"), "use --prefix app/", "-app2/c"],
+      [" --prefix test/", withKeys(backup, "app/a"), "no key", "-test/old"],
+      ["", withKeys(saved, "prod/a", "app.x"), "but has app.x", "-prod/b"],
+      ["", withKeys(summed, "prod/a"), "checksum", "-prod/b"],
+    ] as const;
+    for (const [options, file, note, deleted] of cases) {
+      if (isAttended) await store.needsForce(`restore - --delete${options}`, file, note, deleted);
+      else await store.changes(`restore - --delete${options}`, file, deleted, note);
+    }
+    await store.changes("restore - --delete", withKeys(saved, "prod/a"), "-prod/b");
+  }
+});
+
+systemTest("--strip-prefix leaves out a job's record, and --prefix alone copies it with warnings", async () => {
+  await using store = await start();
+  const values = { "prod/a": "1", "prod/job": "over 10 h 2026-01-31T03:00:00Z 5f3a91c2" };
+  const [line, file] = ["kv import - --prefix test/", edited(await store.output("kv export prod/"), { values })];
+  await store.changes(`${line} --strip-prefix prod/`, file, "+test/a", "prod/job is left out");
+  for (const note of ["may skip a run", "add --strip-prefix prod/"]) {
+    await store.changes(line, file, "+test/prod/a +test/prod/job", note);
+  }
+  await store.refuses("kv import - --delete", "A=1", "such as --prefix app/");
 });

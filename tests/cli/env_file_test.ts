@@ -81,3 +81,9 @@ systemTest("long repetitions in a .env file cause no crash or hang", () => {
     for (const start of ["", "A=", 'A="']) readEnv(`${start}${piece.repeat(200_000 / piece.length)}"`, true);
   }
 });
+
+Deno.test("the plain output of etcdctl gets one error, which names -w json", () => {
+  for (const text of ["/a\n1\n/b\ntwo words\n", "a\n1\nb/c\nx=1\n", "a\n1\n"]) {
+    assertEquals(readEnv(text).notes.map((note) => note.includes("-w json")), [true]);
+  }
+});

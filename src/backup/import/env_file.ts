@@ -63,21 +63,28 @@ class EnvFile {
   }
 
   read(): void {
-    let firstSkipped: number | undefined;
+    this.#refuseOtherFormat();
     while (this.#line < this.lines.length && this.#errors.size < MAX_ERRORS) {
       const text = this.lines[this.#line++]!.trimStart();
       if (text === "" || text.startsWith("#")) continue;
       const [start = "", name] = ASSIGNMENT.exec(text) ?? [];
       if (name !== undefined) this.#assign(name, text.slice(start.length));
       else if (BARE_NAME.test(text)) {
-        firstSkipped ??= this.#line;
         this.keys.warnOfLoss(this.#line, "this line is left out, because it has no =");
       } else this.#errors.set(this.#line, NO_ASSIGNMENT);
     }
-    // Any list of words would pass for an empty .env file.
-    if (firstSkipped !== undefined && this.#values.size === 0) this.#errors.set(firstSkipped, NO_ASSIGNMENT);
     for (const [line, problem] of this.#errors) this.keys.reject(line, problem);
     for (const [name, { line, value }] of this.#values) this.keys.add(line, name, value);
+  }
+
+  /** Gives one error instead of one for each line. A list of words would even pass for an empty .env file. */
+  #refuseOtherFormat(): void {
+    const lines = this.lines.map((text) => text.trimStart());
+    const isContent = (text: string) => text !== "" && !text.startsWith("#");
+    const assignments = lines.filter((text) => ASSIGNMENT.test(text)).length;
+    const first = lines.findIndex((text) => isContent(text) && (assignments === 0 || !BARE_NAME.test(text)));
+    if (first === -1 || ASSIGNMENT.test(lines[first]!) || 2 * assignments >= lines.filter(isContent).length) return;
+    this.keys.refuse(first + 1, `${NO_ASSIGNMENT}. If this is the output of etcdctl get, add -w json to that command`);
   }
 
   #assign(name: string, written: string): void {
@@ -175,7 +182,10 @@ class EnvFile {
   #expand(variable: string, within: string): string {
     const earlier = variable.endsWith("}") ? this.#values.get(variable.slice(2, -1)) : undefined;
     if (earlier === undefined || this.options.literal) {
-      throw new BadValue("has a $ that only some programs expand: write out the result", within);
+      throw new BadValue(
+        "has a $ that only some programs expand: write out the result, put it in single quotes",
+        within,
+      );
     }
     earlier.isForgivable = false;
     this.#expandedUnits += earlier.value.length + 1;

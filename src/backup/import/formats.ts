@@ -46,20 +46,22 @@ export function readAs(
     }
   }
   const scanner = new JsonScanner(chunks(), source);
-  const contents = format === "paxos" ? readBackup(scanner, options) : Collector.collect(source, options, (keys) => {
-    if (format === "consul") return readConsul(scanner, keys, isGuess);
-    if (format === "etcd") return readEtcd(scanner, keys);
-    if (format === "json") {
-      const outline = new Outline();
-      readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
-      // What tells an export from other JSON may come after the head.
-      if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
-      return;
-    }
-    const text = extend(chunks(), MAX_ENV_UNITS, source);
-    if (text.length > MAX_ENV_UNITS) keys.refuse(0, `a .env file may have ${MAX_ENV_UNITS} characters: split it`);
-    readEnvFile(text, keys, env);
-  });
+  const contents = format === "paxos"
+    ? readBackup(scanner, options, () => isGarbled)
+    : Collector.collect(source, options, (keys) => {
+      if (format === "consul") return readConsul(scanner, keys, isGuess);
+      if (format === "etcd") return readEtcd(scanner, keys);
+      if (format === "json") {
+        const outline = new Outline();
+        readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
+        // What tells an export from other JSON may come after the head.
+        if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
+        return;
+      }
+      const text = extend(chunks(), MAX_ENV_UNITS, source);
+      if (text.length > MAX_ENV_UNITS) keys.refuse(0, `a .env file may have ${MAX_ENV_UNITS} characters: split it`);
+      readEnvFile(text, keys, env);
+    });
   const hasLostText = contents.hasLostText ||
     (isGarbled && Iterator.from(contents.items()).some(({ key }) => looksGarbled(key)));
   return { ...contents, hasLostText, ...((format === "consul" || format === "etcd") && { peer: format }) };
@@ -69,7 +71,9 @@ export function readAs(
 export const exportFormat: Recognizer = (head, source) => {
   const { first, format } = outlineOf(head, source);
   if (first !== "{" && first !== "[" && /^(export )?\w+=/m.test(head)) {
-    throw new ConfigurationError(`${source} is no backup. To load a .env file: paxos kv import FILE`);
+    throw new ConfigurationError(
+      `${source} is no backup. To load a .env file, use paxos kv import FILE with the same options.`,
+    );
   }
   if (/^{"save":\d+,"bytes":/.test(head)) {
     throw new ConfigurationError(`${source} is a node's state file, not a backup. See \`paxos help recover\`.`);

@@ -1,4 +1,4 @@
-// Decides which keys `--delete` may remove: only those that the file would have had.
+// Decides which keys `--delete` may remove: only those under the prefix that the file covers.
 // The rules guess what the user meant, so `--force` overrides each of them.
 import type { Backup, Item, Items } from "../../backup/item.ts";
 import { type Action, fingerprintOf, type Plan } from "../../backup/plan.ts";
@@ -7,6 +7,14 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { counted } from "../shared/counted.ts";
 import { lacksSeparator, renamed, type Selection } from "./selection.ts";
+
+export interface DeletionOptions {
+  readonly command: "restore" | "kv import";
+  readonly force: boolean;
+  /** Whether a person runs the command, rather than a script. */
+  readonly isAttended: boolean;
+  warn(text: string): void;
+}
 
 export class Deletion {
   /** The stored keys with this prefix are deleted, unless the source has them. */
@@ -17,9 +25,9 @@ export class Deletion {
   /** `source` holds the selected and renamed keys of the file. */
   constructor(
     private readonly file: Backup,
-    selection: Selection,
+    private readonly selection: Selection,
     private readonly source: Items,
-    private readonly options: { readonly force: boolean; warn(text: string): void },
+    private readonly options: DeletionOptions,
   ) {
     const [{ only }, { prefix: saved = "" }] = [selection, file.origin];
     this.#covered = saved.startsWith(only) ? saved : only;
@@ -34,10 +42,17 @@ export class Deletion {
 
   /** Call this before any write. Throws a `ConfigurationError` if the deletions cannot be meant. */
   review(plan: Plan): void {
-    const saved = this.file.origin.prefix;
+    const { source: name, isIntact, origin: { prefix: saved } } = this.file;
     if (this.prefix !== this.#covered) this.#checkCopy(plan);
     else if (saved) this.#checkExport(plan, saved);
     this.#checkNeighbours(plan);
+    // The reader and `restore` have warned of these two.
+    if (isIntact === false) {
+      this.#doubt(planned(plan, "delete"), `${name} has changed since it was saved`, "Check that it lacks no keys");
+    }
+    if (this.source.count === 0 && this.selection.only !== "") {
+      this.#doubt(planned(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
+    }
   }
 
   /** A copy neither empties its target nor removes its originals. */
@@ -71,13 +86,17 @@ export class Deletion {
       }
     }
     const hasKeyIn = (prefix: string) => keysOf(file).some((key) => key.startsWith(prefix));
+    const advice = `To copy keys, import the unedited export with --strip-prefix ${
+      quoted(folder)
+    } and the new --prefix`;
     this.#refuseAny(
       hasKeyIn(saved) ? originalsOf(suspects(), plan, folder) : planned(plan, "delete"),
       `${problem}: its keys look renamed`,
-      `To copy keys, import the unedited export with --strip-prefix ${quoted(folder)} --prefix NEW/`,
+      advice,
     );
     // A renamed key whose value was edited too cannot be told from a new one.
     if (hasKeyIn(folder) && outside(saved).next().done) return;
+    this.#doubt(planned(plan, "delete"), problem, advice);
     this.options.warn(`warning: ${problem}, and --delete removes ${describe(planned(plan, "delete"))}`);
   }
 
@@ -91,14 +110,27 @@ export class Deletion {
     if (prefix === "" && !isOneFolder) return;
     const isNeighbour = (key: string) => key.startsWith(prefix) && key !== prefix && !key.startsWith(folder);
     const problem = `${prefix ? `the prefix ${prefix}` : "a backup of the whole store"} reaches beyond ${folder}`;
-    const command = prefix === this.#covered ? "restore" : `kv import --strip-prefix ${quoted(`${this.#covered}/`)}`;
-    const advice = `To change only ${folder}, use ${command} --prefix ${quoted(folder)} --delete`;
+    const advice = `To change only ${folder}, use ${this.#optionsFor(folder)}`;
     if (isOneFolder && origin.instance === undefined && !origin.prefix) {
       const others = planned(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length));
       this.#refuseAny(others, `${problem}, the only folder in ${name}`, advice);
     }
+    this.#doubt(planned(plan, "delete").filter(isNeighbour), problem, advice);
     const reached = describe(planned(plan, "delete", "shrink", "replace").filter(isNeighbour));
     if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
+  }
+
+  /** Names only what must change in the command line, so that the user keeps the other options. */
+  #optionsFor(folder: string): string {
+    const isRenamed = this.prefix !== this.#covered;
+    const inFile = quoted(isRenamed ? `${this.#covered}/` : folder);
+    if (this.options.command === "restore") return `--prefix ${inFile}`;
+    return `--strip-prefix ${inFile} --prefix ${quoted(folder)}`;
+  }
+
+  /** A warning comes too late for a person to act on it, but scripts rely on the result of release 0.4. */
+  #doubt(deleted: Iterable<string>, problem: string, advice: string): void {
+    if (this.options.isAttended) this.#refuseAny(deleted, problem, advice);
   }
 
   #refuseAny(deleted: Iterable<string>, problem: string, advice: string): void {

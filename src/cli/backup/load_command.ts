@@ -10,7 +10,7 @@ import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
 import { Loader, needsBatches } from "../../backup/load.ts";
-import type { Deletion } from "./deletion.ts";
+import type { Deletion, DeletionOptions } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
 import { planWrites, WRITES } from "../../backup/plan.ts";
 import { ReadError } from "../../backup/store_contents.ts";
@@ -51,6 +51,10 @@ export class LoadCommand implements ReadOptions, Disposable {
     this.#timeoutMs = timeoutMs(given.timeout);
     // An unset shell variable would widen --delete to the whole store.
     if (given.prefix === "") throw new UsageError("--prefix is empty: name a prefix, or leave the option out");
+  }
+
+  deletionOptions(command: DeletionOptions["command"]): DeletionOptions {
+    return { command, force: this.given.force, isAttended: this.terminal.isAttended?.() ?? false, warn: this.warn };
   }
 
   /** Compares, writes and reports. Returns the exit code. */

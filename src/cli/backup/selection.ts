@@ -1,5 +1,7 @@
 // Which keys of a file are loaded, and under which names.
+import { isHeld } from "../../backup/holders.ts";
 import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
+import { parseRecord } from "../../jobs/record.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { counted } from "../shared/counted.ts";
@@ -36,11 +38,18 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   if (file.peer === "etcd") warnOfSlashes(file, selection, warn);
   if (only + add === "") return file;
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
+  // A copied record would make the job under the new key skip its run. With --prefix alone, release 0.4 copied it.
+  const isLeftOut = (item: Item) => strip !== "" && strip !== add && isHeld(item);
   let [count, others, example] = [0, 0, ""];
   for (const item of file.items()) {
     const { key } = item;
-    if (isSelected(item)) count++;
-    else if (only === "") warn("warning: the unnamed value is left out, because --prefix needs a key");
+    if (isSelected(item) && isLeftOut(item)) {
+      warn(`warning: ${key} is left out, because it belongs to an election or a lock`);
+    } else if (isSelected(item)) {
+      count++;
+      if (strip === add || !parseRecord(item.value)?.run) continue;
+      warn(`warning: ${key} is a job's record, so a job with the key ${add}${key} may skip a run: delete the copy`);
+    } else if (only === "") warn("warning: the unnamed value is left out, because --prefix needs a key");
     else if (key === only) warn(`warning: ${key} is left out, because --strip-prefix leaves nothing of its name`);
     else [others, example] = [others + 1, example || key];
   }
@@ -49,7 +58,10 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
     warn(`warning: --strip-prefix leaves out ${counted(others, "key")} outside ${strip}, such as ${such}`);
   }
   const rename = (item: Item): Item => ({ ...item, key: renamed(item.key, selection) });
-  return { count, items: () => Iterator.from(file.items()).filter(isSelected).map(rename) };
+  return {
+    count,
+    items: () => Iterator.from(file.items()).filter((item) => isSelected(item) && !isLeftOut(item)).map(rename),
+  };
 }
 
 /** etcd's keys usually begin with a slash, which Consul's clients remove from the keys that they ask for. */

@@ -1,4 +1,5 @@
 import { UsageError } from "../../platform/errors.ts";
+import { quoted } from "../../platform/shell.ts";
 import { Deletion } from "../backup/deletion.ts";
 import { lacksSeparator, parseStrip, selectItems } from "../backup/selection.ts";
 import { inputOf } from "../backup/open_input.ts";
@@ -47,7 +48,7 @@ export const kvImport: Command = command({
     load.warn(`warning: ${problem}: did you mean ${prefix}/?`);
   }
   using contents = await read(given.FILE, given.format, terminal, load, given);
-  if (prefix !== "" && strip === "") refuseDoubling(contents, prefix);
+  if (prefix !== "" && strip === "") checkNesting(contents, prefix, load);
   const selection = { only: strip, strip, add: prefix };
   const source = selectItems(contents, selection, load);
   // Only an export of these keys shows that there were none.
@@ -55,9 +56,12 @@ export const kvImport: Command = command({
   if (isUnexpectedlyEmpty && strip !== "") {
     throw new UsageError(`no key in ${contents.source} is under ${strip}: check --strip-prefix`);
   }
-  const deletion = given.delete ? new Deletion(contents, selection, source, { ...given, warn: load.warn }) : null;
+  const deletion = given.delete ? new Deletion(contents, selection, source, load.deletionOptions("kv import")) : null;
   if (deletion?.prefix === "") {
-    throw new UsageError("--delete needs --prefix; to limit it without renaming keys, use paxos restore --prefix");
+    const advice = strip === "" ? "; if the keys have their prefix already, give it as --strip-prefix too" : "";
+    throw new UsageError(
+      `--delete needs --prefix, or it would reach the whole store: add one, such as --prefix app/${advice}`,
+    );
   }
   // A failed step of a script often leaves an empty directory or list.
   if (given.delete && isUnexpectedlyEmpty && contents.count === 0) {
@@ -83,10 +87,18 @@ async function read(
   return readAs(input, format ?? anyFormat, options, env);
 }
 
-function refuseDoubling(contents: Backup, prefix: string): void {
+/** `--prefix` goes before the prefix that the keys have, but people expect it to select or replace that. */
+function checkNesting(contents: Backup, prefix: string, { warn }: ReadOptions): void {
   if (contents.count > 0 && Iterator.from(contents.items()).every(({ key }) => key.startsWith(prefix))) {
     throw new UsageError(
-      `the keys already begin with ${prefix}, and would get it twice: leave out --prefix, or use paxos restore --prefix`,
+      `the keys already begin with ${prefix}, and would get it twice: leave out --prefix, or ${
+        lacksSeparator(prefix) ? "use paxos restore" : `add --strip-prefix ${quoted(prefix)}`
+      }`,
     );
+  }
+  const [{ prefix: saved = "" }, [first]] = [contents.origin, contents.items()];
+  const old = lacksSeparator(saved) ? `${saved}/` : saved;
+  if (old !== "" && first?.key.startsWith(old)) {
+    warn(`warning: ${first.key} becomes ${prefix}${first.key}: to replace ${old}, add --strip-prefix ${quoted(old)}`);
   }
 }

@@ -9,6 +9,8 @@ import { renderForTerminal } from "./escape.ts";
 export interface Terminal {
   /** Whether standard output is a terminal. */
   readonly isInteractive: boolean;
+  /** Whether standard input and standard error are terminals, so that a person can react to a refusal. */
+  isAttended?(): boolean;
   env(name: string): string | undefined;
   /** Writes to standard output synchronously. Bytes get no `end`. `isRaw` lets controls reach a terminal. Returns `false` on failure. */
   print(line: string | Uint8Array, end?: string, isRaw?: boolean): boolean;
@@ -48,6 +50,7 @@ const isInteractive = Deno.stdout.isTerminal();
 
 export const systemTerminal: Terminal = {
   isInteractive,
+  isAttended: () => Deno.stdin.isTerminal() && Deno.stderr.isTerminal(),
   env: (name) => Deno.env.get(name),
   print(line, end = "\n", isRaw = false) {
     try {
