@@ -20,8 +20,18 @@ import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
 
-/** A test of 0.4 loads internal modules in this way. Today they import the standard library. */
-const BARE_EVAL = '"eval", "--no-config", code';
+/** Replacements in the set-up code of 0.4's tests. None changes an assertion. */
+const PATCHES: readonly (readonly [before: string, after: string])[] = [
+  // The internal modules that this loads now import the standard library.
+  ['"eval", "--no-config", code', `"eval", "--no-config", "${FLAGS[2]}", code`],
+  // The virtual runtime delays only datagrams, so a retry over real TCP would bypass a slow network.
+  [
+    "Math.random = () => random.unit();\n    performance.now = () => this.nowMs;",
+    `$& const { connect } = platform, { now } = performance;
+    platform.connect = (...args) =>
+      performance.now === now && this.delayMs > 1 ? Promise.reject(new Error("no TCP")) : connect(...args);`,
+  ],
+];
 
 /** Up to 0.4, this class picks ports at random, even in the ranges that `freePorts` reserves for other processes. */
 const RESERVED_PORTS = `import { freePorts } from "../../src/cli/shared/local_cluster.ts";
@@ -62,7 +72,7 @@ async function assemble(version: string, tree: string): Promise<string[]> {
     const picksAtRandom = path === "tests/support/ports.ts" && read(path).includes("Math.random");
     const text = picksAtRandom
       ? RESERVED_PORTS
-      : read(path).replace(BARE_EVAL, `"eval", "--no-config", "${FLAGS[2]}", code`);
+      : PATCHES.reduce((text, [before, after]) => text.replace(before, after), read(path));
     Deno.writeTextFileSync(`${tree}/${path}`, relink(text, source, (name) => missing.add(name)));
   }
   return [...missing].sort();
