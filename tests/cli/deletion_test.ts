@@ -142,6 +142,7 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
   await needsForce(copy("none/"), await output("kv export none/"), "no keys in none/", "-test/old");
   await changes("restore - --strip-prefix app/ --prefix app/sub/ --delete", backup, "+sub/b");
   await needsForce(copy("app/sub/", "app/"), saved, "without --delete, and then", "-app/a -app/sub/b");
+  await refuses(copy("app/", "app/sub/"), await output("kv export app/"), "overlap app/sub/");
   await refuses(copy("typo/"), backup, "check --strip-prefix");
   await refuses(copy("prod"), backup, "--strip-prefix prod/");
   await refuses(copy(""), backup, "is empty");

@@ -61,10 +61,10 @@ export class Deletion {
     if (!keysOf(this.source).some((key) => key.startsWith(to))) {
       const problem = `${this.file.source} has no keys${from && ` in ${from}`}`;
       this.#refuseAny(planned(plan, "delete"), problem, "Check the prefix that was exported");
-    } else if (from.startsWith(to)) {
+    } else if (from.startsWith(to) || (this.selection.strip !== "" && to.startsWith(from))) {
       this.#refuseAny(
         planned(plan, "delete").filter((key) => key.startsWith(from)),
-        `the originals in ${from} lie within ${to}`,
+        `the originals in ${from} overlap ${to}`,
         "To move keys, import a current export without --delete, and then delete the originals",
       );
     }
