@@ -91,7 +91,11 @@ export class Descendants implements AsyncDisposable {
       const found = await this.#terminateOrphans(isFirst);
       isFirst = false;
       // `sudo` passes the signal on to processes that this user cannot reach, so give them time.
-      if (performance.now() - startMs >= GRACE_MS) this.#reportSurvivors(found.filter(({ pid }) => isForbidden(pid)));
+      if (performance.now() - startMs < GRACE_MS) return;
+      this.#reportSurvivors(found.filter(({ pid }) => isForbidden(pid)));
+      const spared = describeProcesses(found.filter(({ session }) => !this.#terminatedSessions.has(session)));
+      if (spared === "") return;
+      this.#report(`waiting for the command to stop ${spared}. If it does not pass SIGTERM on, kill them`, "spared");
     };
     this.#repeat(round, 0, (tookMs) => Math.max(tookMs, pollMs(startMs)));
   }

@@ -89,6 +89,7 @@ interface Sighting {
   readonly takeAtMs: number;
   /** A healthy holder writes again well within this time. */
   readonly suspectMs?: number;
+  readonly isLibrary?: true | undefined;
   /** The intervals between the last writes; absent if the previous write was not seen. */
   readonly gapsMs?: readonly number[];
 }
@@ -160,7 +161,8 @@ export class Election {
     const paceMs = Math.min(...gapsMs);
     if (isGuess && paceMs > RENEW * ttlMs + this.#pollMs && paceMs < ttlMs) ttlMs = (paceMs + this.#pollMs) / RENEW;
     const suspectMs = STOP * (isGuess || holder.isLibrary ? ttlMs : Math.min(holder.ttlMs, TTL_MS.usual));
-    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs: nowMs + ttlMs, suspectMs, ...(before && { gapsMs }) };
+    const [takeAtMs, isLibrary] = [nowMs + ttlMs, holder?.isLibrary];
+    return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs, suspectMs, isLibrary, ...(before && { gapsMs }) };
   }
 
   /** How long the observed holder may stay silent; 0 if there is none. */
@@ -184,6 +186,8 @@ export class Election {
    * left, a dead holder would keep the key forever.
    */
   mustOutstay(untilMs: number, nowMs: number): boolean {
+    // A healthy lock of the library may be silent for hours.
+    if (this.#seen?.isLibrary && !this.isSuspect) return false;
     const { holderTtlMs, ttlMs } = this;
     return holderTtlMs > ttlMs && this.#seen!.sinceMs + ttlMs < untilMs && nowMs < untilMs + 2 * holderTtlMs;
   }

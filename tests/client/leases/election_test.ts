@@ -181,3 +181,11 @@ Deno.test("a contender infers an unpublished ttl from the pace of renewals, but 
   };
   assertEquals([ttlAfter(0, 1, 9), ttlAfter(0, 1, 5), ttlAfter(0, 1, 4, 12), ttlAfter(0, 1, 500)], [27, 10, 10, 10]);
 });
+
+Deno.test("a contender stays beyond its deadline for a silent elect, but not between the renewals of a library lock", () => {
+  for (const [holder, stays] of [[{ ttlMs: 90_000 }, true], [{ ttlMs: 90_000, isLibrary: true }, false]] as const) {
+    const election = new Election(2000);
+    for (let nowMs = 0; nowMs <= 4000; nowMs += 200) election.observed(7, nowMs, false, holder);
+    assertEquals(election.mustOutstay(4000, 4000), stays);
+  }
+});
