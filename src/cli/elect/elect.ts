@@ -2,6 +2,7 @@ import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
 import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
 import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
+import { quoted } from "../../platform/shell.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
@@ -148,7 +149,11 @@ export const elect: Command = command({
 function adviceOnKey(key: string | undefined, name: string | undefined): string {
   const advice = "Give each job or service its own --key, and use that same key on all its hosts";
   if (key !== undefined) return advice;
-  const host = name === undefined ? "" : `${JSON.stringify(name)} names this host, not the lock. `;
+  const host = name === undefined
+    ? ""
+    : `${JSON.stringify(name)} names this host, not the lock: if it is meant to name the command, write --key ${
+      quoted(name)
+    } instead. `;
   return `${host}All commands without --key share one lock. ${advice}`;
 }
 
