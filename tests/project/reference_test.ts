@@ -79,7 +79,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
       await ask("kv", "txn", steps),
     ],
     lease: [await ask("lease", "grant", "1h"), await ask("lease", "list"), await ask("lease", "revoke", "l")],
-    jobs: await ask("kv", "put", "k", "over 1 h").then(() => ask("jobs")),
+    jobs: await ask("kv", "put", "k", "over 1 h 2026-01-31T03:00:00Z 5f3a91c2").then(() => ask("jobs")),
     explain: explained,
     quota: [await ask("quota"), await ask("quota", "256MB")],
     doctor: [healthy, { notices: [], findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
