@@ -2,7 +2,7 @@
 
 /** The files whose long tests run in each part of the soak. */
 export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
-  "storms": ["tests/long/storms_test.ts"],
+  "storms": ["tests/long/storms_test.ts", "tests/operator/operator_test.ts"],
   "faults": [
     "tests/long/documents_test.ts",
     "tests/network/high_latency_test.ts",
@@ -19,7 +19,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/cron_test.ts",
   ],
   "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts"],
-  "lab": ["tests/long/lab_page_test.ts", "tests/long/lab_live_test.ts"],
+  "lab": ["tests/long/lab_page_test.ts", "tests/long/lab_live_test.ts", "tests/exercises/goals_test.ts"],
 };
 
 /** The part with all other files, which runs for every change. */
