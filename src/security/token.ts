@@ -1,0 +1,19 @@
+// What the HTTP service needs to know about bearer tokens.
+
+/** The rights of a token. The empty prefix covers every key. */
+export interface Token {
+  /** It owns the token's leases, and stays the same when the token is rotated. `null` for `--http-token`. */
+  readonly name: string | null;
+  /** The prefixes that it may only read. */
+  readonly read: readonly string[];
+  /** The prefixes that it may write, and so also read: a conditional write reveals the value. */
+  readonly write: readonly string[];
+}
+
+/** The tokens that are in force. */
+export interface TokenSource {
+  /** Returns the token that a client has sent; `null` if there is no such token. */
+  find(secret: string): Token | null;
+  /** Calls the listener whenever `find` may give other results. */
+  onChange(listener: () => void): void;
+}
