@@ -1,15 +1,26 @@
 // Consul's key, session and transaction API, as an adapter over the native store. The node knows nothing about it.
 import type { Adapter } from "../http/http_service.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import type { Route } from "../http/store.ts";
+import type { Route } from "../http/access/access.ts";
 import { CLUSTER_ROUTES, DATACENTER } from "./cluster.ts";
 import { keyRoute } from "./keys.ts";
 import { redirectToCleanPath } from "./paths.ts";
 import { refuseTenant } from "./protocol.ts";
-import { sessionRoute } from "./sessions.ts";
+import { SESSION_ROUTES } from "./sessions.ts";
 import { transactionRoute } from "./transactions.ts";
 
-const route: Route = (options, request, url, refusal) => {
+/** A path with a final slash stands for everything below it, and for itself without the slash. */
+export const CONSUL_ROUTES: ReadonlyMap<string, Route> = new Map([
+  ["/v1/kv/", keyRoute],
+  ["/v1/txn", transactionRoute],
+  ...SESSION_ROUTES,
+  ...Array.from(CLUSTER_ROUTES, ([path, describe]): [string, Route] => [
+    path,
+    (access, { method }) => method === "GET" ? describe(access.cluster()) : notAllowed("GET"),
+  ]),
+]);
+
+const route: Route = (access, request, url) => {
   const { pathname, searchParams: query } = url;
   if ((query.get("dc") || DATACENTER) !== DATACENTER) {
     return text(500, `No path to datacenter: paxos has only ${DATACENTER}`);
@@ -18,11 +29,12 @@ const route: Route = (options, request, url, refusal) => {
   refuseTenant("?partition", query.get("partition"));
   refuseTenant("X-Consul-Namespace", request.headers.get("x-consul-namespace"));
   refuseTenant("X-Consul-Partition", request.headers.get("x-consul-partition"));
-  if (pathname.startsWith("/v1/kv/")) return keyRoute(options, request, url, refusal);
-  if (pathname.startsWith("/v1/session/")) return sessionRoute(options, request, url, refusal);
-  if (pathname === "/v1/txn") return transactionRoute(options, request, url, refusal);
-  const describe = CLUSTER_ROUTES.get(pathname);
-  if (describe !== undefined) return request.method === "GET" ? describe(options) : notAllowed("GET");
+  for (const [path, answer] of CONSUL_ROUTES) {
+    if (path.endsWith("/") ? pathname.startsWith(path) : pathname === path) return answer(access, request, url);
+    if (`${pathname}/` === path) {
+      return answer(access, request, { host: url.host, pathname: path, searchParams: query });
+    }
+  }
   return (request.method === "GET" ? redirectToCleanPath(request, pathname) : null) ?? text(
     501,
     `paxos does not implement ${pathname}. Of Consul's API it serves /v1/kv, /v1/session and /v1/txn, ` +

@@ -2,16 +2,17 @@
 import type { KvListing } from "../client/client.ts";
 import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text } from "../http/responses.ts";
-import { type Route, type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
+import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../state/limits.ts";
 import { folderOf } from "../state/store/listing.ts";
-import { revisionAt } from "../state/store/steps.ts";
+import { revisionAt, type Step } from "../state/store/steps.ts";
 import { execute } from "./operations.ts";
 import { cleanPath, readEither, redirectTo } from "./paths.ts";
 import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
 import { type Read, readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 import { steps } from "../wire/store_shapes.ts";
+import type { Access, Route } from "../http/access/access.ts";
 
 const ROUTE = "/v1/kv/";
 
@@ -26,18 +27,24 @@ const VERBS: Readonly<Record<string, string>> = {
   "DELETE recurse": "delete-tree",
 };
 
-export const keyRoute: Route = (options, request, { pathname, searchParams: query }, refusal) => {
+export const keyRoute: Route = (access, request, { pathname, searchParams: query }) => {
   const { method } = request;
   const prefix = (method === "GET" && query.has("keys")) || query.has("recurse");
   const key = keyOf(pathname, prefix);
   if (key instanceof RequestError) throw key;
-  if (method === "PUT" || method === "DELETE") return refusal ?? write(options, key, request, query);
+  if (method === "PUT" || method === "DELETE") {
+    access.expectWrite({ key, prefix });
+    return write(access, key, request, query);
+  }
   if (method !== "GET") return notAllowed("GET, PUT, DELETE");
 
-  const [wait, literal, path] = [waitOf(request, query), readerOf(options, key, query), cleanPath(pathname)];
-  if (path === null) return readAs(options, query, wait, literal);
+  const [options, wait, path] = [access.cluster(), waitOf(request, query), cleanPath(pathname)];
+  if (path === null) return readAs(options, query, wait, readerOf(access, key, query));
   const cleanKey = path.startsWith(ROUTE) ? keyOf(path, prefix) : null;
-  const clean = typeof cleanKey === "string" ? readerOf(options, cleanKey, query) : null;
+  // The token may cover only one of the two names.
+  const mayReadClean = typeof cleanKey === "string" && access.may("read", { key: cleanKey, prefix });
+  if (mayReadClean && !access.may("read", { key, prefix })) return redirectTo(path, request);
+  const [literal, clean] = [readerOf(access, key, query), mayReadClean ? readerOf(access, cleanKey, query) : null];
   // The wait happens here. With its index, the client would wait again, and for the clean name alone.
   return readAs(options, query, wait, readEither(literal, clean, () => redirectTo(path, request, "index")));
 };
@@ -49,9 +56,10 @@ function keyOf(pathname: string, prefix: boolean): string | RequestError {
   return invalid === null ? key : new RequestError(invalid);
 }
 
-function readerOf(options: StoreOptions, key: string, query: URLSearchParams): Read {
+function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   const keysOnly = query.has("keys");
   const prefix = keysOnly || query.has("recurse");
+  const options = access.read({ key, prefix });
   // Consul accepts the misspelling too.
   const separator = query.get("separator") || query.get("seperator") || "";
   const isRaw = !prefix && query.has("raw");
@@ -71,7 +79,7 @@ function readerOf(options: StoreOptions, key: string, query: URLSearchParams): R
   return (wait, local) => {
     const stream = () => {
       const source = local && { local, node: options.name };
-      return streamList(options, {
+      return streamList(access, {
         pages: options.client.kv.pages(key, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
         itemsOf,
         indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
@@ -81,15 +89,15 @@ function readerOf(options: StoreOptions, key: string, query: URLSearchParams): R
   };
 }
 
-async function write(options: StoreOptions, key: string, request: Request, query: URLSearchParams): Promise<Response> {
+async function write(access: Access, key: string, request: Request, query: URLSearchParams): Promise<Response> {
   const modifiers = ["cas", "acquire", "release", "recurse", "ttl", "prefix"].filter((name) => query.has(name));
   const verb = VERBS[`${request.method} ${modifiers.join()}`];
   if (verb === undefined) throw new RequestError(`${request.method} does not support ?${modifiers.join(" with ?")}`);
   const session = query.get("acquire") ?? query.get("release") ?? "";
   const index = parseNumber("?cas", query.get("cas") ?? "0");
   const operation = { verb, key, session, index, flags: query.get("flags") ?? "0", value: await bodyOf(request) };
-  if (verb === "delete-tree") return await deleteTree(options, key);
-  const outcome = await execute(options, [operation]);
+  if (verb === "delete-tree") return await deleteTree(access, key);
+  const outcome = await execute(access, [operation]);
   if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease" && verb === "lock") {
     // Patroni looks for the first two words.
     return text(500, `invalid session "${session}": it has expired or was destroyed`);
@@ -98,9 +106,11 @@ async function write(options: StoreOptions, key: string, request: Request, query
 }
 
 /** Consul's clients have no way to ask for batches, and must be able to empty a full store. `/v1/txn` stays atomic. */
-async function deleteTree({ client }: StoreOptions, key: string): Promise<Response> {
-  validate("operation", steps, [{ op: "delete", key, prefix: true }]);
-  const outcome = await client.kv.delete(key, { prefix: true, atomic: false, timeoutMs: TIMEOUT_MS });
+async function deleteTree(access: Access, key: string): Promise<Response> {
+  const outcome = await access.write(
+    validate<Step[]>("operation", steps, [{ op: "delete", key, prefix: true }]),
+    ({ client }) => client.kv.delete(key, { prefix: true, atomic: false, timeoutMs: TIMEOUT_MS }),
+  );
   if (outcome.outcome !== "chosen") throw failureOf(outcome);
   return booleanResponse(true);
 }

@@ -1,6 +1,6 @@
 // Translates Consul's operations on keys into steps of the native store. `/v1/kv` uses the verbs of `/v1/txn` too.
 import type { KvStep } from "../client/client.ts";
-import type { StoreOptions } from "../http/store.ts";
+import type { Access } from "../http/access/access.ts";
 import type { Draft } from "../state/draft.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { commit, type Committed } from "./protocol.ts";
@@ -67,13 +67,13 @@ function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevi
 
 /** Applies all operations or none. With `keepsRevisions`, a write that changes nothing keeps the key's index. */
 export async function execute(
-  options: StoreOptions,
+  access: Access,
   operations: readonly Operation[],
-  keepsRevisions: boolean = options.node.state.rules.keepsRevisions,
+  keepsRevisions: boolean = access.cluster().node.state.rules.keepsRevisions,
 ): Promise<Committed> {
   const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
   while (true) {
-    const outcome = await commit(options, steps);
+    const outcome = await commit(access, steps);
     if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;
     const { verb, key } = operations[outcome.failedStep!]!;
     if (verb !== "delete-cas") return outcome;

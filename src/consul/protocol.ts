@@ -13,6 +13,8 @@ import {
   type Wait,
 } from "../http/store.ts";
 import { steps as stepsShape } from "../wire/store_shapes.ts";
+import type { Access } from "../http/access/access.ts";
+import type { Step } from "../state/store/steps.ts";
 
 const DEFAULT_WAIT_MS = 5 * 60_000;
 const MAX_WAIT_MS = 10 * 60_000;
@@ -84,10 +86,10 @@ export function booleanResponse(value: boolean): Response {
 export type Committed = Extract<KvWriteOutcome, { outcome: "chosen" | "not_chosen" }>;
 
 /** Returns only if the steps were chosen or one of their conditions failed, so that `false` is always definite. */
-export async function commit({ client }: StoreOptions, steps: readonly KvStep[]): Promise<Committed> {
+export async function commit(access: Access, steps: readonly KvStep[]): Promise<Committed> {
   const encoded = steps.map((step) => step.op === "set" ? { ...step, ...encodeValue(step.value) } : step);
-  validate("operation", stepsShape, encoded);
-  const outcome = await client.kv.txn(encoded);
+  const valid = validate<Step[]>("operation", stepsShape, encoded);
+  const outcome = await access.write(valid, ({ client }, steps) => client.kv.txn(steps));
   if (outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.failure !== undefined)) {
     return outcome;
   }

@@ -2,7 +2,7 @@
 import type { KeyLease } from "../client/client.ts";
 import { bodyOf, decodeKey, parseDuration, RequestError, validate } from "../http/requests.ts";
 import { json, notAllowed, text } from "../http/responses.ts";
-import { CUT_OFF, type Route, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
+import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import { MAX_LIST_BYTES, take } from "../state/store/listing.ts";
 import { listOf, oneOf, record, type Shape, text as textShape, whole } from "../wire/shapes.ts";
@@ -10,6 +10,8 @@ import { leaseId } from "../wire/store_shapes.ts";
 import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, waitOf } from "./protocol.ts";
 import { readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
+import type { Access, LeaseViewer, Route } from "../http/access/access.ts";
+import { splitNote } from "../http/access/lease_owner.ts";
 
 /** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */
 const TTL_FACTOR = 2;
@@ -41,32 +43,54 @@ interface Settings {
   readonly behavior?: "" | "release" | "delete";
 }
 
-export const sessionRoute: Route = async (options, request, { pathname, searchParams: query }, refusal) => {
-  const [, action, argument = ""] = /^\/v1\/session\/(?:(create|list|renew|destroy|info|node)(?:\/(.*))?$)?/.exec(
-    pathname,
-  )!;
-  if (action === undefined) return text(404, "use create, renew/ID, destroy/ID, info/ID, node/NAME or list");
-  const method = ["list", "info", "node"].includes(action) ? "GET" : "PUT";
-  if (request.method !== method) return notAllowed(method);
-  if (method === "PUT" && refusal !== null) return refusal;
-  if (action === "create") return await create(options, await bodyOf(request));
-  const show = (filter: Filter) =>
-    readAs(options, query, waitOf(request, query), (wait, local) => list(options, filter, wait, local));
-  if (action === "list") return await show({});
-  if (action === "node") return await show({ node: decodeKey(argument) ?? argument });
-  const lease = validate<string>("the session ID", leaseId, argument);
-  if (action === "info") return await show({ lease });
-  if (action === "destroy") {
-    await commit(options, [{ op: "revoke", lease }]);
+type Action = (access: Access, argument: string, request: Request, query: URLSearchParams) => Promise<Response>;
+
+export const SESSION_ROUTES: ReadonlyMap<string, Route> = new Map([
+  action("PUT", "create", create),
+  action("PUT", "renew", (access, id) => renew(access, idOf(id))),
+  action("PUT", "destroy", async (access, id) => {
+    await commit(access, [{ op: "revoke", lease: idOf(id) }]);
     return booleanResponse(true);
-  }
-  const renewed = await commit(options, [{ op: "renew", lease }]);
-  const body = renewed.outcome === "chosen" ? (await readSessions(options, { lease })())!.body : "[]";
+  }),
+  action("GET", "list", show(() => ({}))),
+  action("GET", "info", show((id) => ({ lease: idOf(id) }))),
+  action("GET", "node", show((name) => ({ node: decodeKey(name) ?? name }))),
+  ["/v1/session/", () => text(404, "use create, renew/ID, destroy/ID, info/ID, node/NAME or list")],
+]);
+
+function action(method: string, name: string, answer: Action): [string, Route] {
+  const path = `/v1/session/${name}/`;
+  return [
+    path,
+    (access, request, { pathname, searchParams }) =>
+      request.method === method
+        ? answer(access, pathname.slice(path.length), request, searchParams)
+        : notAllowed(method),
+  ];
+}
+
+function idOf(argument: string): string {
+  return validate<string>("the session ID", leaseId, argument);
+}
+
+function show(filterOf: (argument: string) => Omit<Filter, "viewer">): Action {
+  return (access, argument, request, query) => {
+    const filter = filterOf(argument);
+    return readAs(access.cluster(), query, waitOf(request, query), (wait, local) => list(access, filter, wait, local));
+  };
+}
+
+async function renew(access: Access, lease: string): Promise<Response> {
+  const read = readSessions(access.cluster(), { lease, viewer: access.viewer() });
+  const renewed = await commit(access, [{ op: "renew", lease }]);
+  const body = renewed.outcome === "chosen" ? (await read())!.body : "[]";
   if (body === "[]") return text(404, `Session id '${lease}' not found`);
   return text(200, body, { "content-type": "application/json" });
-};
+}
 
-async function create(options: StoreOptions, body: Uint8Array): Promise<Response> {
+async function create(access: Access, _: string, request: Request): Promise<Response> {
+  access.expectWrite();
+  const body = await bodyOf(request);
   const settings = validate<Settings>("session", SETTINGS, body.length === 0 ? {} : parseBody(body));
   const { name = "", node, ttl = "", lockdelay = "15s", behavior } = settings;
   const ttlMs = parseDuration("TTL", ttl || "0");
@@ -74,11 +98,11 @@ async function create(options: StoreOptions, body: Uint8Array): Promise<Response
   // Consul takes a small number as seconds, and a large one as nanoseconds.
   const delay = typeof lockdelay === "string" ? lockdelay : `${lockdelay}${lockdelay < 1000 ? "s" : "ns"}`;
   const lease = crypto.randomUUID();
-  const outcome = await commit(options, [{
+  const outcome = await commit(access, [{
     op: "grant",
     lease,
     name,
-    note: `consul ${ttl} ${node || options.name}`,
+    note: `consul ${ttl} ${node || access.cluster().name}`,
     behavior: behavior || "release",
     lockDelayMs: Math.min(parseDuration("LockDelay", delay), MAX_LOCK_DELAY_MS),
     ...(ttlMs > 0 && { ttlMs: TTL_FACTOR * ttlMs }),
@@ -88,21 +112,24 @@ async function create(options: StoreOptions, body: Uint8Array): Promise<Response
 }
 
 interface Filter {
+  readonly viewer: LeaseViewer;
   readonly lease?: string;
   readonly node?: string;
 }
 
 async function list(
-  options: StoreOptions,
-  filter: Filter,
+  access: Access,
+  wanted: Omit<Filter, "viewer">,
   wait: Wait | null,
   local: boolean,
 ): Promise<Response> {
+  const options = access.cluster();
   const { client, polls, stopping } = options;
   if (!local) await requireQuorum(options);
   const reader = local ? readLocalSessions : readSessions;
   // Every read of leases has the same index, so waiting needs only the cheapest.
-  const [readId, read] = [`sessions index ${local}`, async () => (await reader(options, { lease: "-" })())!];
+  const probe = reader(options, { lease: "-", viewer: access.viewer() });
+  const [readId, read] = [`sessions index ${local}`, async () => (await probe())!];
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
   while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
     const timeoutMs = Math.min(POLL_MS, deadlineMs - performance.now());
@@ -113,12 +140,13 @@ async function list(
     if (found === "cut_off") throw failureOf(CUT_OFF);
     if (found !== "timeout") break;
   }
+  const filter = { ...wanted, viewer: access.viewer() };
   const whole = await polls.read(`sessions ${local} ${JSON.stringify(filter)}`, reader(options, filter));
   if (whole !== null) return respond({ status: 200, body: whole.body }, whole.index);
   if (local) throw failureOf(CUT_OFF);
-  return await streamList(options, {
+  return await streamList(access, {
     pages: client.kv.leasePages({ timeoutMs: TIMEOUT_MS }),
-    itemsOf: ({ leases }) => sessionsOf(leases, filter.node),
+    itemsOf: ({ leases }) => sessionsOf(filter.viewer.shown(leases), filter.node),
     indexOf: ({ revision }) => revision,
   });
 }
@@ -126,20 +154,20 @@ async function list(
 /** The read returns `null` if the sessions are too many for one answer. */
 function readSessions(
   { client }: StoreOptions,
-  { node, ...only }: Filter,
+  { node, viewer, ...only }: Filter,
 ): () => Promise<{ body: string; index: number } | null> {
   return async () => {
     const found = await client.kv.leases({ ...only, atomic: true, timeoutMs: TIMEOUT_MS });
     if (found.outcome === "refused" && found.cause === "too_large") return null;
     if (found.outcome !== "value") throw failureOf(found);
-    return { body: JSON.stringify(sessionsOf(found.leases, node)), index: found.revision };
+    return { body: JSON.stringify(sessionsOf(viewer.shown(found.leases), node)), index: found.revision };
   };
 }
 
 /** The protocol has no local read of leases. */
 function readLocalSessions(
   { node: { state } }: StoreOptions,
-  { node, lease }: Filter,
+  { node, lease, viewer }: Filter,
 ): ReturnType<typeof readSessions> {
   return () => {
     const { leases, leasesRevision } = state.store!;
@@ -149,7 +177,9 @@ function readLocalSessions(
       MAX_LIST_BYTES,
     );
     const live = items.filter(({ delayedKeys }) => !delayedKeys).sort((a, b) => a.createRevision - b.createRevision);
-    return Promise.resolve(next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision });
+    return Promise.resolve(
+      next ? null : { body: JSON.stringify(sessionsOf(viewer.shown(live), node)), index: leasesRevision },
+    );
   };
 }
 
@@ -158,7 +188,8 @@ function sessionsOf(leases: readonly KeyLease[], node: string | undefined): obje
 }
 
 function sessionOf(lease: KeyLease): Record<string, unknown> {
-  const { id, name = "", note = "", ttlMs, behavior = "delete", lockDelayMs = 0, createRevision } = lease;
+  const { id, name = "", ttlMs, behavior = "delete", lockDelayMs = 0, createRevision } = lease;
+  const { note } = splitNote(lease.note);
   // Leases of the native API have no such note.
   const [, ttl = ttlMs === undefined ? "" : `${ttlMs / TTL_FACTOR}ms`, node = ""] = /^consul (\S*) (.*)$/s.exec(note) ??
     [];

@@ -3,6 +3,7 @@ import type { KvReadOutcome } from "../client/client.ts";
 import { RequestError } from "../http/requests.ts";
 import type { StoreOptions } from "../http/store.ts";
 import { failureOf, respond } from "./protocol.ts";
+import type { Access } from "../http/access/access.ts";
 
 /** Each stream holds one page. */
 export const MAX_STREAMS = 32;
@@ -21,9 +22,10 @@ export interface Source<Page> {
 
 /** If a later page fails, the connection breaks before the array ends, so no client takes a part for the whole. */
 export async function streamList<Page>(
-  options: StoreOptions,
+  access: Access,
   { pages, itemsOf, indexOf }: Source<Page>,
 ): Promise<Response> {
+  const options = access.cluster();
   const count = (change: number) => openStreams.set(options, (openStreams.get(options) ?? 0) + change);
   if (openStreams.get(options) === MAX_STREAMS) {
     throw new RequestError(`this node is sending ${MAX_STREAMS} large lists, which is the limit: try again later`, 500);
@@ -43,7 +45,9 @@ export async function streamList<Page>(
   let [opening, isOpen] = ["[", true];
   let idleTimer: ReturnType<typeof setTimeout> | undefined;
   let abort = () => {};
+  const stopWatching = access.onRevoked(() => abort());
   const release = () => {
+    stopWatching();
     clearTimeout(idleTimer);
     options.stopping.removeEventListener("abort", abort);
     if (isOpen) count(-1);

@@ -1,7 +1,7 @@
 // `/v1/txn`
 import { bodyOf, RequestError, validate } from "../http/requests.ts";
 import { notAllowed, text as textResponse } from "../http/responses.ts";
-import type { Route, StoreOptions } from "../http/store.ts";
+import type { StoreOptions } from "../http/store.ts";
 import { isCustomized } from "../state/values.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
 import { flags, revision } from "../wire/store_shapes.ts";
@@ -11,6 +11,7 @@ import { parseBody, read } from "./protocol.ts";
 import { failedAt, partialResultsOf, resultsOf } from "./results.ts";
 import { readAs } from "./stale.ts";
 import { withoutFailedStep } from "../state/refusals.ts";
+import type { Access, Route } from "../http/access/access.ts";
 
 const MAX_OPERATIONS = 128;
 
@@ -22,14 +23,19 @@ const FIELDS = record(
 const OPERATIONS = listOf(record({}, { kv: FIELDS, node: anything, service: anything, check: anything }));
 type Fields = Partial<Omit<Operation, "value">> & { readonly verb: string; readonly value?: string };
 
-export const transactionRoute: Route = async (options, request, { searchParams: query }, refusal) => {
+export const transactionRoute: Route = async (access, request, { searchParams: query }) => {
   if (request.method !== "PUT") return notAllowed("PUT");
   try {
     const operations = operationsOf(parseBody(await bodyOf(request)));
-    const onlyReads = operations.every(({ verb }) => GETS.includes(verb) || CHECKS.includes(verb));
-    if (onlyReads) return await readAs(options, query, null, (_, local) => readAll(options, operations, local));
-    if (refusal !== null) return refusal;
-    const { status, body } = await writeAll(options, operations);
+    const isRead = ({ verb }: Operation) => GETS.includes(verb) || CHECKS.includes(verb);
+    const targetOf = ({ verb, key }: Operation) => ({ key, prefix: verb.endsWith("-tree") });
+    const writes = operations.filter((operation) => !isRead(operation));
+    const options = access.read(...operations.filter(isRead).map(targetOf));
+    if (writes.length === 0) {
+      return await readAs(options, query, null, (_, local) => readAll(options, operations, local));
+    }
+    access.expectWrite(...writes.map(targetOf));
+    const { status, body } = await writeAll(access, options, operations);
     return textResponse(status, body, { "content-type": "application/json" });
   } catch (error) {
     if (!(error instanceof RequestError) || error.status !== 413) throw error;
@@ -43,7 +49,7 @@ export const transactionRoute: Route = async (options, request, { searchParams: 
  * history of changes. They lack `CreateIndex` and `LockIndex` if the history is overrun meanwhile, or if this node has no quorum of its own
  * or is receiving the store. A transaction with a `get` verb gets full results even then, or a 500 that says whether it was applied.
  */
-async function writeAll(options: StoreOptions, operations: readonly Operation[]) {
+async function writeAll(access: Access, options: StoreOptions, operations: readonly Operation[]) {
   const hasGets = operations.some(({ verb }) => GETS.includes(verb));
   const { state } = options.node;
   // Only the subclass knows what its writes do.
@@ -56,7 +62,7 @@ async function writeAll(options: StoreOptions, operations: readonly Operation[])
     : PriorState.fromCopy(options, operations) ?? (hasGets ? await PriorState.fromRead(options, operations) : null);
   // Partial results give every written key the new index.
   const keepsRevisions = prior !== null && state.rules.keepsRevisions;
-  const outcome = await execute(options, operations, keepsRevisions);
+  const outcome = await execute(access, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") {
     return failedAt(outcome.failedStep!, withoutFailedStep(outcome.reason));
   }

@@ -7,12 +7,12 @@ import { hasHistoryOf } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import { json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
-import { CUT_OFF, LONG_POLL_MS, readFailureResponse, type Route, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
+import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
 import { updateToJson } from "./store_json.ts";
+import type { Route } from "./access/access.ts";
 
 /** Without `?after`, it answers with the current revision. */
-export const changesRoute: Route = async (options, { method, signal }, { searchParams: query }) => {
-  const { client, node, polls, stopping } = options;
+export const changesRoute: Route = async (access, { method, signal }, { searchParams: query }) => {
   if (method !== "GET") return notAllowed("GET");
   allowOnly(query, "key", "prefix", "after");
   const prefix = query.has("prefix");
@@ -20,6 +20,7 @@ export const changesRoute: Route = async (options, { method, signal }, { searchP
   const key = query.get(prefix ? "prefix" : "key")!;
   if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
+  const { client, node, polls, stopping } = access.read({ key, prefix });
 
   // Only a quorum can tell a node that is behind from a revision of another cluster.
   if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {

@@ -1,7 +1,9 @@
 import type { Message, NodeEvent, NodeLog } from "../server/log.ts";
 import { Counts } from "./counts.ts";
 import { eventFields, loggedMessage, logLine } from "./event_json.ts";
+import { withoutValues } from "./event_redaction.ts";
 
+/** Counted apart for readers with and without values, so that an application cannot lock the operator out. */
 const MAX_READERS = 16;
 /** Events buffered per reader. Further ones are dropped. */
 const MAX_BUFFERED = 2048;
@@ -12,7 +14,16 @@ const PING_MS = 10_000;
 const QUORUM_LOST = { change: "quorum_lost", text: "quorum lost: this stream may miss decisions" };
 const QUORUM_REGAINED = { change: "quorum_regained", text: "quorum regained" };
 
+export interface Audience {
+  /** Whether the reader may read every key. */
+  readonly hasValues: boolean;
+  /** Calls `end` when the reader loses its rights. Returns how to stop that. */
+  readonly onRevoked?: (end: () => void) => () => void;
+}
+
 interface Reader {
+  readonly hasValues: boolean;
+  readonly release: (() => void) | undefined;
   readonly stream: ReadableStreamDefaultController<string>;
   missed: number;
 }
@@ -62,14 +73,17 @@ export class EventFeed implements NodeLog {
   }
 
   /** Opens a stream that begins with the current state; `null` if there are too many readers. */
-  open(state: Readonly<Record<string, unknown>>): ReadableStream<string> | null {
-    if (this.#readers.size >= MAX_READERS) return null;
+  open(
+    state: Readonly<Record<string, unknown>>,
+    { hasValues, onRevoked }: Audience = { hasValues: true },
+  ): ReadableStream<string> | null {
+    if ([...this.#readers].filter((other) => other.hasValues === hasValues).length >= MAX_READERS) return null;
     let reader: Reader;
     return new ReadableStream({
       start: (stream) => {
-        reader = { stream, missed: 0 };
+        reader = { stream, missed: 0, hasValues, release: onRevoked?.(() => this.#end(reader)) };
         this.#readers.add(reader);
-        stream.enqueue(toMessage(logLine(this.name, "state", { ...this.extraFields(), ...state, save_ms: null })));
+        stream.enqueue(this.#format("state", { ...this.extraFields(), ...state, save_ms: null }, hasValues));
         if (!this.#hasQuorum) stream.enqueue(toMessage(logLine(this.name, "cluster", QUORUM_LOST)));
         this.#schedulePing();
       },
@@ -79,18 +93,26 @@ export class EventFeed implements NodeLog {
 
   /** Ends all streams. */
   close(): void {
-    for (const reader of this.#readers) reader.stream.close();
-    this.#readers.clear();
-    clearTimeout(this.#pingTimer);
+    for (const reader of this.#readers) this.#end(reader);
+  }
+
+  #end(reader: Reader): void {
+    reader.stream.close();
+    this.#unsubscribe(reader);
+  }
+
+  #format(event: string, fields: Readonly<Record<string, unknown>>, hasValues: boolean): string {
+    return toMessage(logLine(this.name, event, hasValues ? fields : withoutValues(event, fields)));
   }
 
   #publish(event: string, fields: Readonly<Record<string, unknown>>): void {
     if (this.#readers.size === 0) return;
-    this.#send(toMessage(logLine(this.name, event, fields)));
+    const texts: string[] = [];
+    this.#send(({ hasValues }) => texts[Number(hasValues)] ??= this.#format(event, fields, hasValues));
     this.#schedulePing();
   }
 
-  #send(text: string): void {
+  #send(textFor: (reader: Reader) => string): void {
     for (const reader of this.#readers) {
       const { stream, missed } = reader;
       const capacity = stream.desiredSize ?? 0;
@@ -100,19 +122,20 @@ export class EventFeed implements NodeLog {
       }
       if (missed > 0) stream.enqueue(toMessage(logLine(this.name, "missed", { count: missed })));
       reader.missed = 0;
-      stream.enqueue(text);
+      stream.enqueue(textFor(reader));
     }
   }
 
   #schedulePing(): void {
     clearTimeout(this.#pingTimer);
     this.#pingTimer = setTimeout(() => {
-      this.#send(": ping\n\n");
+      this.#send(() => ": ping\n\n");
       this.#schedulePing();
     }, PING_MS);
   }
 
   #unsubscribe(reader: Reader): void {
+    reader.release?.();
     this.#readers.delete(reader);
     if (this.#readers.size === 0) clearTimeout(this.#pingTimer);
   }

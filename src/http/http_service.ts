@@ -1,22 +1,13 @@
 import type { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/local_node.ts";
-import type { StatusResult } from "../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import type { ClusterConfiguration } from "../config/configuration.ts";
 import { BACKLOG } from "../net/connection_listener.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
-import { type AccessRules, type Certificate, readRefusal, tokenRefusal, writeRefusal } from "./access.ts";
-import { changesRoute } from "./changes_route.ts";
 import { DirectReads } from "./direct_reads.ts";
-import type { EventFeed } from "./event_feed.ts";
-import { stateFields } from "./event_json.ts";
-import { Health } from "./health.ts";
-import { statusToJson } from "./json.ts";
-import { metricsText, metricsType } from "./metrics.ts";
-import { defaultValueOf, type NodeView, type ServerView, stateOf } from "./node_view.ts";
+import type { NodeView } from "./node_view.ts";
 import { openOwnClient } from "./own_client.ts";
-import { RequestCounts } from "./request_counts.ts";
-import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
+import { text } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
 import type { Clocks } from "../platform/clock.ts";
@@ -27,8 +18,14 @@ import { Admission } from "./admission.ts";
 import { HttpListener } from "./listener.ts";
 import { type RequestTarget, targetOf } from "./request_target.ts";
 import { responseTo } from "./requests.ts";
-import { type Route, type StoreOptions, TIMEOUT_MS } from "./store.ts";
-import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
+import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
+import type { TokenSource } from "../security/token.ts";
+import { Access, type Route } from "./access/access.ts";
+import type { Audit } from "./access/audit.ts";
+import { bearerOf, Gate } from "./access/gate.ts";
+import { makeLinksRelative } from "./links.ts";
+import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
+import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
 
 /** Serves the store in another system's API, under `/v1/`. */
 export interface Adapter {
@@ -47,42 +44,52 @@ export interface HttpAddress {
   readonly port: number;
 }
 
-export interface HttpOptions {
-  readonly address: HttpAddress;
-  /** The node's name. */
-  readonly name: string;
+/** The certificate of the service, as PEM. */
+export interface Certificate {
+  /** The certificate chain. */
+  readonly cert: string;
+  /** Its private key. */
+  readonly key: string;
+}
+
+export interface HttpOptions extends MonitoringOptions {
+  /** Where to serve all routes. */
+  readonly address: HttpAddress | null;
+  /** Where to serve only metrics and health, without TLS. */
+  readonly metricsAddress?: HttpAddress | null;
   readonly configuration: ClusterConfiguration;
-  readonly observed: ServerView;
-  readonly feed: EventFeed;
   /** Whether clients without a token may write values. */
   readonly mayWrite: boolean;
   /** Additional names accepted in the Host header. */
   readonly hosts?: readonly string[];
   /** Enables TLS. */
   readonly certificate?: Certificate;
-  /** The bearer token required to read and write values. */
-  readonly token?: string;
+  /** If given, values, status and events need one of these tokens. */
+  readonly tokens?: TokenSource;
+  /** Receives each write and refusal. */
+  readonly audit?: Audit | undefined;
+  /** Whether links are relative even if no proxy announces a path. Some clients append a link to the node's address. */
+  readonly hasRelativeLinks?: boolean;
   readonly adapter?: Adapter;
   /** The clocks that reveal a pause of the process. */
   readonly clocks?: Clocks;
   readonly warn?: (text: string) => void;
 }
 
-const PATHS =
-  "/value, /values, /values/NAME, /changes, /txn, /leases, /metrics, /healthz, /livez, /readyz, /status, /events";
-
-/** Serves `/metrics`, `/healthz`, `/status`, `/events` and the values. */
+/** Serves the routes of a node. */
 export class HttpService {
-  readonly url: string;
-  readonly #server: HttpListener;
+  /** Empty without that address. */
+  readonly url: string = "";
+  readonly metricsUrl: string = "";
+  readonly #server: HttpListener | null = null;
+  readonly #metricsServer: HttpListener | null = null;
   readonly #admission: Admission = new Admission();
+  readonly #metricsAdmission: Admission = new Admission();
   readonly #options: HttpOptions;
   readonly #hosts: readonly string[];
-  readonly #access: AccessRules;
+  readonly #gate: Gate;
   readonly #store: StoreOptions;
-  readonly #values: ValueService;
-  readonly #health: Health;
-  readonly #requests: RequestCounts = new RequestCounts();
+  readonly #handlers: Handlers;
   readonly #pauseDetector: PauseDetector;
   readonly #quorumTimer: ReturnType<typeof setInterval>;
   readonly #stopping: AbortController = new AbortController();
@@ -105,11 +112,12 @@ export class HttpService {
   }
 
   private constructor(options: HttpOptions, readonly client: PaxosClient, localNode: LocalNode) {
-    const { feed, address: { host, port }, name, configuration, certificate, token } = options;
+    const { feed, address, metricsAddress, name, configuration, certificate, tokens, mayWrite, audit } = options;
     const node: NodeView = options.observed.node;
     this.#options = options;
     this.#pauseDetector = new PauseDetector(options.clocks);
-    this.#hosts = [host, ...options.hosts ?? [], ...Array.from(configuration.nodes.values(), ({ host }) => host)];
+    const addresses = [...address ? [address] : [], ...configuration.nodes.values()];
+    this.#hosts = [...addresses.map(({ host }) => host), ...options.hosts ?? []];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
     this.#store = {
@@ -121,38 +129,24 @@ export class HttpService {
       quorum,
       stopping,
     };
-    this.#values = new ValueService(this.#store);
-    this.#health = new Health(client, name);
+    this.#handlers = { values: new ValueService(this.#store), monitoring: new Monitoring(options, client), stopping };
     feed.extraFields = () => {
       const { master, leaseRemainingMs } = node.leaseStatus();
       return { nodes: node.state.members.names, master, lease_remaining_ms: leaseRemainingMs };
     };
     try {
-      this.#server = new HttpListener(
-        // An error affects only the request that caused it.
-        {
-          hostname: host,
-          port,
-          tcpBacklog: BACKLOG,
-          ...certificate,
-          onListen: () => {},
-          onError: () => text(500, "this request has failed"),
-        },
-        (request, info) => this.#handle(request, info),
-        options.warn ?? (() => {}),
-      );
+      if (address) this.#server = this.#listen(address, false);
+      if (metricsAddress) this.#metricsServer = this.#listen(metricsAddress, true);
     } catch (error) {
       this.#pauseDetector.close();
-      if (error instanceof Deno.errors.NotCapable) throw error;
-      throw new NetworkError(
-        `Cannot serve HTTP on ${host}, port ${port}: ${osReason(error)}. Give --http another address or a free port.`,
-        { cause: error },
-      );
+      this.#server?.close();
+      throw error;
     }
-    const { hostname, port: bound } = this.#server.addr;
     const isEncrypted = certificate !== undefined;
-    this.url = `${isEncrypted ? "https" : "http"}://${isIpv6(hostname) ? `[${hostname}]` : hostname}:${bound}`;
-    this.#access = { isLocal: isLoopback(hostname), isEncrypted, token: token ?? null, mayWrite: options.mayWrite };
+    if (this.#server) this.url = urlOf(this.#server.addr, isEncrypted);
+    if (this.#metricsServer) this.metricsUrl = urlOf(this.#metricsServer.addr, false);
+    const isLocal = this.#server !== null && isLoopback(this.#server.addr.hostname);
+    this.#gate = new Gate(this.#store, { isLocal, isEncrypted, tokens, mayWrite, audit });
     this.#quorumTimer = setInterval(() => {
       quorum.check(feed.showsMessages);
       feed.reportQuorum(!quorum.isCutOff);
@@ -166,98 +160,80 @@ export class HttpService {
     clearInterval(this.#quorumTimer);
     this.#pauseDetector.close();
     this.#options.feed.close();
-    await this.#server.close();
+    await Promise.all([this.#server?.close(), this.#metricsServer?.close()]);
     this.#store.reads.close();
     this.client.close();
   }
 
-  #handle(request: Request, info: Deno.ServeHandlerInfo): Promise<Response> {
-    const [url, startedAtMs] = [targetOf(request), performance.now()];
+  #listen({ host, port }: HttpAddress, onlyProbes: boolean): HttpListener {
+    const { certificate, warn = () => {} } = this.#options;
+    try {
+      return new HttpListener(
+        // An error affects only the request that caused it.
+        {
+          hostname: host,
+          port,
+          tcpBacklog: BACKLOG,
+          ...(!onlyProbes && certificate),
+          onListen: () => {},
+          onError: () => text(500, "this request has failed"),
+        },
+        (request, info) => this.#handle(request, info, onlyProbes),
+        warn,
+      );
+    } catch (error) {
+      if (error instanceof Deno.errors.NotCapable) throw error;
+      const advice = `Give ${onlyProbes ? "--metrics" : "--http"} another address or a free port`;
+      throw new NetworkError(`Cannot serve HTTP on ${host}, port ${port}: ${osReason(error)}. ${advice}.`, {
+        cause: error,
+      });
+    }
+  }
+
+  #handle(request: Request, info: Deno.ServeHandlerInfo, onlyProbes: boolean): Promise<Response> {
+    const [{ headers }, url, startedAtMs] = [request, targetOf(request), performance.now()];
+    const { tokens, audit, hasRelativeLinks } = this.#options;
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
+    const from = audit ? (info.remoteAddr as Deno.NetAddr).hostname : null;
+    const route = () => {
+      const entry: RouteEntry | undefined = adapter ? { answer: adapter.route } : routeOf(url.pathname);
+      // Probes come under any host name, and the metrics address has nothing that another site could misuse.
+      const refusal = onlyProbes ? null : crossSiteRefusal(headers, this.#hosts, request.url);
+      if (refusal !== null) return text(403, refusal);
+      if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {
+        return text(404, `there is no ${url.pathname} here, but ${pathsFor(onlyProbes)}`);
+      }
+      const secret = tokens ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
+      const caller = { secret, from, path: url.pathname, mayBeStale: this.#pauseDetector.hasStaleRequests };
+      return this.#answer(entry, new Access(this.#gate, caller), request, url);
+    };
     const finish = (given: Response) => {
       const response = adapter?.translate(given) ?? given;
-      protectInBrowser(request.headers, response);
-      this.#requests.add(request.method, url, response.status, performance.now() - startedAtMs);
+      protectInBrowser(headers, response);
+      if (hasRelativeLinks || headers.get("x-forwarded-prefix")) makeLinksRelative(response, url.pathname);
+      this.#handlers.monitoring.requests.add(request.method, url, response.status, performance.now() - startedAtMs);
       return response;
     };
-    return this.#admission.handle(request, info, () => this.#route(request, url, adapter))
+    return (onlyProbes ? this.#metricsAdmission : this.#admission).handle(request, info, route)
       .then(finish, (error) => finish(responseTo(error)));
   }
 
-  #route(request: Request, url: RequestTarget, adapter: Adapter | undefined): Response | Promise<Response> {
-    const refusal = crossSiteRefusal(request.headers, this.#hosts, request.url);
-    if (refusal !== null) return text(403, refusal);
-    const route = adapter?.route ?? this.#storeRoute(url);
-    if (route === null) return this.#monitor(request, url);
-    const token = this.#access.token === null ? null : adapter?.tokenOf(request.headers, url) ?? null;
-    return this.#answer(route, request, url, token);
-  }
-
-  async #monitor(request: Request, { pathname }: RequestTarget): Promise<Response> {
-    if (request.method !== "GET" && request.method !== "HEAD" && PATHS.split(", ").includes(pathname)) {
-      return text(405, `${pathname} is read-only: use GET`, { allow: "GET, HEAD" });
-    }
-    const showsValues = pathname === "/status" || pathname === "/events";
-    const unauthorized = showsValues ? tokenRefusal(this.#access.token, request.headers) : null;
-    if (unauthorized !== null) return unauthorized;
-    switch (pathname) {
-      case "/metrics":
-        return await this.#metrics(request.headers);
-      case "/status":
-        return this.#status(await this.#health.status());
-      case "/healthz":
-        return await this.#health.healthz();
-      case "/livez":
-        return await this.#health.livez();
-      case "/readyz":
-        return await this.#health.readyz(this.#stopping.signal.aborted);
-      case "/events":
-        return this.#events(request.method);
-      default:
-        return text(404, `there is no ${pathname} here, but ${PATHS}`);
-    }
-  }
-
-  #storeRoute({ pathname, searchParams }: RequestTarget): Route | null {
-    if (pathname === "/changes") return changesRoute;
-    if (pathname === "/txn") return transactionRoute;
-    if (pathname === "/leases" || pathname.startsWith("/leases/")) return leaseRoute;
-    if (pathname === "/values" && searchParams.has("prefix")) return prefixRoute;
-    return /^\/values?(\/|$)/.test(pathname)
-      ? (_, request, url, refusal) => this.#values.answer(request, url, refusal)
-      : null;
-  }
-
   /** Not async: thousands of long polls may be pending, and each `await` would keep a frame in memory. */
-  #answer(route: Route, request: Request, url: RequestTarget, token: string | null): Response | Promise<Response> {
-    const refusal = readRefusal(this.#access, request.headers, token);
-    if (refusal !== null) return refusal;
-    const mayBeStale = this.#pauseDetector.hasStaleRequests;
-    const staleRefusal = mayBeStale ? text(503, "this node was paused, so the request may be stale", TRY_AGAIN) : null;
-    return route(this.#store, request, url, writeRefusal(this.#access) ?? staleRefusal);
+  #answer(entry: RouteEntry, access: Access, request: Request, url: RequestTarget): Response | Promise<Response> {
+    const { audience, isReadOnly, answer } = entry;
+    if (isReadOnly && request.method !== "GET" && request.method !== "HEAD") {
+      return text(405, `${url.pathname} is read-only: use GET`, { allow: "GET, HEAD" });
+    }
+    if (audience === "public" || audience === "probe") return answer(access, request, url, this.#handlers);
+    if (audience === "monitor") access.authenticate();
+    else access.cluster();
+    const response = answer(access, request, url, this.#handlers);
+    if (this.#options.tokens === undefined || response instanceof Response) return response;
+    // Sending the refusal aborts the request's signal, which ends its long poll.
+    return new Promise((resolve, reject) => response.then(resolve, reject).then(access.onRevoked(reject)));
   }
+}
 
-  async #metrics(headers: Headers): Promise<Response> {
-    const { observed: { traffic }, name, feed: { counts } } = this.#options;
-    const type = metricsType(headers.get("accept"));
-    const status = await this.#health.status();
-    return text(200, metricsText({ name, status, counts, traffic, requests: this.#requests }, type), {
-      "content-type": type,
-    });
-  }
-
-  #status(status: StatusResult | null): Response {
-    const { observed, name } = this.#options;
-    return json(status === null ? 503 : 200, statusToJson(name, status, defaultValueOf(observed)));
-  }
-
-  #events(method: string): Response {
-    const { feed, observed } = this.#options;
-    // nginx would hold events back until its buffer is full.
-    const headers = { ...HEADERS, "content-type": "text/event-stream", "x-accel-buffering": "no" };
-    if (method === "HEAD") return new Response(null, { headers });
-    const stream = feed.open(stateFields(stateOf(observed)));
-    if (stream === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
-    return new Response(stream.pipeThrough(new TextEncoderStream()), { headers });
-  }
+function urlOf({ hostname, port }: Deno.NetAddr, isEncrypted: boolean): string {
+  return `${isEncrypted ? "https" : "http"}://${isIpv6(hostname) ? `[${hostname}]` : hostname}:${port}`;
 }

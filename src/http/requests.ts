@@ -5,14 +5,14 @@ import { text } from "./responses.ts";
 
 /** Ends a request with this status. The message is the body. */
 export class RequestError extends Error {
-  constructor(message: string, readonly status: number = 400) {
+  constructor(message: string, readonly status: number = 400, readonly headers: Readonly<Record<string, string>> = {}) {
     super(message);
   }
 }
 
 /** Turns a `RequestError` into its response, and rethrows any other error. */
 export function responseTo(error: unknown): Response {
-  if (error instanceof RequestError) return text(error.status, error.message);
+  if (error instanceof RequestError) return text(error.status, error.message, error.headers);
   throw error;
 }
 

@@ -16,7 +16,6 @@ import { outcomeToJson } from "./json.ts";
 import { type LongPolls, MAX_LONG_POLLS, mayBeForeign } from "./long_polls.ts";
 import type { NodeView } from "./node_view.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
-import type { RequestTarget } from "./request_target.ts";
 import { json, TRY_AGAIN } from "./responses.ts";
 import { storeOutcomeToJson } from "./store_json.ts";
 
@@ -36,14 +35,6 @@ export interface StoreOptions {
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
-
-/** `refusal`, if set, is the response to any write. */
-export type Route = (
-  options: StoreOptions,
-  request: Request,
-  url: RequestTarget,
-  refusal: Response | null,
-) => Response | Promise<Response>;
 
 export type ReadFailure = Exclude<GetOutcome, { outcome: "value" }>;
 

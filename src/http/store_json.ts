@@ -2,6 +2,7 @@
 import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../client/client.ts";
 import { toBase64 } from "../client/kv/encoding.ts";
 import type { KeyAttributes } from "../state/store/steps.ts";
+import { splitNote } from "./access/lease_owner.ts";
 
 /** The field that shows each attribute; `null` if there is none. */
 const FIELDS: Record<keyof KeyAttributes, string | null> = {
@@ -31,7 +32,9 @@ export function updateToJson({ revision, written, deleted }: KvUpdate): Record<s
 
 export function leaseToJson(lease: KeyLease & KeyLeaseDetails): Record<string, unknown> {
   const { id, ttlMs = null, remainingMs = null, name, behavior = "delete", keys } = lease;
-  return { lease: id, ttl_ms: ttlMs, ...(keys && { remaining_ms: remainingMs, name: name || null, behavior, keys }) };
+  const { owner } = splitNote(lease.note);
+  const details = keys && { remaining_ms: remainingMs, name: name || null, behavior, keys };
+  return { lease: id, ttl_ms: ttlMs, ...details, ...(owner !== null && { token: owner }) };
 }
 
 /** The fields that the store adds to the outcome of a write. */

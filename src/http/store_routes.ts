@@ -7,23 +7,17 @@ import { pageOf, withNextPage } from "./pages.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, parseJson, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
 import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
-import {
-  LONG_POLL_MS,
-  readFailureResponse,
-  readKeys,
-  type Route,
-  type StoreOptions,
-  TIMEOUT_MS,
-  TOO_MANY_POLLS,
-  writeResponse,
-} from "./store.ts";
+import { LONG_POLL_MS, readFailureResponse, readKeys, TIMEOUT_MS, TOO_MANY_POLLS, writeResponse } from "./store.ts";
 import { entryToJson, leaseToJson } from "./store_json.ts";
+import type { Access, Route } from "./access/access.ts";
+import { shownLeasePage } from "./access/redaction.ts";
+import { writeSteps } from "./writes.ts";
 
 const CALL = { timeoutMs: TIMEOUT_MS };
 const USE_PAGES = "with ?limit=1000 and the Link header";
 
 /** Handles `/values?prefix=`. The ETag of a listing is its revision. */
-export const prefixRoute: Route = async (options, request, { searchParams: query }, refusal) => {
+export const prefixRoute: Route = async (access, request, { searchParams: query }) => {
   const { method, headers } = request;
   allowOnly(
     query,
@@ -37,12 +31,13 @@ export const prefixRoute: Route = async (options, request, { searchParams: query
         "the prefix is empty, which would delete every key: use /txn or paxos kv del --all for that",
       );
     }
-    return refusal ?? await deletePrefix(options, headers, key, query.get("atomic") ?? "true");
+    access.expectWrite({ key, prefix: true });
+    return await deletePrefix(access, headers, key, query.get("atomic") ?? "true");
   }
   if (method !== "GET" && method !== "HEAD") return notAllowed("GET, HEAD, DELETE");
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
   const keysOnly = query.has("keys");
-  const found = await readKeys(options, {
+  const found = await readKeys(access.read({ key, prefix: true }), {
     ...{ key, prefix: true, keysOnly, local: query.has("local"), page: pageOf(query), viewId: "entries" },
     render: ({ entries, more }) => ({
       body: `${JSON.stringify(entries.map((entry) => keysOnly ? entry.key : entryToJson(entry)))}\n`,
@@ -58,58 +53,66 @@ export const prefixRoute: Route = async (options, request, { searchParams: query
   return withNextPage(response, "/values", query, last);
 };
 
-async function deletePrefix(options: StoreOptions, headers: Headers, key: string, atomic: string): Promise<Response> {
+async function deletePrefix(access: Access, headers: Headers, key: string, atomic: string): Promise<Response> {
   if (atomic !== "true" && atomic !== "false") throw new RequestError("?atomic must be true or false");
   refuseConditions(headers);
-  validate("steps", steps, [{ op: "delete", key, prefix: true }]);
-  const outcome = await options.client.kv.delete(key, { ...CALL, prefix: true, atomic: atomic === "true" });
+  const options = access.cluster();
+  const outcome = await access.write(
+    validate<Step[]>("steps", steps, [{ op: "delete", key, prefix: true }]),
+    ({ client }) => client.kv.delete(key, { ...CALL, prefix: true, atomic: atomic === "true" }),
+  );
   if (outcome.outcome !== "not_chosen" || outcome.cause !== "too_large") return writeResponse(options, outcome);
   return writeResponse(options, { ...outcome, reason: `${outcome.reason}, or add ?atomic=false to delete in batches` });
 }
 
 /** Handles `/txn`. */
-export const transactionRoute: Route = async (options, request, { searchParams: query }, refusal) => {
+export const transactionRoute: Route = async (access, request, { searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
   allowOnly(query);
-  if (refusal !== null) return refusal;
+  const options = access.cluster();
   const given = parseJson(await bodyOf(request));
   refuseConditions(request.headers);
-  return writeResponse(options, await options.client.kv.txn(validate<Step[]>("steps", steps, given)));
+  const valid = validate<Step[]>("steps", steps, given);
+  return writeResponse(options, await access.write(valid, ({ client }, steps) => client.kv.txn(steps)));
 };
 
 /** Handles `/leases` and `/leases/ID`. */
-export const leaseRoute: Route = async (options, { method }, { pathname, searchParams: query }, refusal) => {
-  const { kv } = options.client;
+export const leaseRoute: Route = async (access, { method }, { pathname, searchParams: query }) => {
+  const options = access.cluster();
   const lease = pathname === "/leases"
     ? null
     : validate<string>("the lease ID", leaseId, pathname.slice("/leases/".length));
   if (method === "POST" && lease === null) {
     allowOnly(query, "ttl");
-    return refusal ?? writeResponse(options, await kv.grant({ ttlMs: ttlOf(query) }, CALL));
+    access.expectWrite();
+    const grant = { op: "grant", lease: crypto.randomUUID(), ttlMs: ttlOf(query) } as const;
+    return writeResponse(options, await writeSteps(access, [grant], TIMEOUT_MS));
   }
   const isRead = method === "GET" || method === "HEAD";
   allowOnly(query, ...isRead ? ["details"] : [], ...isRead && lease === null ? ["limit", "cursor"] : []);
-  if (isRead) return await readLeases(options, lease, query);
+  if (isRead) return await readLeases(access, lease, query);
   if (lease === null) return notAllowed("GET, HEAD, POST");
   if (method !== "PUT" && method !== "DELETE") return notAllowed("GET, HEAD, PUT, DELETE");
-  if (refusal !== null) return refusal;
-  const outcome = await (method === "PUT" ? kv.renew(lease, CALL) : kv.revoke(lease, CALL));
+  const outcome = await writeSteps(access, [{ op: method === "PUT" ? "renew" : "revoke", lease }], TIMEOUT_MS);
   const hasEnded = outcome.outcome === "not_chosen" && outcome.failure === "no_lease";
   return hasEnded ? text(404, NO_LEASE) : writeResponse(options, outcome);
 };
 
-async function readLeases(
-  { client: { kv }, polls }: StoreOptions,
-  lease: string | null,
-  query: URLSearchParams,
-): Promise<Response> {
+async function readLeases(access: Access, lease: string | null, query: URLSearchParams): Promise<Response> {
+  const { client: { kv }, polls } = access.cluster();
   const page = pageOf(query);
   if (page.after) validate("?cursor", leaseId, page.after);
   const call = { ...CALL, details: query.has("details") };
-  const found = await polls.read(JSON.stringify(["leases", lease, page, call.details]), async () => {
-    const found = Object.keys(page).length > 0
-      ? (await kv.leasePages({ ...call, ...page }).next()).value!
-      : await kv.leases({ ...call, atomic: true, ...(lease !== null && { lease }) });
+  const viewer = access.viewer();
+  const found = await polls.read(JSON.stringify(["leases", lease, page, call.details, viewer.id]), async () => {
+    const found = await shownLeasePage(
+      viewer,
+      page,
+      async (page) =>
+        Object.keys(page).length > 0
+          ? (await kv.leasePages({ ...call, ...page }).next()).value!
+          : await kv.leases({ ...call, atomic: true, ...(lease !== null && { lease }) }),
+    );
     if (found.outcome !== "value") return found;
     const leases = found.leases.map(leaseToJson);
     const body = `${JSON.stringify(lease === null ? leases : leases[0] ?? null)}\n`;

@@ -1,4 +1,4 @@
-import type { GetOutcome, KvPutOptions, ProposeOutcome } from "../client/client.ts";
+import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
 import { encodeValue, textOf } from "../client/kv/encoding.ts";
 import { writeTimeoutMs } from "../client/large_writes.ts";
 import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
@@ -31,6 +31,8 @@ import {
   writeResponse,
 } from "./store.ts";
 import { entryToJson } from "./store_json.ts";
+import type { Access } from "./access/access.ts";
+import { type Write, writeKey } from "./writes.ts";
 
 /** The representations of a value. Only text works with custom state machines and before protocol version 3. */
 const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };
@@ -48,11 +50,6 @@ type Source = { readonly key: string; readonly format: Format; readonly isLocal:
 /** How long a local poll waits for its node to reach the client's ETag. It may never do so, if that is from another cluster. */
 const CATCH_UP_MS = 1000;
 
-/** `store` holds the options of a write that needs protocol version 3. */
-type Write =
-  | { readonly value: string | null; readonly store: null }
-  | { readonly value: string | Uint8Array | null; readonly store: KvPutOptions };
-
 /**
  * The key-value HTTP API. A value's ETag is the instance that chose it. `If-Match` makes a write conditional, and `?after=` long-polls
  * for a change.
@@ -63,18 +60,22 @@ export class ValueService {
 
   constructor(readonly options: StoreOptions) {}
 
-  /** Handles `/value`, `/values` and `/values/NAME`. `refusal`, if set, is the response to any write. */
-  answer(request: Request, url: RequestTarget, refusal: Response | null): Response | Promise<Response> {
+  /** Handles `/value`, `/values` and `/values/NAME`. */
+  answer(request: Request, url: RequestTarget, access: Access): Response | Promise<Response> {
     const key = keyOf(url.pathname);
     if (key === null) return text(404, "name a value, as in /values/primary");
     const invalid = key === ALL_VALUES ? null : keyError(key);
     if (invalid !== null) return text(400, invalid);
     const isRead = request.method === "GET" || request.method === "HEAD";
-    if (isRead) return this.#read(key, url.searchParams, request);
+    if (isRead) {
+      access.read({ key });
+      return this.#read(key, url.searchParams, request);
+    }
     const isWrite = request.method === "PUT" || request.method === "DELETE";
     if (key === ALL_VALUES) return notAllowed("GET, HEAD");
     if (!isWrite) return notAllowed("GET, HEAD, PUT, DELETE");
-    return refusal ?? this.#write(key, url.searchParams, request);
+    access.expectWrite({ key });
+    return this.#write(access, key, url.searchParams, request);
   }
 
   async #read(key: string, query: URLSearchParams, request: Request): Promise<Response> {
@@ -199,7 +200,7 @@ export class ValueService {
     }).then((found) => found === "cut_off" ? CUT_OFF : found);
   }
 
-  async #write(key: string, query: URLSearchParams, request: Request): Promise<Response> {
+  async #write(access: Access, key: string, query: URLSearchParams, request: Request): Promise<Response> {
     const conditions = conditionsOf(request.headers);
     if (query.has("cas") && (conditions.match ?? conditions.noneMatch) !== null) {
       return text(400, "use either ?cas, or If-Match and If-None-Match");
@@ -208,7 +209,7 @@ export class ValueService {
     const value = typeof write.value === "string" ? write.value : null;
     const sizeError = tooLarge(jsonBytes({ value, key }));
     if (sizeError !== null) return text(413, `${sizeError}. If escapes make it that large, add ?binary`);
-    const outcome = await this.#propose(key, write, conditions);
+    const outcome = await this.#propose(access, key, write, conditions);
     return writeResponse(
       this.options,
       outcome,
@@ -217,15 +218,11 @@ export class ValueService {
     );
   }
 
-  async #propose(key: string, { value, store }: Write, conditions: Conditions): Promise<ProposeOutcome> {
-    const { client } = this.options;
+  async #propose(access: Access, key: string, write: Write, conditions: Conditions): Promise<ProposeOutcome> {
+    const { value, store } = write;
     const deadlineMs = performance.now() + writeTimeoutMs(value instanceof Uint8Array ? encodeValue(value) : value);
-    const send = (condition: Condition, ifRevision?: number) => {
-      const timeoutMs = Math.ceil(deadlineMs - performance.now());
-      if (store === null) return client.propose(value, { key, timeoutMs, ...condition });
-      const options = { ...store, timeoutMs, ...(ifRevision !== undefined && { ifRevision }) };
-      return value === null ? client.kv.delete(key, options) : client.kv.put(key, value, options);
-    };
+    const send = (condition: Condition, ifRevision?: number) =>
+      writeKey(access, key, write, Math.ceil(deadlineMs - performance.now()), condition, ifRevision);
     const direct = directCondition(conditions);
     if (direct !== null && (store === null || Object.keys(direct).length === 0)) return await send(direct);
     // The cluster can only compare against one instance or revision, so other conditions need a read followed by a compare-and-set.

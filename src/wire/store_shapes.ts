@@ -4,6 +4,8 @@ import type { Step } from "../state/store/steps.ts";
 import { flag, listOf, oneOf, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
 import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../state/store/row.ts";
 
+export const MAX_NOTE_UNITS = 200;
+
 export const revision: Shape = whole(0, Number.MAX_SAFE_INTEGER);
 
 function attribute(name: keyof typeof ATTRIBUTES): Shape {
@@ -25,7 +27,7 @@ const leaseOptions = {
   lockDelayMs: whole(0, MAX_LEASE_MS),
   endsWhenEmpty: flag,
   name: text(200),
-  note: text(200),
+  note: text(MAX_NOTE_UNITS),
 };
 
 const key = text();

@@ -9,6 +9,7 @@ import { longTest, systemTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
+import { fullAccess } from "../http/access.ts";
 
 const txn = (...operations: object[]) => operations.map((KV) => ({ KV }));
 
@@ -214,7 +215,7 @@ longTest("blocking queries count towards the limit on long polls", async () => {
   const options = pollsOf(new VirtualCluster().node("A"), client, stopping.signal);
   const block = (path: string) => {
     const url = new URL(`http://localhost/v1/${path}?index=1`);
-    return Promise.try(CONSUL_API.route, options, new Request(url), url, null).catch(responseTo);
+    return Promise.try(CONSUL_API.route, fullAccess(options), new Request(url), url).catch(responseTo);
   };
   const waiting = Array.from({ length: MAX_LONG_POLLS }, () => block("kv/k"));
   for (const path of ["kv/k", "session/list"]) assertStringIncludes(await (await block(path)).text(), "the limit");
@@ -234,9 +235,10 @@ Deno.test("an unknown outcome or a busy node is a 500, never false", async () =>
     });
     for (const [method = "", path] of requests) {
       const url = new URL(`http://localhost/v1/${path}`);
-      const response = await Promise.try(CONSUL_API.route, options, new Request(url, { method }), url, null).catch(
-        responseTo,
-      );
+      const response = await Promise.try(CONSUL_API.route, fullAccess(options), new Request(url, { method }), url)
+        .catch(
+          responseTo,
+        );
       assertEquals(response.status, 500);
       assertStringIncludes(await response.text(), "no quorum");
     }

@@ -9,6 +9,7 @@ import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask, until } from "./programs.ts";
+import { fullAccess } from "../http/access.ts";
 
 systemTest("the cluster routes show the members, and the master as their leader", async () => {
   await using http = await HttpCluster.start({ master: true });
@@ -74,7 +75,7 @@ Deno.test("a node without data never answers a stale read from its own copy", as
       ? { outcome: "value", entries: [], revision: 1, nodeInstanceNumber: 0 }
       : { outcome: "unknown", reason: "no quorum" };
   const url = new URL("http://localhost/v1/kv/k?stale");
-  const reading = Promise.try(CONSUL_API.route, pollsOf(node, { kv: { get } }), new Request(url), url, null);
+  const reading = Promise.try(CONSUL_API.route, fullAccess(pollsOf(node, { kv: { get } })), new Request(url), url);
   assertEquals((await reading.catch(responseTo)).status, 500);
 });
 

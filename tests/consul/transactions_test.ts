@@ -7,6 +7,7 @@ import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
+import { fullAccess } from "../http/access.ts";
 
 async function transact(url: string, ...operations: object[]) {
   const { status, text, json } = await ask(url, "PUT", "txn", operations.map((KV) => ({ KV })));
@@ -77,7 +78,7 @@ for (const master of [false, true]) {
 async function transactAt(node: ReplicatedValue, client: object, ...operations: object[]): Promise<Response> {
   const url = new URL("http://localhost/v1/txn");
   const request = new Request(url, { method: "PUT", body: JSON.stringify(operations.map((KV) => ({ KV }))) });
-  return await Promise.try(transactionRoute, pollsOf(node, client), request, url, null).catch(responseTo);
+  return await Promise.try(transactionRoute, fullAccess(pollsOf(node, client)), request, url).catch(responseTo);
 }
 
 function emptyNode(): ReplicatedValue {

@@ -5,6 +5,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { Scheduler } from "../support/scheduler.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { pollsOf } from "./service.ts";
+import { fullAccess } from "./access.ts";
 
 /** The client of node A never finds a change, so any in an answer comes straight from the node. */
 function setUp(nodes = ["A", "B", "C"]) {
@@ -25,7 +26,7 @@ function setUp(nodes = ["A", "B", "C"]) {
   };
   const poll = async (meanwhile: () => void) => {
     const url = new URL(`http://localhost/changes?key=k&after=${after}`);
-    const response = Promise.resolve(changesRoute(pollsOf(node, client), new Request(url), url, null));
+    const response = Promise.resolve(changesRoute(fullAccess(pollsOf(node, client)), new Request(url), url));
     await time.run(time.sleep(1));
     meanwhile();
     const { changes } = await (await time.run(response)).json();

@@ -6,6 +6,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { Scheduler } from "../support/scheduler.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { pollsOf } from "./service.ts";
+import { fullAccess } from "./access.ts";
 
 /** Node A has missed the creation of the value. */
 function setUp() {
@@ -42,7 +43,7 @@ function setUp() {
   const ended: [number, string][] = [];
   const poll = async (after: number) => {
     const url = new URL(`http://localhost/value?local&after=${after}`);
-    const response = await service.answer(new Request(url), url, null);
+    const response = await service.answer(new Request(url), url, fullAccess(service.options));
     ended.push([response.status, await response.text()]);
   };
   const heal = () => {

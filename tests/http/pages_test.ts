@@ -7,6 +7,7 @@ import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { ask } from "../consul/programs.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
+import { fullAccess } from "./access.ts";
 
 async function start() {
   const http = await HttpCluster.start();
@@ -113,7 +114,7 @@ Deno.test("a streamed list breaks off if a page fails, and gives its place to th
     yield { outcome: "value", revision: 1, node: "A" } as const;
     yield { outcome: "unknown", reason: "no answer" } as const;
   }
-  const open = () => streamList(options, { pages: pages(), itemsOf: () => [1], indexOf: () => 1 });
+  const open = () => streamList(fullAccess(options), { pages: pages(), itemsOf: () => [1], indexOf: () => 1 });
   const [first, ...others] = await Promise.all(Array.from({ length: MAX_STREAMS }, open));
   await assertRejects(open, Error, "which is the limit");
   await assertRejects(() => first!.text(), Error, "incomplete");

@@ -8,10 +8,12 @@ import type { StoreOptions } from "../../src/http/store.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
 import { Servers, type StartOptions } from "../support/servers.ts";
+import { TestTokens } from "./access.ts";
 
 /** Options applied to every node and its HTTP service. */
 interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {
   readonly host?: string;
+  readonly token?: string;
 }
 
 /** What the routes need, for a virtual node and a fake client. Only the test calls `quorum.check`. */
@@ -38,6 +40,7 @@ export class HttpCluster implements AsyncDisposable {
     { host = "127.0.0.1", mayWrite = true, master = false, createMachine, config = {}, ...more }: HttpClusterOptions =
       {},
   ): Promise<HttpCluster> {
+    if (more.token !== undefined) more.tokens = TestTokens.only(more.token);
     const cluster = new HttpCluster();
     const { servers } = cluster;
     const names = Object.keys(servers.nodes);

@@ -7,6 +7,7 @@ import { Values } from "../../src/state/values.ts";
 import { read } from "../support/documents.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
+import { fullAccess } from "./access.ts";
 
 systemTest("GET, PUT and DELETE of values honour ETag preconditions", async () => {
   await using http = await HttpCluster.start();
@@ -84,7 +85,11 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
     const service = new ValueService({ client, name: "A", stopping: new AbortController().signal } as StoreOptions);
     const url = new URL("http://localhost/value");
-    const response = await service.answer(new Request(url, { method: "PUT", body: "x" }), url, null);
+    const response = await service.answer(
+      new Request(url, { method: "PUT", body: "x" }),
+      url,
+      fullAccess(service.options),
+    );
     assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
     assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));
   }

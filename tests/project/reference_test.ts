@@ -15,6 +15,7 @@ import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
+import { pathsFor } from "../../src/http/routes.ts";
 
 const jsonPage = () => read("src/docs/reference/json.md");
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
@@ -129,13 +130,14 @@ systemTest("json.md lists the fields of every event", () => {
 });
 
 systemTest("http.md lists every HTTP route and status code", () => {
-  const sources = [...Deno.readDirSync(new URL("../../src/http/", import.meta.url))].map(({ name }) =>
-    read(`src/http/${name}`).text
+  const sources = ["src/http/", "src/http/access/"].flatMap((folder) =>
+    [...Deno.readDirSync(new URL(`../../${folder}`, import.meta.url))].filter(({ isFile }) => isFile).map(({ name }) =>
+      read(folder + name).text
+    )
   );
   const code = sources.join("\n");
   const all = (pattern: RegExp) => [...new Set([...code.matchAll(pattern)].map(([, found]) => found!))].sort();
-  const [, paths] = /const PATHS =\s+"(.*)";/.exec(code)!;
-  assertEquals([...all(/(?:case|pathname ===) "(\/\w+)"/g), "/values/NAME"].sort(), paths!.split(", ").sort());
+  const paths = pathsFor(false);
   const page = read("src/docs/reference/http.md").text;
   const named = (pattern: RegExp) => [...new Set([...page.matchAll(pattern)].map(([, found]) => found!))].sort();
   assertEquals(named(/`([A-Z]+) \//g), all(/method [!=]== "(\w+)"/g));
@@ -143,7 +145,7 @@ systemTest("http.md lists every HTTP route and status code", () => {
     named(/(?:(?:NAME|ID|values|changes|`)\?|=&)(\w+)/g),
     all(/query\.(?:get|has)\("(\w+)"/g),
   );
-  assertEquals(paths!.split(", ").filter((path) => !page.includes(`${path}\``)), []);
+  assertEquals(paths.split(", ").filter((path) => !page.includes(`${path}\``)), []);
   const statuses = sources.flatMap((text) => [...text.matchAll(/(?:\(|: |status === )([2-5]\d\d)\b/g)]);
   const missing = new Set(statuses.map(([, status]) => status!).filter((status) => !page.includes(`\n| ${status} `)));
   assertEquals([...missing], []);

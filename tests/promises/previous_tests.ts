@@ -21,7 +21,7 @@ import { problemsOf } from "./previous_verdict.ts";
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
 
 /** Replacements in the set-up code of 0.4's tests. None changes an assertion. */
-const PATCHES: readonly (readonly [before: string, after: string])[] = [
+const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = [
   // The internal modules that this loads now import the standard library.
   ['"eval", "--no-config", code', `"eval", "--no-config", "${FLAGS[2]}", code`],
   // The virtual runtime delays only datagrams, so a retry over real TCP would bypass a slow network.
@@ -31,6 +31,12 @@ const PATCHES: readonly (readonly [before: string, after: string])[] = [
     platform.connect = (...args) =>
       performance.now === now && this.delayMs > 1 ? Promise.reject(new Error("no TCP")) : connect(...args);`,
   ],
+  // The internal routes now get the store from a check of the caller's rights.
+  [/(service\.answer\(.*), null\)/g, "$1, fullAccess(service.options))"],
+  [/(changesRoute\(|Promise\.try\([\w.]+, )(.*), (new Request.*|request), url, null\)/g, "$1fullAccess($2), $3, url)"],
+  ["streamList(options,", "streamList(fullAccess(options),"],
+  ["const cluster = new HttpCluster();", "$& if (more.token) more.tokens = TestTokens.only(more.token);"],
+  [/^(?=.*(fullAccess|TestTokens)).*/s, '$&\nimport { fullAccess, TestTokens } from "../http/access.ts";'],
 ];
 
 /** Up to 0.4, this class picks ports at random, even in the ranges that `freePorts` reserves for other processes. */
@@ -75,6 +81,8 @@ async function assemble(version: string, tree: string): Promise<string[]> {
       : PATCHES.reduce((text, [before, after]) => text.replace(before, after), read(path));
     Deno.writeTextFileSync(`${tree}/${path}`, relink(text, source, (name) => missing.add(name)));
   }
+  Deno.mkdirSync(`${tree}/tests/http`, { recursive: true });
+  Deno.copyFileSync(new URL("../http/access.ts", import.meta.url), `${tree}/tests/http/access.ts`);
   return [...missing].sort();
 }
 

@@ -18,6 +18,8 @@ import { onStopSignal } from "../shared/signals.ts";
 import { ClusterLog } from "./cluster_log.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { secretWarnings } from "../../security/secret.ts";
+import { SYSTEM_TIMERS } from "../../platform/timers.ts";
+import { auditLog } from "./audit_log.ts";
 
 /** How long to wait for the log to flush at exit. */
 const FLUSH_MS = 500;
@@ -41,6 +43,10 @@ const DESCRIPTION = {
     "http-cert FILE": "serve HTTPS with this certificate; with a token, other hosts can then use the values",
     "http-key FILE": "the private key of the certificate",
     "http-host NAMES": "other host names under which clients reach the service, separated by commas",
+    "http-audit":
+      "log each HTTP write and refusal with its token, keys and revision; implies --quiet, so no value is logged",
+    "http-relative-links": "send relative links, for a proxy that adds a path and sends no X-Forwarded-Prefix",
+    "metrics ADDRESS": "serve only /metrics and the health checks on PORT or HOST:PORT, without TLS or a token",
     "listen ADDRESS":
       "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host",
     insecure: "without a secret, listen on an address that other hosts can reach; all of them may then write",
@@ -107,9 +113,13 @@ async function runNode(
   }
   if (given.quiet && given.verbose) throw new UsageError("--quiet and --verbose contradict each other: leave one out");
   const httpAddress = given.http === undefined ? null : parseHttpAddress(given.http);
+  const metricsAddress = given.metrics === undefined ? null : parseHttpAddress(given.metrics, "--metrics");
+  for (const flag of ["http-audit", "http-relative-links"] as const) {
+    if (given[flag] && httpAddress === null) throw new UsageError(`--${flag} needs --http ADDRESS`);
+  }
   const access = httpAccess(given);
   // Imported lazily, so that a node without HTTP spends no memory on the HTTP and client code.
-  const httpModule = httpAddress &&
+  const httpModule = (httpAddress ?? metricsAddress) &&
     { ...await import("../../http/http_service.ts"), ...await import("../../consul/api.ts") };
   const output = new LogWriter((text) => terminal.write(text));
   // Redirected text logs get timestamps. JSON lines already have them.
@@ -119,11 +129,12 @@ async function runNode(
   const log = nodeLog({
     name,
     format,
-    quiet: given.quiet,
+    quiet: given.quiet || (given["http-audit"] && !given.verbose),
     verbose: given.verbose,
     isPersistent: !terminal.isInteractive,
     print,
   });
+  const audit = given["http-audit"] ? auditLog(name, format === "json", print, SYSTEM_TIMERS) : null;
   const nodeFile = given.node ?? configuration.node;
   // Supervisors restart a crashed node, but not one with a configuration error, so the exit code stays that of a crash.
   const crash = async (error: unknown) => Promise.reject(await blameNodeFile(error, nodeFile, EXIT.unknown));
@@ -137,7 +148,7 @@ async function runNode(
     withoutTcp: httpAddress?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
     composition: await loadComposition(nodeFile, given.master),
-    log: httpAddress === null ? log : tee(log, feed),
+    log: httpModule === null ? log : tee(log, feed),
   }).catch(crash);
   const warn = (text: string) => log.event({ kind: "trouble", text });
   let http: HttpService | null = null;
@@ -145,12 +156,23 @@ async function runNode(
   const stop = () => void (http?.close() ?? Promise.resolve()).then(() => server.stop());
   const removeSignalHandler = onStopSignal(stop, !terminal.isInteractive);
   try {
-    if (httpAddress !== null) {
+    if (httpModule !== null) {
       const mayWrite = configuration.secretFile === undefined || given["http-write"];
       const options = { name, configuration, observed: server, feed, mayWrite, warn, ...access };
-      const { HttpService, CONSUL_API } = httpModule!;
-      http = await HttpService.start({ address: httpAddress, adapter: CONSUL_API, ...options });
-      print(format === "json" ? logLine(name, "http", { url: http.url }) : `serves HTTP on ${http.url}`);
+      const { HttpService, CONSUL_API } = httpModule;
+      http = await HttpService.start({
+        ...options,
+        address: httpAddress,
+        metricsAddress,
+        adapter: CONSUL_API,
+        audit: audit?.add,
+        hasRelativeLinks: given["http-relative-links"],
+      });
+      const { url, metricsUrl } = http;
+      if (url) print(format === "json" ? logLine(name, "http", { url }) : `serves HTTP on ${url}`);
+      if (metricsUrl) {
+        print(format === "json" ? logLine(name, "metrics", { url: metricsUrl }) : `serves metrics on ${metricsUrl}`);
+      }
     }
   } catch (error) {
     server.stop();
@@ -168,6 +190,7 @@ async function runNode(
   clearInterval(checks);
   removeSignalHandler();
   await http?.close();
+  audit?.close();
   const lost = await output.flush(FLUSH_MS);
   if (lost > 0) terminal.note(`${lost} lines of the log of node ${name} could not be printed`);
   if (error !== null) return crash(error);

@@ -1,0 +1,242 @@
+import type { Token } from "../../security/token.ts";
+import type { KeyLease, KeyLeaseDetails, Step } from "../../state/store/steps.ts";
+import { isCustomized } from "../../state/values.ts";
+import { MAX_NOTE_UNITS } from "../../wire/store_shapes.ts";
+import type { Target } from "../node_view.ts";
+import type { RequestTarget } from "../request_target.ts";
+import { RequestError } from "../requests.ts";
+import { TRY_AGAIN } from "../responses.ts";
+import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
+import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
+import { type Gate, unauthorized } from "./gate.ts";
+import { noteWithOwner } from "./lease_owner.ts";
+import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
+
+export type Route = (access: Access, request: Request, url: RequestTarget) => Response | Promise<Response>;
+
+/** What is known of a request when it arrives. */
+export interface Caller extends Pick<AuditRecord, "from" | "path"> {
+  /** The token as it was sent. */
+  readonly secret: string | null;
+  /** Whether it may have waited out a pause of this process. As a write, it could then overwrite a later one. */
+  readonly mayBeStale: boolean;
+}
+
+export type Leases = readonly (KeyLease & KeyLeaseDetails)[];
+
+export interface LeaseViewer {
+  /** Viewers with the same ID see the same. */
+  readonly id: string;
+  readonly shown: (leases: Leases) => Leases;
+}
+
+interface Written {
+  readonly outcome: "chosen" | "not_chosen" | "unknown";
+  readonly revision?: number | undefined;
+}
+
+const NO_KEYS: ReadonlySet<string> = new Set();
+const NEEDS_HTTP_WRITE =
+  "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
+
+/**
+ * The rights of one request. A route gets the store only by saying what it wants there, and each such method throws a
+ * `RequestError` unless the caller may do that.
+ */
+export class Access {
+  readonly #gate: Gate;
+  readonly #caller: Caller;
+  #token: Token | null = null;
+  #generation = -1;
+  /** The name under which the request began, for the log. */
+  #name: string | null = null;
+  /** What has been allowed so far. */
+  readonly #reads: Target[] = [];
+  #isWriting = false;
+  /** Once the client may have got a refusal, nothing must be written. */
+  #refusal: RequestError | null = null;
+
+  constructor(gate: Gate, caller: Caller) {
+    this.#gate = gate;
+    this.#caller = caller;
+  }
+
+  /** Returns the caller's current rights. This alone suffices to monitor the node. */
+  authenticate(): Token {
+    if (this.#refusal !== null) throw this.#refusal;
+    if (this.#generation !== this.#gate.generation) {
+      this.#token = this.#gate.identify(this.#caller.secret);
+      this.#generation = this.#gate.generation;
+      this.#name ??= this.#token?.name ?? null;
+    }
+    return this.#token ?? this.#refuse(unauthorized());
+  }
+
+  /** For facts about the cluster, and for leases that `viewer` filters. */
+  cluster(): StoreOptions {
+    const { closedBecause, store } = this.#gate;
+    if (closedBecause !== null) this.#refuse(new RequestError(closedBecause, 403));
+    this.authenticate();
+    return store;
+  }
+
+  /** For an answer that leaves out what the caller may not read. */
+  may(right: Right, target: Target): boolean {
+    const token = this.authenticate();
+    if (this.#gate.closedBecause !== null) return false;
+    return covers(token, right, EVERY_KEY) || (covers(token, right, target) && !this.#isOpaque);
+  }
+
+  /** Returns a filter for leases. It keeps the present rights, because other requests may share its result. */
+  viewer(): LeaseViewer {
+    const token = this.authenticate();
+    if (this.may("read", EVERY_KEY)) return { id: "", shown: (leases) => leases };
+    const isReadable = (key: string): boolean => covers(token, "read", { key });
+    return {
+      id: JSON.stringify([token.name, token.read, token.write]),
+      shown: (leases) =>
+        leases.filter((lease) => this.#mayUse(token, "read", lease))
+          .map((lease) => lease.keys ? { ...lease, keys: lease.keys.filter(isReadable) } : lease),
+    };
+  }
+
+  read(...targets: readonly Target[]): StoreOptions {
+    const store = this.cluster();
+    for (const target of targets) this.#require("read", target);
+    this.#reads.push(...targets);
+    return store;
+  }
+
+  /** Refuses a write early, before its body is read. */
+  expectWrite(...targets: readonly Target[]): void {
+    this.cluster();
+    const { write } = this.authenticate();
+    if (write.length === 0 && !this.#gate.rules.tokens) this.#refuse(new RequestError(NEEDS_HTTP_WRITE, 403));
+    for (const target of targets) this.#require("write", target);
+    if (write.length === 0) this.forbid("write", describeRights(this.authenticate()), { op: "write" });
+    if (this.#caller.mayBeStale) {
+      throw new RequestError("this node was paused, so the request may be stale", 503, TRY_AGAIN);
+    }
+  }
+
+  /** Checks and logs a write. `send` must do no more than the steps that it is given, whose grants name their owner. */
+  async write<T extends Written>(
+    steps: readonly Step[],
+    send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
+  ): Promise<T> {
+    this.#requireKeys(steps);
+    if (!this.may("write", EVERY_KEY) && steps.some((step) => "lease" in step)) {
+      await this.#requireLeases(steps);
+      this.#requireKeys(steps);
+    }
+    const { name } = this.authenticate();
+    const owned = name === null ? steps : steps.map((step) => withOwner(name, step));
+    this.#isWriting = true;
+    const written = await send(this.#gate.store, owned);
+    if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(audited), written.revision);
+    return written;
+  }
+
+  /** Calls `end` if the token is removed, or loses a right that this request has used. Returns how to stop watching. */
+  onRevoked(end: (refusal: RequestError) => void): () => void {
+    const { reviews } = this.#gate;
+    const review = (): void => {
+      try {
+        // A refusal would claim that the write has no effect.
+        if (this.#isWriting) return;
+        this.authenticate();
+        for (const target of this.#reads) this.#require("read", target);
+      } catch (error) {
+        reviews.delete(review);
+        end(error as RequestError);
+      }
+    };
+    reviews.add(review);
+    return () => void reviews.delete(review);
+  }
+
+  /** Refuses the request: the token "may not `what`". */
+  forbid(what: string, why: string, step: AuditedStep): never {
+    const who = this.#name === null ? "an HTTP client" : `token ${this.#name}`;
+    // Consul's clients look for the first two words.
+    return this.#refuse(new RequestError(`Permission denied: ${who} may not ${what}; ${why}`, 403), [step]);
+  }
+
+  /** A custom state machine may read or change anything, whichever key a request names. */
+  get #isOpaque(): boolean {
+    return isCustomized(this.#gate.store.node.state.machine);
+  }
+
+  #require(right: Right, { key, prefix }: Target): void {
+    const target = prefix ? { key, prefix } : { key };
+    if (this.may(right, target)) return;
+    const why = this.#isOpaque
+      ? "with a custom state machine, a token needs the right on every key"
+      : describeRights(this.authenticate());
+    this.forbid(`${right} ${describeTarget(target)}`, why, { op: right, ...target });
+  }
+
+  #requireKeys(steps: readonly Step[]): void {
+    this.cluster();
+    for (const step of steps) {
+      // A check without conditions is only a placeholder.
+      if (!("key" in step) || (step.op === "check" && step.key === "" && Object.keys(step).length === 2)) continue;
+      if (step.op === "check") this.#require("read", step);
+      else this.expectWrite(step);
+    }
+    this.expectWrite();
+  }
+
+  /** A lease that does not exist passes: its step fails by itself, and a repeated write must get its first outcome. */
+  async #requireLeases(steps: readonly Step[]): Promise<void> {
+    const granted = new Set<string>();
+    const uses: (readonly [id: string, use: LeaseUse, step: Step])[] = [];
+    for (const step of steps) {
+      if (!("lease" in step) || step.lease === undefined || granted.has(step.lease)) continue;
+      // The transaction fails at the grant if the ID is taken.
+      if (step.op === "grant") granted.add(step.lease);
+      else uses.push([step.lease, step.op === "set" ? "attach keys to" : step.op === "renew" ? "renew" : "end", step]);
+    }
+    const { client, node } = this.#gate.store;
+    const leases = new Map<string, KeyLease | undefined>();
+    const untilMs = performance.now() + TIMEOUT_MS;
+    for (const [id, use, step] of uses) {
+      let lease = leases.get(id) ?? node.state.store?.lease(id);
+      // This node may not have learned of the grant yet.
+      if (lease === undefined && !leases.has(id)) {
+        const timeoutMs = Math.ceil(untilMs - performance.now());
+        const found = timeoutMs > 0 ? await client.kv.leases({ lease: id, timeoutMs }) : null;
+        if (found?.outcome !== "value") {
+          const why = found?.reason ?? "the transaction names too many leases that have ended";
+          throw new RequestError(`this node cannot tell who owns lease ${id}: ${why}`, 503, TRY_AGAIN);
+        }
+        leases.set(id, lease = found.leases[0]);
+      }
+      if (lease === undefined || this.#mayUse(this.authenticate(), use, lease)) continue;
+      this.forbid(`${use} lease ${id}`, "it has not granted that lease", audited(step));
+    }
+  }
+
+  #mayUse(token: Token, use: LeaseUse, lease: KeyLease): boolean {
+    const keys = this.#gate.store.node.state.store?.contents.keysByLease.get(lease.id) ?? NO_KEYS;
+    return mayUseLease(token, use, lease, keys);
+  }
+
+  #refuse(refusal: RequestError, steps: readonly AuditedStep[] = []): never {
+    this.#log(refusal.status === 401 ? "unauthorized" : "forbidden", steps);
+    throw this.#refusal = refusal;
+  }
+
+  #log(outcome: AuditRecord["outcome"], steps: readonly AuditedStep[], revision: number | null = null): void {
+    const { from, path } = this.#caller;
+    this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps });
+  }
+}
+
+function withOwner(name: string, step: Step): Step {
+  if (step.op !== "grant") return step;
+  const note = noteWithOwner(name, step.note);
+  if (note.length <= MAX_NOTE_UNITS) return { ...step, note };
+  const room = MAX_NOTE_UNITS - noteWithOwner(name).length;
+  throw new RequestError(`the note of a lease also records its token: shorten it to ${room} characters`);
+}

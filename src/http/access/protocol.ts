@@ -1,0 +1,83 @@
+// Applies a caller's rights to the requests and responses of the client protocol.
+import type { ClientRequest, ClientResponse, LeasesRequest, ProposeRequest } from "../../protocol/requests.ts";
+import type { SessionTag } from "../../state/entry.ts";
+import type { Step } from "../../state/store/steps.ts";
+import type { StoreOptions } from "../store.ts";
+import type { Access } from "./access.ts";
+import { splitNote } from "./lease_owner.ts";
+import { shownLeasePage, shownStatus } from "./redaction.ts";
+import { EVERY_KEY } from "./rights.ts";
+
+/** Resolves with `null` if the node does not answer. It may be called again once it has resolved. */
+export type Send = (store: StoreOptions, request: ClientRequest) => Promise<ClientResponse | null>;
+
+const NEEDS_SECRET = "run this with the cluster's configuration and secret";
+
+/** Passes a valid request on. If it throws a `RequestError`, this copy of an update has not been sent. */
+export async function relay(access: Access, request: ClientRequest, send: Send): Promise<ClientResponse | null> {
+  switch (request.operation) {
+    case "open":
+      // It changes nothing. The update is what gets refused and logged, with its key.
+      return await send(access.cluster(), request);
+    case "propose":
+      return await propose(access, request, send);
+    case "get":
+      return await send(access.read({ key: request.key ?? "" }), request);
+    case "list":
+    case "watch":
+    case "changes":
+      return await send(access.read({ key: request.key ?? "", prefix: request.prefix ?? false }), request);
+    case "leases":
+      return await leases(access, request, send);
+    case "status": {
+      if (request.tcp) return access.forbid("test connections", NEEDS_SECRET, { op: "status" });
+      const response = await send(access.cluster(), request);
+      return response?.result === "status" ? shownStatus(access, response) : response;
+    }
+    case "explain":
+      return await send(access.read(EVERY_KEY), request);
+    default:
+      access.cluster();
+      return access.forbid("administer the cluster", NEEDS_SECRET, { op: request.operation });
+  }
+}
+
+async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
+  const { steps: given, quota, session: tag, ...command } = request.update;
+  const { name } = access.authenticate();
+  if (quota !== undefined) access.forbid("set the quota", NEEDS_SECRET, { op: "quota" });
+  const { key = "", value } = command;
+  const plain: Step = value === null ? { op: "delete", key } : { op: "set", key, value };
+  const session = await sessionOf(name, tag);
+  const { response } = await access.write(given ?? [plain], async (store, steps) => {
+    const update = given ? { value: null, steps, session } : { ...command, session };
+    const response = await send(store, { ...request, update });
+    if (response?.result === "proposed") return { ...response, response };
+    // Another node may still choose an update that this one has redirected.
+    return { outcome: response?.result === "refused" ? "not_chosen" as const : "unknown" as const, response };
+  });
+  return response;
+}
+
+/** Whoever could name another client's session would get its last result, and could have its next update skipped. */
+async function sessionOf(name: string | null, [openedAt, id, sequence]: SessionTag): Promise<SessionTag> {
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify([name, id])));
+  return [openedAt, new Uint8Array(digest, 0, 12).toBase64({ alphabet: "base64url" }), sequence];
+}
+
+async function leases(access: Access, request: LeasesRequest, send: Send): Promise<ClientResponse | null> {
+  const response = await shownLeasePage(
+    access.viewer(),
+    request,
+    (page) => send(access.cluster(), { ...request, ...page }),
+  );
+  if (response?.result !== "leases") return response;
+  const { name } = access.authenticate();
+  // A client gets back the note that it gave.
+  const leases = response.leases.map((lease) => {
+    const { note: stored, ...rest } = lease;
+    const { owner, note } = splitNote(stored);
+    return owner === null || owner !== name ? lease : { ...rest, ...(note !== "" && { note }) };
+  });
+  return { ...response, leases };
+}

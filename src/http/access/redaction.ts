@@ -1,0 +1,33 @@
+// Leaves out of answers what their caller may not read.
+import type { StatusResult } from "../../protocol/requests.ts";
+import type { Access, Leases, LeaseViewer } from "./access.ts";
+import { EVERY_KEY } from "./rights.ts";
+
+interface LeasePage {
+  readonly leases: Leases;
+  readonly more?: boolean;
+}
+
+/** The least number of leases to read at once while skipping those of other tokens. */
+const SCAN_LEASES = 1000;
+
+export function shownStatus<T extends StatusResult>(access: Access, status: T): T {
+  return access.may("read", EVERY_KEY) ? status : { ...status, value: null };
+}
+
+/** Reads on until the page has a lease or is the last, because the client continues after the last one that it got. */
+export async function shownLeasePage<T extends object | null>(
+  viewer: LeaseViewer,
+  page: { readonly limit?: number; readonly after?: string },
+  read: (page: { readonly limit?: number; readonly after?: string }) => Promise<T>,
+): Promise<T> {
+  const { limit = Infinity } = page;
+  for (let found = await read(page);; found = await read(page)) {
+    if (found === null || !("leases" in found)) return found;
+    const { leases, more } = found as LeasePage;
+    const shown = viewer.shown(leases);
+    if (shown.length > limit) return { ...found, leases: shown.slice(0, limit), more: true };
+    if (shown.length > 0 || !more) return { ...found, leases: shown };
+    page = { after: leases.at(-1)!.id, limit: Math.max(page.limit ?? 0, SCAN_LEASES) };
+  }
+}

@@ -1,0 +1,32 @@
+// Events for a reader who may not read every key. Fields are listed one by one, so that a new one stays hidden.
+
+type Fields = Readonly<Record<string, unknown>>;
+
+const SHOWN: ReadonlySet<string> = new Set([
+  ...["nodes", "master", "master_uid", "lease_remaining_ms", "for_ms", "change", "address", "state_path", "counts"],
+  ...["instance_number", "node_instance_number", "promised_id", "accepted_id", "save_ms", "from", "to"],
+  ...["keys", "bytes", "total_keys", "total_bytes", "instances_behind"],
+]);
+const SHOWN_OF_MESSAGE: readonly string[] = [
+  ...["type", "operation", "result", "outcome", "node"],
+  ...["instanceNumber", "proposalId", "promisedId", "acceptedId"],
+];
+/** Their texts are diagnostics, like those of `/healthz`. */
+const WITHOUT_DATA: readonly string[] = ["cluster", "notice", "trouble", "retired"];
+const HIDDEN = "(hidden: needs a token that reads every key)";
+/** Fields that were never `null` keep their type. */
+const PLACEHOLDERS: Fields = { text: HIDDEN, description: HIDDEN, entry: {}, no_effect: [] };
+
+export function withoutValues(event: string, fields: Fields): Fields {
+  if (WITHOUT_DATA.includes(event)) return fields;
+  const shown = Object.entries(fields).map(([name, field]) => {
+    if (name === "message") return [name, outlineOf(field as Fields)];
+    return [name, SHOWN.has(name) ? field : PLACEHOLDERS[name] ?? null];
+  });
+  return { ...Object.fromEntries(shown), redacted: true };
+}
+
+function outlineOf(message: Fields): Fields {
+  const outline = Object.fromEntries(SHOWN_OF_MESSAGE.map((name) => [name, message[name]]));
+  return message.type === "accept" ? { ...outline, value: {} } : outline;
+}

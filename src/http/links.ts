@@ -1,0 +1,10 @@
+// Links that survive a proxy which serves the node under a path of its own.
+
+/** Rewrites the paths in `Link` and `Location` as references relative to the request's (RFC 3986, section 5.2). */
+export function makeLinksRelative({ headers }: Response, requestPath: string): void {
+  const root = "../".repeat(Math.max(requestPath.split("/").length - 2, 0)) || "./";
+  for (const name of ["link", "location"]) {
+    const link = headers.get(name);
+    if (link !== null) headers.set(name, link.replace(/^(<?)\//, `$1${root}`));
+  }
+}

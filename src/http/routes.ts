@@ -1,0 +1,79 @@
+// The table of the native routes.
+import type { Access } from "./access/access.ts";
+import { changesRoute } from "./changes_route.ts";
+import type { Monitoring } from "./monitoring.ts";
+import type { RequestTarget } from "./request_target.ts";
+import { json } from "./responses.ts";
+import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
+import type { ValueService } from "./value_service.ts";
+
+/** The handlers that keep state between requests. */
+export interface Handlers {
+  readonly values: ValueService;
+  readonly monitoring: Monitoring;
+  readonly stopping: AbortSignal;
+}
+
+export interface RouteEntry {
+  /**
+   * Relaxes what is checked before the route runs, which by default is `Access.cluster`. A `monitor` route is served
+   * even where values are not. A `public` one needs no token, and a `probe` is served at the metrics address too.
+   */
+  readonly audience?: "monitor" | "public" | "probe";
+  /** Whether it takes only GET and HEAD. */
+  readonly isReadOnly?: boolean;
+  readonly answer: (
+    access: Access,
+    request: Request,
+    url: RequestTarget,
+    handlers: Handlers,
+  ) => Response | Promise<Response>;
+}
+
+const values: RouteEntry = {
+  answer: (access, request, url, { values }) =>
+    url.pathname === "/values" && url.searchParams.has("prefix")
+      ? prefixRoute(access, request, url)
+      : values.answer(request, url, access),
+};
+
+function readOnly(
+  audience: NonNullable<RouteEntry["audience"]>,
+  answer: (handlers: Handlers, access: Access, request: Request) => Response | Promise<Response>,
+): RouteEntry {
+  return { audience, isReadOnly: true, answer: (access, request, _, handlers) => answer(handlers, access, request) };
+}
+
+function ownRights(access: Access): Response {
+  const { name, read, write } = access.authenticate();
+  return json(200, { name, read, write });
+}
+
+/** A path with a final slash stands for everything below it. */
+export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
+  ["/value", values],
+  ["/value/", values],
+  ["/values", values],
+  ["/values/", values],
+  ["/changes", { answer: changesRoute }],
+  ["/txn", { answer: transactionRoute }],
+  ["/leases", { answer: leaseRoute }],
+  ["/leases/", { answer: leaseRoute }],
+  ["/token", { isReadOnly: true, answer: ownRights }],
+  ["/metrics", readOnly("probe", ({ monitoring }, _, { headers }) => monitoring.metrics(headers))],
+  ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],
+  ["/livez", readOnly("probe", ({ monitoring }) => monitoring.health.livez())],
+  ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.health.readyz(stopping.aborted))],
+  ["/status", readOnly("monitor", ({ monitoring }, access) => monitoring.status(access))],
+  ["/events", readOnly("monitor", ({ monitoring }, access, { method }) => monitoring.events(access, method))],
+]);
+
+export function routeOf(pathname: string): RouteEntry | undefined {
+  return ROUTES.get(pathname.slice(0, pathname.indexOf("/", 1) + 1 || undefined));
+}
+
+/** Lists the paths for an error message. */
+export function pathsFor(onlyProbes: boolean): string {
+  return [...ROUTES].filter(([, { audience }]) => !onlyProbes || audience === "probe")
+    .map(([path]) => path === "/values/" ? "/values/NAME" : path).filter((path) => !path.endsWith("/")).join(", ");
+}

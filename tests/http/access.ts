@@ -1,0 +1,35 @@
+import { Access } from "../../src/http/access/access.ts";
+import { Gate } from "../../src/http/access/gate.ts";
+import type { StoreOptions } from "../../src/http/store.ts";
+import type { Token, TokenSource } from "../../src/security/token.ts";
+
+/** For a test that calls a route directly. */
+export function fullAccess(store: StoreOptions): Access {
+  const gate = new Gate(store, { isLocal: true, isEncrypted: false, mayWrite: true });
+  return new Access(gate, { secret: null, from: null, path: "", mayBeStale: false });
+}
+
+/** Tokens by their secrets, which are also their default names. */
+export class TestTokens implements TokenSource {
+  #listeners: (() => void)[] = [];
+
+  constructor(private tokens: Record<string, Partial<Token>>) {}
+
+  /** Like `--http-token`. */
+  static only(secret: string) {
+    return new TestTokens({ [secret]: { name: null, write: [""] } });
+  }
+
+  find(secret: string) {
+    return Object.hasOwn(this.tokens, secret) ? { name: secret, read: [], write: [], ...this.tokens[secret] } : null;
+  }
+
+  onChange(listener: () => void) {
+    this.#listeners.push(listener);
+  }
+
+  replace(tokens: Record<string, Partial<Token>>) {
+    this.tokens = tokens;
+    for (const listener of this.#listeners) listener();
+  }
+}
