@@ -11,6 +11,7 @@ export function fullAccess(store: StoreOptions): Access {
 
 /** Tokens by their secrets, which are also their default names. */
 export class TestTokens implements TokenSource {
+  lookups = 0;
   #listeners: (() => void)[] = [];
 
   constructor(private tokens: Record<string, Partial<Token>>) {}
@@ -21,6 +22,7 @@ export class TestTokens implements TokenSource {
   }
 
   find(secret: string) {
+    this.lookups++;
     return Object.hasOwn(this.tokens, secret) ? { name: secret, read: [], write: [], ...this.tokens[secret] } : null;
   }
 

@@ -14,6 +14,8 @@ import { TestTokens } from "./access.ts";
 interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {
   readonly host?: string;
   readonly token?: string;
+  /** Whether `/events` gets more than its first state. */
+  readonly hasEvents?: boolean;
 }
 
 /** What the routes need, for a virtual node and a fake client. Only the test calls `quorum.check`. */
@@ -44,8 +46,16 @@ export class HttpCluster implements AsyncDisposable {
     const cluster = new HttpCluster();
     const { servers } = cluster;
     const names = Object.keys(servers.nodes);
+    const feeds = new Map(names.map((name) => [name, new EventFeed(name)]));
     await Promise.all(
-      names.map((name) => servers.start(name, { master, config, ...(createMachine && { createMachine }) })),
+      names.map((name) =>
+        servers.start(name, {
+          master,
+          config,
+          log: more.hasEvents ? feeds.get(name) : undefined,
+          ...(createMachine && { createMachine }),
+        })
+      ),
     );
     await servers.admitted(...names);
     const configuration = parseConfiguration(
@@ -53,7 +63,7 @@ export class HttpCluster implements AsyncDisposable {
       "test.json",
     );
     for (const name of names) {
-      const [observed, feed, address] = [servers.running.get(name)!, new EventFeed(name), { host, port: 0 }];
+      const [observed, feed, address] = [servers.running.get(name)!, feeds.get(name)!, { host, port: 0 }];
       const own = { address, name, configuration, observed, feed, mayWrite, adapter: CONSUL_API };
       cluster.#services.set(name, await HttpService.start({ ...own, clocks: STOPPED_CLOCKS, ...more }));
     }
@@ -62,6 +72,10 @@ export class HttpCluster implements AsyncDisposable {
 
   url(path: string, name = "A"): string {
     return this.#services.get(name)!.url.replace("0.0.0.0", "127.0.0.1") + path;
+  }
+
+  get metricsUrl(): string {
+    return this.#services.get("A")!.metricsUrl;
   }
 
   /** The base URLs of A, B and C. */
@@ -79,8 +93,12 @@ export class HttpCluster implements AsyncDisposable {
     return [response.status, response.headers.get("etag"), await response.text()];
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async closeServices(): Promise<void> {
     await Promise.all([...this.#services.values()].map((service) => service.close()));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.closeServices();
     await this.servers[Symbol.asyncDispose]();
   }
 }

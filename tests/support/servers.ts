@@ -14,6 +14,8 @@ import type { Nodes } from "./cluster.ts";
 import { HANG_MS } from "./until.ts";
 
 export interface StartOptions {
+  /** Also receives the events and messages. */
+  readonly log?: ServerOptions["log"] | undefined;
   readonly join?: boolean;
   readonly master?: boolean;
   /** Replaces the file system. */
@@ -57,7 +59,7 @@ export class Servers implements AsyncDisposable {
 
   async start(
     name: string,
-    { join = false, master = false, machine, createMachine, nodeClass, config = {} }: StartOptions = {},
+    { join = false, master = false, machine, createMachine, nodeClass, log, config = {} }: StartOptions = {},
   ): Promise<Server> {
     const nodes = { ...this.nodes, ...(name in this.nodes ? {} : this.other) };
     const configuration = parseConfiguration(JSON.stringify({ cluster: this.cluster, nodes, ...config }), "test.json");
@@ -69,10 +71,11 @@ export class Servers implements AsyncDisposable {
         ...(nodeClass && { nodeClass }),
       },
       log: {
-        showsMessages: false,
-        sent: () => {},
-        received: () => {},
+        showsMessages: log !== undefined,
+        sent: (to, message) => log?.sent(to, message),
+        received: (from, message) => log?.received(from, message),
         event: (event) => {
+          log?.event(event);
           this.events.push([name, event]);
           for (const check of [...this.#listeners]) check();
         },
