@@ -13,7 +13,7 @@ import { ComposedCalls } from "./composed.ts";
 import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./deprecated.ts";
 import type { Question } from "./exchange.ts";
 import type { Verdict } from "./failover.ts";
-import { type ChangesOptions, type ChangesOutcome, judgeChanges } from "./kv/changes.ts";
+import { changesJudge, type ChangesOptions, type ChangesOutcome } from "./kv/changes.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
 import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
@@ -268,9 +268,9 @@ export class PaxosClient extends ComposedCalls {
   async changes({ key, prefix, after, waits = false, ...options }: ChangesOptions): Promise<ChangesOutcome> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
     const request = { operation: "changes", key, prefix, after, timeoutMs: waits ? Math.ceil(timeoutMs) : 0 } as const;
-    if (!waits) return await this.#read(request, options, judgeChanges);
+    if (!waits) return await this.#read(request, options, changesJudge());
     const nodes = await this.#router.candidates(node);
-    const found = await this.#router.ask(nodes, request, performance.now() + timeoutMs, judgeChanges, signal);
+    const found = await this.#router.ask(nodes, request, performance.now() + timeoutMs, changesJudge(), signal);
     return found?.value ?? { outcome: "unknown", reason: "nothing has changed, or no node has answered" };
   }
 

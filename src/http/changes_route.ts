@@ -1,5 +1,5 @@
 // `/changes`: a long poll for the changes of a key or prefix above a revision.
-import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "../client/kv/changes.ts";
+import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, oldestRevision, updatesOf } from "../client/kv/changes.ts";
 import type { ChangesResult } from "../protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { revisionAt } from "../state/store/steps.ts";
@@ -34,7 +34,7 @@ export const changesRoute: Route = async (access, { method, signal }, { searchPa
     }
     const last = revisionAt(found.nodeInstanceNumber) - 1;
     if (after === null) return json(200, { revision: last, changes: [] });
-    if (after > last) return gapResponse(after, notReached(last));
+    if (after > last) return gapResponse(after, notReached(last), await oldestRevision(client, { key, prefix }));
   }
 
   const readId = JSON.stringify(["changes", key, prefix, after]);
@@ -70,7 +70,7 @@ export const changesRoute: Route = async (access, { method, signal }, { searchPa
   if (polled === "timeout" && (signal.aborted || stopping.aborted)) return json(200, { revision: after, changes: [] });
   // The revision of a quiet key must move on too, or it would fall out of the history.
   const found = polled === "timeout" ? await polls.read(readId, read) : polled;
-  if (found.outcome === "gap") return gapResponse(after, NO_HISTORY);
+  if (found.outcome === "gap") return gapResponse(after, NO_HISTORY, found.oldest);
   if (found.outcome !== "value") return readFailureResponse(found);
   // Without a store this node cannot wait, and an empty answer would make the client ask again at once.
   if (found.isEmpty && node.state.store === null) return notJoined(node.name);
@@ -82,6 +82,7 @@ function notJoined(name: string): Response {
   return readFailureResponse({ outcome: "refused", reason, cause: "busy" });
 }
 
-function gapResponse(after: number, why: string): Response {
-  return json(410, { outcome: "gap", reason: gapText(after, why, "Ask without ?after, and list the keys again") });
+function gapResponse(after: number, why: string, oldest: number | null): Response {
+  const reason = gapText(after, why, oldest, "Ask without ?after, and list the keys again");
+  return json(410, { outcome: "gap", reason, oldest });
 }

@@ -1,6 +1,7 @@
 // The JSON output of the key-value store, shared by the HTTP API and `paxos kv --json`.
 import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../client/client.ts";
 import { toBase64 } from "../client/kv/encoding.ts";
+import type { KeyHistory } from "../client/kv/history.ts";
 import type { KeyAttributes } from "../state/store/steps.ts";
 import { splitNote } from "./access/lease_owner.ts";
 
@@ -28,6 +29,10 @@ export function entryToJson(entry: KvEntry): Record<string, unknown> {
 
 export function updateToJson({ revision, written, deleted }: KvUpdate): Record<string, unknown> {
   return { revision, written: written.map(entryToJson), deleted };
+}
+
+export function historyToJson({ key, since, more, versions }: KeyHistory): Record<string, unknown> {
+  return { key, since, more, versions: versions.map((one) => "deleted" in one ? one : entryToJson(one)) };
 }
 
 export function leaseToJson(lease: KeyLease & KeyLeaseDetails): Record<string, unknown> {

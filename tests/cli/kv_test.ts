@@ -57,6 +57,8 @@ systemTest("kv refuses bad arguments before it contacts a node", async () => {
     "txn",
     "import",
     "export",
+    "history",
+    "rollback",
   ]);
 });
 
@@ -127,7 +129,7 @@ longTest("the kv commands work while the first node is down", async (t) => {
     const { printed } = await paxos(["kv", "watch", "g", "--from", `${revisions[0]}`], terminal);
     assertEquals(printed, ["put g 2", `rev ${revisions[1]}`, "put g 3", `rev ${revisions[2]}`]);
     const { code, noted } = await run("kv watch g --from 1");
-    assertMatch(`${code} ${noted}`, /^4 The changes after revision 1 are not available/);
+    assertMatch(`${code} ${noted}`, /^4 The changes after revision 1 are not available.* read after revision \d+\./);
   });
 
   await t.step("watch runs its command only for a different value, and exits with the command's code", async () => {

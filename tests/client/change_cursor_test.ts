@@ -45,7 +45,10 @@ Deno.test("a cursor stops at exactly the revision, and later asks again for what
 });
 
 Deno.test("a cursor reports a gap, a refusal or silence at once, and can continue on another node", async () => {
-  const stops = [{ kind: "gap" }, { kind: "refused", reason: "no" }, { kind: "stalled", failure: SILENCE }] as const;
+  const stops = [{ kind: "gap", oldest: 0 }, { kind: "refused", reason: "no" }, {
+    kind: "stalled",
+    failure: SILENCE,
+  }] as const;
   for (const [index, answer] of [GAP, REFUSED, SILENCE].entries()) {
     using c = setUp(writes(1), answer, writes(2));
     assertEquals(await c.advanceTo(2, { node: "A", retryMs: 1000 }), stops[index]);

@@ -77,6 +77,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
       entryToJson(entryOf(["k", "/w==", 1, 0, 1, { binary: true }])),
       await ask("kv", "list", "--limit", "1"),
       await ask("kv", "watch", "k"),
+      await ask("kv", "history", "k"),
       await ask("kv", "txn", steps),
     ],
     lease: [await ask("lease", "grant", "1h"), await ask("lease", "list"), await ask("lease", "revoke", "l")],

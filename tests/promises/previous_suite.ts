@@ -72,6 +72,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test: "a cluster without transactions is backed up and restored with single reads and writes",
       reason: "two of three new nodes have transactions",
     },
+    {
+      file: "tests/cli/kv_test.ts",
+      test: "kv refuses bad arguments before it contacts a node",
+      reason: "completion also offers kv history and kv rollback; today's suite has the same test",
+    },
     ...[
       "ambiguous keys and values are listed as JSON strings",
       "a binary value is listed with its size, on a terminal also with a digest, and unlike any text",

@@ -11,6 +11,8 @@ const subcommands: Readonly<Record<string, Loader>> = {
   txn: () => import("./txn.ts").then(({ txn }) => txn),
   import: () => import("./import.ts").then(({ kvImport }) => kvImport),
   export: () => import("./export.ts").then(({ kvExport }) => kvExport),
+  history: () => import("./history.ts").then(({ history }) => history),
+  rollback: () => import("./rollback.ts").then(({ rollback }) => rollback),
 };
 
 export const kv: Command = {

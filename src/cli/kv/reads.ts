@@ -8,6 +8,7 @@ import { hintPrefix } from "../shared/hints.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { checkKey, COMMON, LOCAL } from "./shared.ts";
+import { checkRevision, readVersion } from "./versions.ts";
 
 export const get: Command = command({
   name: "kv get",
@@ -15,16 +16,22 @@ export const get: Command = command({
   parameters: ["KEY"],
   options: {
     raw: "print the exact value, even on a terminal, and no newline; a binary value never gets one",
+    "revision N": "print the value that this revision wrote, from `paxos kv history`",
     ...LOCAL,
     ...COMMON,
   },
   examples: { "paxos kv get flags/dark --json": "with its revision" },
 }, (given, terminal) => {
   const key = checkKey(given.KEY);
+  const revision = given.revision === undefined ? null : checkRevision("--revision", given.revision);
+  if (revision !== null && given.local) throw new UsageError("use only one of --revision and --local");
   const options = { local: given.local, timeoutMs: timeoutMs(given.timeout) };
   return withClient(terminal, given.config, async (client, configuration) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
-    const found = await explainWait(client, configuration, terminal, client.kv.get(key, options));
+    const read = revision === null
+      ? client.kv.get(key, options)
+      : readVersion(client, key, revision, options.timeoutMs);
+    const found = await explainWait<Awaited<typeof read>>(client, configuration, terminal, read);
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entry } = found;
     if (entry === null) {

@@ -13,6 +13,8 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   txn: ["txn", "transaction"],
   "import FILE": ["import", "load"],
   "export [PREFIX]": ["export", "dump"],
+  "history KEY": ["history", "versions"],
+  "rollback KEY REVISION": ["rollback", "revert", "undo", "undelete"],
 };
 
 /** Returns the `paxos kv` command that does what this word does elsewhere. */

@@ -7,10 +7,14 @@ const DIGEST_DIGITS = 16;
 const BINARY = /^\(\d+ bytes\)( sha256:[0-9a-f]+)?$/;
 const ESCAPE = /\\(?:[bfnrt]|u[0-9a-f]{4})/g;
 
+export function entryLine(entry: Pick<KvEntry, "key" | "text" | "bytes">, isTerminal: boolean): string {
+  return `${keyField(entry.key, isTerminal)} ${valueField(entry, isTerminal)}`;
+}
+
 /** Only a terminal gets the digest of a binary value, because scripts expect its size alone. */
-export function entryLine({ key, text, bytes }: Pick<KvEntry, "key" | "text" | "bytes">, isTerminal: boolean): string {
-  if (text !== null) return `${keyField(key, isTerminal)} ${field(text, isTerminal, (text) => BINARY.test(text))}`;
-  return `${keyField(key, isTerminal)} (${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
+export function valueField({ text, bytes }: Pick<KvEntry, "text" | "bytes">, isTerminal: boolean): string {
+  if (text !== null) return field(text, isTerminal, (text) => BINARY.test(text));
+  return `(${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
 }
 
 /** Formats a key that a space may follow. */

@@ -20,7 +20,7 @@ export interface ChangeSource {
 
 /** Why asking again would not help. After a gap or a replaced cluster, the caller needs a new listing. */
 export type Stop =
-  | { readonly kind: "gap" }
+  | { readonly kind: "gap"; readonly oldest: number }
   | { readonly kind: "replaced" }
   | { readonly kind: "refused"; readonly reason: string };
 /** The nodes are busy or silent. */
@@ -98,7 +98,7 @@ export class ChangeCursor {
     if (this.isReplaced()) return { kind: "replaced" };
     const found = await this.source.changes({ ...call, ...this.target, after: this.position });
     if (this.isReplaced()) return { kind: "replaced" };
-    if (found.outcome === "gap") return { kind: "gap" };
+    if (found.outcome === "gap") return { kind: "gap", oldest: found.oldest };
     if (found.outcome === "refused" && found.cause !== "busy") return { kind: "refused", reason: found.reason };
     if (found.outcome !== "value") return { kind: "stalled", failure: found };
     [this.position, this.hasMore] = [found.through, found.more ?? false];

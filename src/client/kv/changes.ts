@@ -30,12 +30,27 @@ export type ChangesOutcome =
   | Omit<GapResult, "result"> & { readonly outcome: "gap" }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
-/** A gap is inconclusive, because another node may have a longer history. */
-export function judgeChanges(response: ClientResponse): Verdict<ChangesOutcome> {
-  if (response.result === "gap") return { kind: "inconclusive", value: { outcome: "gap", oldest: response.oldest } };
-  if (response.result !== "changes") return refusedRead(response);
-  const { changes, through, more } = response;
-  return { kind: "final", value: { outcome: "value", changes, through, ...(more && { more }) } };
+/** Returns a judge for one call. Another node may have a longer history, so a gap is inconclusive, and names the longest. */
+export function changesJudge(): (response: ClientResponse) => Verdict<ChangesOutcome> {
+  const gap = { outcome: "gap" as const, oldest: Infinity };
+  return (response) => {
+    if (response.result === "gap") {
+      gap.oldest = Math.min(gap.oldest, response.oldest);
+      return { kind: "inconclusive", value: gap };
+    }
+    if (response.result !== "changes") return refusedRead(response);
+    const { changes, through, more } = response;
+    return { kind: "final", value: { outcome: "value", changes, through, ...(more && { more }) } };
+  };
+}
+
+/** Returns the lowest revision after which changes can be read; `null` if no node says. */
+export async function oldestRevision(
+  source: { changes(options: ChangesOptions): Promise<ChangesOutcome> },
+  options: Omit<ChangesOptions, "after" | "waits">,
+): Promise<number | null> {
+  const found = await source.changes({ ...options, after: 0 });
+  return found.outcome === "gap" ? found.oldest : found.outcome === "value" ? 0 : null;
 }
 
 /** Groups changes by their revision. */
@@ -52,12 +67,14 @@ export function updatesOf(changes: readonly KeyChange[]): KvUpdate[] {
   });
 }
 
+export const REPLACED = "the cluster was recovered or re-created";
 export const NO_HISTORY = "the history no longer reaches back that far, or the cluster has been recovered since";
 
 export function notReached(last: number): string {
   return `this cluster has only reached revision ${last}, so it may have been re-created`;
 }
 
-export function gapText(after: number, why: string, advice = "Watch from revision 0 to get the current keys"): string {
-  return `The changes after revision ${after} are not available: ${why}. ${advice}.`;
+export function gapText(after: number, why: string, oldest: number | null, advice: string): string {
+  const start = oldest === null ? "" : ` The history can be read after revision ${oldest}.`;
+  return `The changes after revision ${after} are not available: ${why}.${start} ${advice}.`;
 }

@@ -7,7 +7,7 @@ import { type ReadFailure, WatchGapError, WatchRefusedError } from "../outcomes.
 import { pause } from "../call_timers.ts";
 import { WATCH_MS } from "../watching.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
-import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, updatesOf } from "./changes.ts";
+import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";
 import type { Lists } from "./lists.ts";
 import { difference, Mirror } from "./mirror.ts";
@@ -48,7 +48,7 @@ export class KvWatch {
         const reason = `that needs protocol version ${CHANGES_VERSION}: upgrade all members, and see paxos status`;
         throw new WatchRefusedError(`The keys cannot be watched from a revision: ${reason}.`);
       }
-      if (from > last) throw new WatchGapError(gapText(from, notReached(last)));
+      if (from > last) throw await this.#gapError(from, notReached(last));
       this.#cursor.position = from;
       if (from === 0) yield { written: (await this.#list()).view()(), deleted: [], revision: this.#cursor.position };
       while (true) {
@@ -201,13 +201,17 @@ export class KvWatch {
     this.#checkOpen();
     const found = await this.#cursor.next(this.#call, waits ? WATCH_MS : 0);
     if (found.kind === "refused") throw new ChangesRefusedError(`The changes cannot be read: ${found.reason}.`);
-    if (found.kind !== "changes") {
-      const why = found.kind === "gap" ? NO_HISTORY : "the cluster was recovered or re-created";
-      throw new WatchGapError(gapText(this.#cursor.position, why));
-    }
+    if (found.kind === "gap") throw await this.#gapError(this.#cursor.position, NO_HISTORY, found.oldest);
+    if (found.kind === "replaced") throw await this.#gapError(this.#cursor.position, REPLACED);
     const updates = updatesOf(found.changes);
     this.#revision = Math.max(this.#revision, updates.at(-1)?.revision ?? 0);
     return updates;
+  }
+
+  async #gapError(after: number, why: string, oldest: number | null = null): Promise<WatchGapError> {
+    oldest ??= await oldestRevision(this.transport, { ...this.#call, key: this.key, prefix: this.#prefix });
+    this.#checkOpen();
+    return new WatchGapError(gapText(after, why, oldest, "Watch from revision 0 to get the current keys"));
   }
 
   #checkOpen(): void {

@@ -1,0 +1,54 @@
+import { DEFAULT_VERSIONS, readHistory, type Version } from "../../client/kv/history.ts";
+import { historyToJson } from "../../http/store_json.ts";
+import { integerInRange } from "../shared/arguments.ts";
+import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { explainWait } from "../shared/explain_wait.ts";
+import { hintPrefix } from "../shared/hints.ts";
+import { valueField } from "../shared/listing.ts";
+import { reportFailedRead } from "../shared/requests.ts";
+import { checkSmallStore } from "../shared/small_store.ts";
+import { checkKey, COMMON } from "./shared.ts";
+import { checkRevision } from "./versions.ts";
+
+export const history: Command = command({
+  name: "kv history",
+  summary: "list the earlier values of a key",
+  parameters: ["KEY"],
+  options: {
+    "limit N": `print at most this many versions (default: ${DEFAULT_VERSIONS}), and at most 5 MB`,
+    "before REVISION": "print only versions older than this",
+    ...COMMON,
+  },
+  help: [
+    "Prints `REVISION put VALUE` or `REVISION del`, newest first, and says how far back the history reaches. Exits with code 1 if it finds no version.",
+    "`paxos kv get --revision` prints one value exactly, and `paxos kv rollback` puts it back.",
+  ],
+  examples: { "paxos kv history flags/dark --limit 2": "the current value and the one before" },
+}, (given, terminal) => {
+  const key = checkKey(given.KEY);
+  const options = {
+    limit: given.limit === undefined ? DEFAULT_VERSIONS : integerInRange("--limit", given.limit, 1, 2 ** 52),
+    before: given.before === undefined ? Infinity : checkRevision("--before", given.before),
+    timeoutMs: timeoutMs(given.timeout),
+  };
+  const lineOf = (version: Version): string =>
+    `${version.revision} ${"deleted" in version ? "del" : `put ${valueField(version, terminal.isInteractive)}`}`;
+  return withClient(terminal, given.config, async (client, configuration) => {
+    await checkSmallStore(client, { key }, options.timeoutMs);
+    const found = await explainWait(client, configuration, terminal, readHistory(client, key, options));
+    if (found.outcome !== "value") return reportFailedRead(found, terminal);
+    const { versions, current, since, more } = found;
+    const lines = given.json ? [JSON.stringify(historyToJson(found))] : versions.map(lineOf);
+    if (!lines.every((line) => terminal.print(line))) return EXIT.unknown;
+    if (!given.json) {
+      if (current === null) terminal.note(escapeForTerminal(`there is no key ${key} now`));
+      if (versions.length === 0) hintPrefix("list", key, terminal);
+      if (more) terminal.note(`there are older versions: continue with --before ${versions.at(-1)!.revision}`);
+      const end = given.before !== undefined && since < options.before ? ` and before ${options.before}` : "";
+      terminal.note(`the history has every change after revision ${since}${end}; earlier ones may be missing`);
+    }
+    return versions.length > 0 ? EXIT.done : EXIT.no;
+  });
+});
