@@ -1,6 +1,7 @@
 // The table of the native routes.
 import type { Access } from "./access/access.ts";
 import { changesRoute } from "./changes_route.ts";
+import { historyRoute } from "./history_route.ts";
 import type { Monitoring } from "./monitoring.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { json } from "./responses.ts";
@@ -56,6 +57,7 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/values", values],
   ["/values/", values],
   ["/changes", { answer: changesRoute }],
+  ["/history", { isReadOnly: true, answer: historyRoute }],
   ["/txn", { answer: transactionRoute }],
   ["/leases", { answer: leaseRoute }],
   ["/leases/", { answer: leaseRoute }],

@@ -56,6 +56,10 @@ export const CASES: Record<string, Case[]> = {
     ["read all", "GET /changes?prefix=&after=1"],
     ...reads("GET /changes?key=KEY", "GET /changes?prefix=KEY"),
   ],
+  "/history": [["read app", "GET /history?key=app/a"], ["read all", `GET /history?key=${FOREIGN_KEY}`], [
+    "read all",
+    "GET /history?key=",
+  ]],
   "/txn": [
     ...around("write", (key) => ["POST /txn", [set("app/k"), set(key)]]),
     ...around("write", (key) => ["POST /txn", [{ op: "delete", key, prefix: true }]]),
