@@ -1,4 +1,5 @@
 import { ReadError } from "../../backup/store_contents.ts";
+import { electedToJson } from "../../jobs/elected.ts";
 import { TaskProgress } from "../backup/task_progress.ts";
 import { COMMON } from "../kv/shared.ts";
 import { duration } from "../shared/arguments.ts";
@@ -7,7 +8,7 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { reportFailedRead } from "../shared/requests.ts";
-import { electedToJson, tableOf } from "./format.ts";
+import { tableOf } from "./format.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
 
 const MAX_WAIT_SECONDS = 86_400;

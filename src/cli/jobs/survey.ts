@@ -3,29 +3,20 @@ import type { OnProgress } from "../../backup/item.ts";
 import { itemOf, orThrow, type PageOptions, readPage, type StoredItem } from "../../backup/store_contents.ts";
 import { pause } from "../../client/call_timers.ts";
 import type { CallOptions, PaxosClient } from "../../client/client.ts";
-import { type Claim, claimOf } from "../../client/leases/claim.ts";
-import { type JobRecord, parseRecord } from "../../jobs/record.ts";
+import { decode, type Elected } from "../../jobs/elected.ts";
 
 const POLL_MS = 500;
 const PARALLEL_READS = 64;
 
-/** The key of a job or service. */
-export interface Elected {
-  readonly item: StoredItem;
-  /** `null` for a service. */
-  readonly record: JobRecord | null;
-  readonly claim: Claim | undefined;
-  /** A key is `claimed` until a renewal shows that its holder is `running`, or the wait for one leaves it `silent`. */
-  readonly state: "idle" | "claimed" | "running" | "silent";
-}
+type Found = Elected<StoredItem>;
 
 /** Scans the values too, because jobs before release 0.4 have no flags. Throws a `ReadError`. */
 export async function findElected(
   client: PaxosClient,
   options: PageOptions,
   onProgress: OnProgress,
-): Promise<Elected[]> {
-  const found: Elected[] = [];
+): Promise<Found[]> {
+  const found: Found[] = [];
   let count = 0;
   for (let page = await readPage(client, options);; page = await readPage(client, options, page.items.at(-1)!.key)) {
     for (const item of page.items) {
@@ -40,14 +31,14 @@ export async function findElected(
 /** A key outlives a dead holder and has no timestamp, so only a renewal proves life. Throws a `ReadError`. */
 export async function awaitRenewals(
   client: PaxosClient,
-  found: readonly Elected[],
+  found: readonly Found[],
   waitMs: number,
   options: CallOptions,
   onProgress: OnProgress,
-): Promise<Elected[]> {
-  const all: (Elected | null)[] = [...found];
+): Promise<Found[]> {
+  const all: (Found | null)[] = [...found];
   const untilMs = performance.now() + waitMs;
-  const isDue = (elected?: Elected | null): boolean =>
+  const isDue = (elected?: Found | null): boolean =>
     elected?.state === "claimed" && !(elected.claim?.isLibrary && elected.claim.ttlMs / 3 >= waitMs);
   while (waitMs > 0) {
     const open = [...all.keys()].filter((index) => isDue(all[index]));
@@ -81,13 +72,4 @@ async function readAgain(
   // The cluster has no transactions. A job's renewals still change the age in its record.
   const { value } = orThrow(await client.get({ ...options, key }));
   return value === null ? null : { key, value };
-}
-
-/** `held` is the state if the key names a holder. Returns `null` for data. */
-function decode(item: StoredItem, held: Elected["state"]): Elected | null {
-  const [parsed, claim] = [parseRecord(item.value), claimOf(item.value, item)];
-  // A record of release 0.1 has no run, and cannot be told from data such as "failed 3 times".
-  const record = parsed?.run ? parsed : null;
-  if (record === null && (claim === undefined || claim.fingerprint !== undefined)) return null;
-  return { item, record, claim, state: record === null || record.state === "running" ? held : "idle" };
 }
