@@ -19,7 +19,12 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/cron_test.ts",
   ],
   "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts"],
-  "lab": ["tests/long/lab_page_test.ts", "tests/long/lab_live_test.ts", "tests/exercises/goals_test.ts"],
+  "lab": [
+    "tests/long/lab_page_test.ts",
+    "tests/long/lab_live_test.ts",
+    "tests/long/ui_test.ts",
+    "tests/exercises/goals_test.ts",
+  ],
 };
 
 /** The part with all other files, which runs for every change. */

@@ -122,7 +122,7 @@ function isInLongFolder(file: string): boolean {
 }
 
 function hasLongTests(file: string): boolean {
-  return isInLongFolder(file) || /\b(long|scaled|browser)Test\b/.test(Deno.readTextFileSync(file));
+  return isInLongFolder(file) || /\b(long|scaled|browser|chromium)Test\b/.test(Deno.readTextFileSync(file));
 }
 
 /** Returns the command that reruns one failed test. */

@@ -8,6 +8,8 @@ export const SAVE_BOUNDS_MS: readonly number[] = [0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 export class Counts {
   /** Instances that the node has learned individually. */
   learned = 0;
+  /** The updates of clients in those instances. */
+  updates = 0;
   /** How often the node has caught up from a snapshot. */
   snapshots = 0;
   /** Discarded messages, by reason. */
@@ -16,7 +18,10 @@ export class Counts {
   readonly saves: Histogram = new Histogram(SAVE_BOUNDS_MS);
 
   add(event: NodeEvent): void {
-    if (event.kind === "chosen") this.learned++;
+    if (event.kind === "chosen") {
+      this.learned++;
+      this.updates += event.entry.updates?.length ?? 0;
+    }
     if (event.kind === "caught_up") this.snapshots++;
     if (event.kind === "saved") this.saves.add(event.saveMs);
     if (event.kind !== "dropped") return;

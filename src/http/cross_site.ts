@@ -3,8 +3,9 @@
 /** Nearly all requests to one service name the same host, and checking it parses a URL. */
 const lastTrustedHost = new WeakMap<readonly string[], string>();
 
-/** Returns why the request is refused; `null` if it cannot come from a page of another site. */
-export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[], url = ""): string | null {
+/** Returns why the request is refused; `null` if no other site can misuse it. */
+export function crossSiteRefusal(request: Request, path: string, ownHosts: readonly string[]): string | null {
+  const { headers, url } = request;
   // HTTP/2 has no Host header. Its :authority is part of the URL.
   const host = headers.get("host") ?? URL.parse(url)?.host ?? null;
   if (host !== null && lastTrustedHost.get(ownHosts) !== host) {
@@ -17,7 +18,19 @@ export function crossSiteRefusal(headers: Headers, ownHosts: readonly string[], 
   const site = headers.get("sec-fetch-site");
   // The request comes from the address bar, or not from a browser.
   const isDirect = headers.get("origin") === null && (site === null || site === "none");
-  return isDirect ? null : "requests from web pages are refused";
+  return isDirect || isForOwnPage(request, path, site) ? null : "requests from web pages are refused";
+}
+
+/** Returns whether the request opens the page at /ui, or is one of its reads. */
+function isForOwnPage({ method, headers }: Request, path: string, site: string | null): boolean {
+  if (method !== "GET" && method !== "HEAD") return false;
+  const destination = headers.get("sec-fetch-dest");
+  if (path === "/ui" || path === "/ui/") return destination === "document";
+  // Over plain HTTP to another host, a browser asks for modules with only Origin, which a proxy keeps us from checking.
+  // These files contain no data.
+  if (path.startsWith("/ui/")) return site === "same-origin" || site === null;
+  // Only `fetch` has this destination, so no value becomes a script, a style or a frame.
+  return site === "same-origin" && destination === "empty";
 }
 
 /**
@@ -28,6 +41,9 @@ export function protectInBrowser(request: Headers, response: Response): void {
   if (!request.get("user-agent")?.startsWith("Mozilla/")) return;
   response.headers.set("cross-origin-resource-policy", "same-origin");
   response.headers.set("x-content-type-options", "nosniff");
+  // Values share their origin with the page at /ui, which holds a token and has a policy of its own.
+  if (response.headers.has("content-security-policy")) return;
+  response.headers.set("content-security-policy", "default-src 'none'; frame-ancestors 'none'");
 }
 
 /** Reserved domains, which an attacker cannot register (RFC 6761, RFC 8375, and ICANN's resolution 2024.07.29.06). */

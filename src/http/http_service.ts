@@ -26,6 +26,7 @@ import { bearerOf, Gate } from "./access/gate.ts";
 import { makeLinksRelative } from "./links.ts";
 import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
 import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
+import type { UiFiles } from "./ui_route.ts";
 
 /** Serves the store in another system's API, under `/v1/`. */
 export interface Adapter {
@@ -71,6 +72,7 @@ export interface HttpOptions extends MonitoringOptions {
   /** Whether links are relative even if no proxy announces a path. Some clients append a link to the node's address. */
   readonly hasRelativeLinks?: boolean;
   readonly adapter?: Adapter;
+  readonly ui?: UiFiles;
   /** The clocks that reveal a pause of the process. */
   readonly clocks?: Clocks;
   readonly warn?: (text: string) => void;
@@ -129,7 +131,12 @@ export class HttpService {
       quorum,
       stopping,
     };
-    this.#handlers = { values: new ValueService(this.#store), monitoring: new Monitoring(options, client), stopping };
+    this.#handlers = {
+      values: new ValueService(this.#store),
+      monitoring: new Monitoring(options, client),
+      stopping,
+      ui: options.ui,
+    };
     feed.extraFields = () => {
       const { master, leaseRemainingMs } = node.leaseStatus();
       return { nodes: node.state.members.names, master, lease_remaining_ms: leaseRemainingMs };
@@ -196,9 +203,11 @@ export class HttpService {
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
     const from = audit ? (info.remoteAddr as Deno.NetAddr).hostname : null;
     const route = () => {
-      const entry: RouteEntry | undefined = adapter ? { answer: adapter.route } : routeOf(url.pathname);
+      // A browser is led from the root to the page. Other clients get the list of routes.
+      const path = url.pathname === "/" && headers.get("accept")?.includes("text/html") ? "/ui" : url.pathname;
+      const entry: RouteEntry | undefined = adapter ? { answer: adapter.route } : routeOf(path);
       // Probes come under any host name, and the metrics address has nothing that another site could misuse.
-      const refusal = onlyProbes ? null : crossSiteRefusal(headers, this.#hosts, request.url);
+      const refusal = onlyProbes ? null : crossSiteRefusal(request, path, this.#hosts);
       if (refusal !== null) return text(403, refusal);
       if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {
         return text(404, `there is no ${url.pathname} here, but ${pathsFor(onlyProbes)}`);

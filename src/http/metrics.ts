@@ -46,7 +46,7 @@ export function metricsText(sources: MetricSources, type: string): string {
 }
 
 function familiesOf({ name, status, counts, traffic, requests }: MetricSources): Family[] {
-  const { learned, snapshots, drops, saves } = counts;
+  const { learned, updates, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
   const { read, write } = requests.durations;
   return [
@@ -58,6 +58,7 @@ function familiesOf({ name, status, counts, traffic, requests }: MetricSources):
     },
     ...status === null ? [] : statusGauges(name, status),
     counter("paxos_instances_learned", "Instances that this node has learned one by one", learned),
+    counter("paxos_updates_learned", "Client writes in those instances, whichever node received them", updates),
     counter("paxos_snapshots", "Snapshots installed from peers", snapshots),
     {
       ...counter("paxos_proposals", "Responses to client writes, by outcome", 0),

@@ -2,10 +2,12 @@
 import type { Access } from "./access/access.ts";
 import { changesRoute } from "./changes_route.ts";
 import { historyRoute } from "./history_route.ts";
+import { jobsRoute } from "./jobs_route.ts";
 import type { Monitoring } from "./monitoring.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { json } from "./responses.ts";
 import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
+import { type UiFiles, uiResponse } from "./ui_route.ts";
 import type { ValueService } from "./value_service.ts";
 
 /** The handlers that keep state between requests. */
@@ -13,6 +15,7 @@ export interface Handlers {
   readonly values: ValueService;
   readonly monitoring: Monitoring;
   readonly stopping: AbortSignal;
+  readonly ui: UiFiles | undefined;
 }
 
 export interface RouteEntry {
@@ -38,6 +41,12 @@ const values: RouteEntry = {
       : values.answer(request, url, access),
 };
 
+const page: RouteEntry = {
+  audience: "public",
+  isReadOnly: true,
+  answer: (_access, _request, { pathname }, { ui }) => uiResponse(ui, pathname),
+};
+
 function readOnly(
   audience: NonNullable<RouteEntry["audience"]>,
   answer: (handlers: Handlers, access: Access, request: Request) => Response | Promise<Response>,
@@ -61,6 +70,9 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/txn", { answer: transactionRoute }],
   ["/leases", { answer: leaseRoute }],
   ["/leases/", { answer: leaseRoute }],
+  ["/jobs", { isReadOnly: true, answer: jobsRoute }],
+  ["/ui", page],
+  ["/ui/", page],
   ["/token", { isReadOnly: true, answer: ownRights }],
   ["/metrics", readOnly("probe", ({ monitoring }, _, { headers }) => monitoring.metrics(headers))],
   ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],

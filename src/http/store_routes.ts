@@ -1,4 +1,5 @@
 // The routes for several keys at once: prefixes, transactions and leases.
+import { folderOf } from "../state/store/listing.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import type { Step } from "../state/store/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
@@ -22,7 +23,7 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
   allowOnly(
     query,
     "prefix",
-    ...method === "DELETE" ? ["atomic"] : ["keys", "after", "local", "json", "limit", "cursor"],
+    ...method === "DELETE" ? ["atomic"] : ["keys", "after", "local", "json", "limit", "cursor", "separator"],
   );
   const key = query.get("prefix")!;
   if (method === "DELETE") {
@@ -36,11 +37,20 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
   }
   if (method !== "GET" && method !== "HEAD") return notAllowed("GET, HEAD, DELETE");
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
-  const keysOnly = query.has("keys");
+  const [keysOnly, separator] = [query.has("keys"), query.get("separator") ?? ""];
+  if (separator !== "" && !keysOnly) throw new RequestError("?separator lists folders, which have no value: add ?keys");
+  const nameOf = (name: string) => folderOf(name, key, separator) ?? name;
   const found = await readKeys(access.read({ key, prefix: true }), {
-    ...{ key, prefix: true, keysOnly, local: query.has("local"), page: pageOf(query), viewId: "entries" },
+    ...{
+      key,
+      prefix: true,
+      keysOnly,
+      local: query.has("local"),
+      page: { ...pageOf(query), separator },
+      viewId: "entries",
+    },
     render: ({ entries, more }) => ({
-      body: `${JSON.stringify(entries.map((entry) => keysOnly ? entry.key : entryToJson(entry)))}\n`,
+      body: `${JSON.stringify(entries.map((entry) => keysOnly ? nameOf(entry.key) : entryToJson(entry)))}\n`,
       last: more ? entries.at(-1)!.key : null,
     }),
   }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal: request.signal });

@@ -1,6 +1,7 @@
 // Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
 // builds the named ones, by default all five, and their checksums.
 import { bundlePage } from "../cli/lab/page.ts";
+import { bundleUi } from "../cli/serve/ui_files.ts";
 import { ENVIRONMENT, HEAP_FLAG, HOST_LIMITS } from "../cli/shared/self.ts";
 import { currentCommit } from "../cli/version.ts";
 import { COMMIT } from "../version.ts";
@@ -21,7 +22,7 @@ function copySource(folder: string): void {
     Deno.mkdirSync(`${folder}/${path}`, { recursive: true });
     for (const { name, isSymlink } of Deno.readDirSync(path)) if (!isSymlink) copy(`${path}/${name}`);
   };
-  for (const path of ["deno.json", "package.json", "main.ts", "src", "dist/lab"]) copy(path);
+  for (const path of ["deno.json", "package.json", "main.ts", "src", "dist/lab", "dist/ui"]) copy(path);
   const stamped = Deno.readTextFileSync("src/version.ts").replace(COMMIT, () => currentCommit() ?? COMMIT);
   Deno.writeTextFileSync(`${folder}/src/version.ts`, stamped);
 }
@@ -30,7 +31,7 @@ function copySource(folder: string): void {
 async function compile(name: string, target: string): Promise<void> {
   const entryPoints: string[] = Object.values(JSON.parse(Deno.readTextFileSync("deno.json")).exports);
   // main.ts does not import all of these. A file given to --node may import any entry point.
-  const included = [...entryPoints, "src/cli/sim/worker.ts", "src/cli/check/worker.ts", "dist/lab"];
+  const included = [...entryPoints, "src/cli/sim/worker.ts", "src/cli/check/worker.ts", "dist/lab", "dist/ui"];
   const args = [
     "compile",
     "--quiet",
@@ -91,6 +92,7 @@ if (import.meta.main) {
     Deno.exit(2);
   }
   await bundlePage();
+  await bundleUi();
   if (task === "compile") await compile(Deno.build.os === "windows" ? "paxos.exe" : "paxos", Deno.build.target);
   else await release(names.length > 0 ? names : all);
 }

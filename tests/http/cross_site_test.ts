@@ -1,4 +1,5 @@
 import { parseHttpAddress } from "../../src/cli/serve/http_address.ts";
+import { uiFiles } from "../../src/cli/serve/ui_files.ts";
 import { isTrustedHost } from "../../src/http/cross_site.ts";
 import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
@@ -16,9 +17,10 @@ async function send(url: URL, ...lines: string[]): Promise<number> {
 systemTest(
   "cross-site requests by form, fetch or DNS rebinding get 403",
   async () => {
-    await using http = await HttpCluster.start();
+    await using http = await HttpCluster.start({ ui: uiFiles });
     const url = new URL(http.url("/value"));
     const own = `Host: ${url.host}`;
+    const from = (site: string, use: string) => [own, `Sec-Fetch-Site: ${site}`, `Sec-Fetch-Dest: ${use}`];
     const attempts: Record<string, string[]> = {
       "a form": ["POST /value HTTP/1.1", own, "Origin: http://evil.example", "Content-Length: 0"],
       "a simple fetch": ["GET /value HTTP/1.1", own, "Origin: http://evil.example", "Sec-Fetch-Site: cross-site"],
@@ -34,6 +36,14 @@ systemTest(
       "a put": ["PUT /value HTTP/1.1", own, "Origin: http://evil.example", "Content-Length: 0"],
       "DNS rebinding": ["GET /value HTTP/1.1", "Host: evil.example"],
       "DNS rebinding with the port": ["PUT /value HTTP/1.1", `Host: evil.example:${url.port}`, "Content-Length: 0"],
+      "a fetch from another port": ["GET /value HTTP/1.1", ...from("same-site", "empty")],
+      "a link to a value": ["GET /value HTTP/1.1", ...from("cross-site", "document")],
+      "the page in a frame": ["GET /ui/ HTTP/1.1", ...from("same-site", "iframe")],
+      "the page's script on another site": ["GET /ui/ui.js HTTP/1.1", ...from("cross-site", "script")],
+      "the page by DNS rebinding": ["GET /ui/ HTTP/1.1", "Host: evil.example"],
+      "a write by the page": ["PUT /value HTTP/1.1", ...from("same-origin", "empty"), "Content-Length: 0"],
+      "a value as the page's script": ["GET /value HTTP/1.1", ...from("same-origin", "script")],
+      "a value as a page": ["GET /value HTTP/1.1", ...from("same-origin", "document")],
       "events": ["GET /events HTTP/1.1", own, "Origin: http://evil.example"],
     };
     for (const [name, lines] of Object.entries(attempts)) assertEquals(await send(url, ...lines), 403, name);
@@ -43,6 +53,9 @@ systemTest(
       "typed into the address bar",
     );
     assertEquals(await send(url, "GET /value HTTP/1.1", own), 404, "and nothing was written");
+    assertEquals(await send(url, "GET /status HTTP/1.1", ...from("same-origin", "empty")), 200, "a read by the page");
+    assertEquals(await send(url, "GET /ui/ HTTP/1.1", ...from("cross-site", "document")), 200, "a link to the page");
+    assertEquals(await send(url, "GET /ui/ui.js HTTP/1.1", own, "Origin: http://proxy"), 200, "without fetch metadata");
   },
 );
 
@@ -95,5 +108,6 @@ systemTest("no response may be cached, and a browser may neither sniff nor embed
     const { headers, body } = await fetch(http.url(path), { headers: { "user-agent": "Mozilla/5.0 (Macintosh)" } });
     await body?.cancel();
     assertEquals(names.map((name) => headers.get(name)), ["no-store", "same-origin", "nosniff"], path);
+    assertEquals(headers.get("content-security-policy"), "default-src 'none'; frame-ancestors 'none'", path);
   }
 });

@@ -34,7 +34,7 @@ const get = (need: Need, ...paths: string[]) =>
   Object.fromEntries(paths.map((path): [string, Case[]] => [path, [[need, `GET ${path}`]]]));
 
 export const CASES: Record<string, Case[]> = {
-  ...get("nothing", "/metrics", "/healthz", "/livez", "/readyz"),
+  ...get("nothing", "/metrics", "/healthz", "/livez", "/readyz", "/ui", "/ui/"),
   ...get("monitor", "/status", "/events"),
   ...get("token", "/token", "/value/", "/v1/session/", "/v1/catalog/datacenters"),
   ...get("token", "/v1/status/leader", "/v1/status/peers", "/v1/agent/members", "/v1/agent/self"),
@@ -44,6 +44,7 @@ export const CASES: Record<string, Case[]> = {
     ["read all", "GET /values?prefix="],
     ["read app", "GET /values?prefix=app/&cursor=b&limit=9"],
     ...reads("GET /values?prefix=KEY", "GET /values?prefix=KEY&keys&local", "GET /values?prefix=KEY&after=0"),
+    ...reads("GET /values?prefix=KEY&keys&separator=/"),
     ...writes("DELETE /values?prefix=KEY", "DELETE /values?prefix=KEY&atomic=false"),
   ],
   "/values/": [
@@ -60,6 +61,7 @@ export const CASES: Record<string, Case[]> = {
     "read all",
     "GET /history?key=",
   ]],
+  "/jobs": [["read all", "GET /jobs"], ...reads("GET /jobs?prefix=KEY")],
   "/txn": [
     ...around("write", (key) => ["POST /txn", [set("app/k"), set(key)]]),
     ...around("write", (key) => ["POST /txn", [{ op: "delete", key, prefix: true }]]),

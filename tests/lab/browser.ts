@@ -1,5 +1,5 @@
 // Serves the lab and opens it in headless Chromium.
-import type { Browser, Page } from "playwright-core";
+import type { Browser, BrowserContext, Page } from "playwright-core";
 import { loadPage, type PageFiles } from "../../src/cli/lab/page.ts";
 import { answer } from "../../src/cli/lab/server.ts";
 import { assertEquals } from "../assert.ts";
@@ -14,6 +14,9 @@ const ARGUMENTS = [
   "--disable-background-networking",
   "--disable-component-update",
   "--disable-sync",
+  // A name for loopback that is no secure context, like another host without HTTPS.
+  "--host-resolver-rules=MAP insecure.test 127.0.0.1",
+  "--no-proxy-server",
 ];
 
 const executablePath = hasPermissions ? PLACES.find(isFile) : undefined;
@@ -30,7 +33,11 @@ export interface LabPage {
 
 /** Registers a long test in a browser that also fails on console errors and cross-origin requests. */
 export function browserTest(name: string, run: (lab: LabPage) => Promise<void>): void {
-  longTest(name, () => withLab(run), {
+  chromiumTest(name, () => withLab(run));
+}
+
+export function chromiumTest(name: string, run: () => Promise<void>): void {
+  longTest(name, run, {
     needs: [{ name: "chromium", isMet: () => executablePath !== undefined }],
     // The browser's pipes outlive it by a moment.
     sanitizeOps: false,
@@ -57,12 +64,8 @@ export async function withLab(run: (lab: LabPage) => Promise<void>): Promise<voi
     (request) => answer(request, files, () => true, attached),
   );
   const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}/`;
-  // Imported late, because Playwright needs permissions just to load.
-  const { chromium } = await import("playwright-core");
-  browser ??= chromium.launch({ executablePath: executablePath!, args: ARGUMENTS });
   const [errors, requests]: [string[], string[]] = [[], []];
-  const context = await (await browser).newContext({ viewport: { width: 1440, height: 900 }, hasTouch: true });
-  context.setDefaultTimeout(TIMEOUT_MS);
+  const context = await newContext();
   const open = async (fragment = "", [width, height] = [1440, 900]) => {
     const page = await context.newPage();
     await page.setViewportSize({ width, height });
@@ -81,6 +84,15 @@ export async function withLab(run: (lab: LabPage) => Promise<void>): Promise<voi
     await context.close();
     await server.shutdown();
   }
+}
+
+export async function newContext(): Promise<BrowserContext> {
+  // Imported late, because Playwright needs permissions just to load.
+  const { chromium } = await import("playwright-core");
+  browser ??= chromium.launch({ executablePath: executablePath!, args: ARGUMENTS });
+  const context = await (await browser).newContext({ viewport: { width: 1440, height: 900 }, hasTouch: true });
+  context.setDefaultTimeout(TIMEOUT_MS);
+  return context;
 }
 
 /** Call this after the last test of a file. */

@@ -2,6 +2,7 @@
 import { fromFileUrl } from "@std/path";
 import deno from "../../deno.json" with { type: "json" };
 import { bundlePage } from "../../src/cli/lab/page.ts";
+import { bundleUi, UI_FILES } from "../../src/cli/serve/ui_files.ts";
 import { PAGE_FILES } from "../../src/lab/files.ts";
 import { TARGETS } from "../../src/release/build.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
@@ -23,6 +24,7 @@ async function output(command: string, args: string[], env: Record<string, strin
 
 systemTest("the JSR package contains only the program, and passes the smoke test once installed", async () => {
   await bundlePage();
+  await bundleUi();
   await using registry = new Registry();
   const published = await output(Deno.execPath(), ["publish", "--dry-run", "--allow-dirty"], registry.env);
   const files = [...published.matchAll(/^\s+(file:\S+) \(/gm)].map(([, url]) => url!.slice(root.href.length));
@@ -63,7 +65,7 @@ systemTest("the compile and release tasks build a complete executable", async (t
     assertEquals(executable.metadata.code_cache_key, null);
   });
 
-  await t.step("it embeds every entry point, the workers and the lab, and nothing else", async () => {
+  await t.step("it embeds every entry point, the workers and the pages, and nothing else", async () => {
     const imported = new Set<string>();
     for (const entry of Object.values(deno.exports)) {
       assert(executable.files.has(entry.replace("./", "")), entry);
@@ -94,5 +96,6 @@ systemTest("the compile and release tasks build a complete executable", async (t
   });
 }, { needs: ["curl", "git", "node", "sha256sum"] });
 
-/** The built page of the lab. */
-const PAGE = [...PAGE_FILES.keys()].map((name) => `dist/lab/${name}`);
+/** The built pages of the lab and of /ui. */
+const PAGE = [...PAGE_FILES.keys()].map((name) => `dist/lab/${name}`)
+  .concat(Object.keys(UI_FILES).map((name) => `dist/ui/${name}`));

@@ -34,7 +34,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   client: ["paxos", "state", "protocol", "wire", "machine", "deprecated.ts", ...SYSTEM],
   jobs: ["client"],
   backup: [...NODE, "wire", "platform", "config", "storage", "client", "jobs"],
-  http: ["paxos", "state", "protocol", "node", "service", "wire", ...SYSTEM, "server", "client", "version.ts"],
+  http: ["paxos", "state", "protocol", "node", "service", "wire", ...SYSTEM, "server", "client", "jobs", "version.ts"],
   consul: ["state", "protocol", "wire", "net", "client", "http", "version.ts"],
   sim: [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
@@ -42,6 +42,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   // The exercises extend the standalone chain. They borrow the simulator's random numbers and event queue.
   exercises: ["paxos", "chain", "strategies", "machine", "sim"],
   lab: [...CONSENSUS, "machine", "sim", "check", "exercises"],
+  ui: ["state", "jobs", "lab"],
   "example.ts": ["paxos", "chain", "strategies"],
   "version.ts": [],
   cli: [

@@ -65,6 +65,7 @@ test "$("$@" get B "${config[@]}" --timeout 30)" = hello
 request -X PUT -d green "$url/values/colour"
 test "$(request "$url/values/colour")" = green
 await watch green
+request "$url/ui/ui.js" >/dev/null
 # The runtime must not add warnings of its own to a JSON log.
 if grep -v '^{' "$dir/C.log"; then exit 1; fi
 

@@ -6,12 +6,12 @@ import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
 import { fromFileUrl } from "../../platform/paths.ts";
 
-const ROOT = new URL("../../../", import.meta.url).href;
+export const ROOT: string = new URL("../../../", import.meta.url).href;
 const SOURCES = new URL("../../lab/page/", import.meta.url).href;
 const PAGE = new URL("../../../dist/lab/", import.meta.url).href;
 
 /** Whether the program runs from its source files. */
-const HAS_SOURCES = PAGE.startsWith("file:") && !Deno.build.standalone;
+export const HAS_SOURCES: boolean = PAGE.startsWith("file:") && !Deno.build.standalone;
 
 /** The files that are not copies of those in `SOURCES`. */
 const GENERATED = ["lab.js", "excerpts.json"];
@@ -48,16 +48,20 @@ function moduleOf(name: string): Uint8Array<ArrayBuffer> | undefined {
   if (!/^src\/[\w/]+\.ts$/.test(name)) return undefined;
   try {
     const source = Deno.readTextFileSync(new URL(name, ROOT));
-    return new TextEncoder().encode(stripTypeScriptTypes(source, { mode: "transform" }));
+    return new TextEncoder().encode(toJavaScript(source));
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     throw error;
   }
 }
 
+export function toJavaScript(source: string): string {
+  return stripTypeScriptTypes(source, { mode: "transform" });
+}
+
 /** Reads a local file, or downloads it when the program runs from a remote package. */
-async function load(url: URL): Promise<Uint8Array<ArrayBuffer>> {
-  if (url.protocol === "file:") return Deno.readFileSync(url);
+export async function load(url: URL): Promise<Uint8Array<ArrayBuffer>> {
+  if (url.protocol === "file:") return await Deno.readFile(url);
   const response = await fetch(url).catch(() => null);
   if (response?.ok) return await response.bytes();
   throw new NetworkError(`Cannot download the lab: ${url} does not answer`);
@@ -82,20 +86,24 @@ export async function bundlePage(published: string | null = null): Promise<void>
     const html = Deno.readTextFileSync(index).replace('content="preview.png"', () => `content="${picture}preview.png"`);
     Deno.writeTextFileSync(index, html);
   }
+  await bundleScript(new URL("main.ts", SOURCES), new URL("lab.js", PAGE));
+}
+
+export async function bundleScript(entry: URL, output: URL): Promise<void> {
   const { success, stderr } = await new Deno.Command(Deno.execPath(), {
     args: [
       "bundle",
       "--quiet",
       "--platform=browser",
       "--minify",
-      `--output=${fromFileUrl(new URL("lab.js", PAGE))}`,
-      new URL("main.ts", SOURCES).href,
+      `--output=${fromFileUrl(output)}`,
+      entry.href,
     ],
     env: { NO_COLOR: "1" },
   }).output();
   if (success) return;
   throw new ConfigurationError(
-    `Cannot bundle the lab: ${new TextDecoder().decode(stderr).trim()}. ` +
+    `Cannot bundle the page: ${new TextDecoder().decode(stderr).trim()}. ` +
       "The first time, the bundler comes from the npm registry: check that this host can reach it.",
   );
 }

@@ -1,20 +1,10 @@
 // Serves the lab on loopback. The content security policy allows the page to talk only to this server. It also passes on the events of
 // attached nodes.
+import { PAGE_HEADERS as HEADERS } from "../../http/ui_route.ts";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { programName } from "../shared/self.ts";
 import { liveStream } from "./live.ts";
 import type { PageFiles } from "./page.ts";
-
-const HEADERS: Readonly<Record<string, string>> = {
-  "content-security-policy":
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'",
-  "cross-origin-opener-policy": "same-origin",
-  "cross-origin-resource-policy": "same-origin",
-  "referrer-policy": "no-referrer",
-  "x-content-type-options": "nosniff",
-  "cache-control": "no-cache",
-};
 
 /** Serves the list of attached nodes and their events. */
 const LIVE = "/live";

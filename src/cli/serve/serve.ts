@@ -68,7 +68,7 @@ const DESCRIPTION = {
     "paxos serve A": "the first node; run B and C in two more terminals, then: paxos status",
     "paxos serve A --quiet --state-dir /var/lib/paxos": "as a service",
     "paxos serve D --join": "add a node to a running cluster",
-    "paxos serve A --http 8080": "then open http://127.0.0.1:8080/status",
+    "paxos serve A --http 8080": "then open http://127.0.0.1:8080/ui/",
   },
 } as const satisfies Description;
 
@@ -120,7 +120,11 @@ async function runNode(
   const access = httpAccess(given);
   // Imported lazily, so that a node without HTTP spends no memory on the HTTP and client code.
   const httpModule = (httpAddress ?? metricsAddress) &&
-    { ...await import("../../http/http_service.ts"), ...await import("../../consul/api.ts") };
+    {
+      ...await import("../../http/http_service.ts"),
+      ...await import("../../consul/api.ts"),
+      ...await import("./ui_files.ts"),
+    };
   const output = new LogWriter((text) => terminal.write(text));
   // Redirected text logs get timestamps. JSON lines already have them.
   const hasTimestamps = format === "text" && !terminal.isInteractive;
@@ -159,17 +163,19 @@ async function runNode(
     if (httpModule !== null) {
       const mayWrite = configuration.secretFile === undefined || given["http-write"];
       const options = { name, configuration, observed: server, feed, mayWrite, warn, ...access };
-      const { HttpService, CONSUL_API } = httpModule;
+      const { HttpService, CONSUL_API, uiFiles } = httpModule;
       http = await HttpService.start({
         ...options,
         address: httpAddress,
         metricsAddress,
         adapter: CONSUL_API,
+        ui: uiFiles,
         audit: audit?.add,
         hasRelativeLinks: given["http-relative-links"],
       });
       const { url, metricsUrl } = http;
       if (url) print(format === "json" ? logLine(name, "http", { url }) : `serves HTTP on ${url}`);
+      if (url && format === "text") print(`shows the cluster at ${url}/ui/`);
       if (metricsUrl) {
         print(format === "json" ? logLine(name, "metrics", { url: metricsUrl }) : `serves metrics on ${metricsUrl}`);
       }

@@ -54,8 +54,8 @@ export function put(element: HTMLElement, place: { readonly x: number; readonly 
   element.style.setProperty("--y", `${Math.round(place.y)}px`);
 }
 
-export function download(name: string, text: string): void {
-  const url = URL.createObjectURL(new Blob([text]));
+export function download(name: string, content: BlobPart): void {
+  const url = URL.createObjectURL(new Blob([content]));
   h("a", { href: url, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(url));
 }

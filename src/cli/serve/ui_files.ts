@@ -1,0 +1,53 @@
+// The files of the page at /ui, which are loaded and built like those of the lab.
+import type { UiFiles } from "../../http/ui_route.ts";
+import { bundleScript, HAS_SOURCES, load, ROOT, toJavaScript } from "../lab/page.ts";
+
+const BUILT = `${ROOT}dist/ui/`;
+const SCRIPT = "ui.js";
+
+/** The source of each file. */
+export const UI_FILES: Readonly<Record<string, string>> = {
+  "index.html": "src/ui/index.html",
+  "ui.css": "src/ui/ui.css",
+  "page.css": "src/lab/page/styles/page.css",
+  "icon.svg": "src/lab/page/icon.svg",
+  [SCRIPT]: "src/ui/main.ts",
+};
+
+let loaded: ReturnType<UiFiles> | null = null;
+
+/** Loads the page into memory at its first visit. */
+export const uiFiles: UiFiles = () =>
+  loaded ??= loadFiles().catch((error: Error) => {
+    loaded = null;
+    // The visitor needs no token, so the message names no path.
+    const advice = error instanceof Deno.errors.NotCapable
+      ? "start the node with --allow-read for the folder of paxos, or --allow-net for its registry"
+      : "check that the installation of paxos is complete, or that the node can reach the registry that it runs from";
+    throw new Error(`the node cannot load the files of this page (${error.name}): ${advice}`);
+  });
+
+async function loadFiles(): ReturnType<UiFiles> {
+  const files = new Map<string, Uint8Array<ArrayBuffer>>();
+  for (const [name, source] of Object.entries(UI_FILES)) {
+    files.set(name, await load(new URL(HAS_SOURCES ? ROOT + source : BUILT + name)));
+  }
+  if (!HAS_SOURCES) return files;
+  files.set(SCRIPT, new TextEncoder().encode(`import "./${UI_FILES[SCRIPT]}";`));
+  // Only what the page imports is served. The node continues its work between two modules.
+  const modules = new Set([ROOT + UI_FILES[SCRIPT]]);
+  for (const url of modules) {
+    const script = toJavaScript(await Deno.readTextFile(new URL(url)));
+    files.set(url.slice(ROOT.length), new TextEncoder().encode(script));
+    for (const [, path] of script.matchAll(/ from "(\.[^"]+\.ts)";/g)) modules.add(new URL(path!, url).href);
+  }
+  return files;
+}
+
+/** Builds the page into `dist/ui/`, for an executable or the JSR package. */
+export async function bundleUi(): Promise<void> {
+  Deno.mkdirSync(new URL(BUILT), { recursive: true });
+  for (const [name, source] of Object.entries(UI_FILES)) {
+    await (name === SCRIPT ? bundleScript : Deno.copyFile)(new URL(source, ROOT), new URL(name, BUILT));
+  }
+}

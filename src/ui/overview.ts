@@ -1,0 +1,71 @@
+// The members, their health, the load and the quota, as the node sees them.
+import { type Child, h } from "../lab/page/dom.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
+import type { Api } from "./api.ts";
+import { duration, note, Panel, state } from "./panel.ts";
+import { plots, type Reading, withReading } from "./plots.ts";
+
+interface Status {
+  readonly uid: string;
+  readonly master_uid: string | null;
+  readonly uptime_ms: number;
+  readonly votes: boolean;
+  readonly members: readonly { uid: string; address: string | null }[];
+  readonly peers: readonly { uid: string; heard_ms: number | null; answers: boolean | null }[];
+  readonly troubles: readonly { text: string }[];
+  readonly machine: { name: string } | null;
+  readonly usage: { bytes: number; max_bytes: number; keys: number; leases: number } | null;
+  readonly no_room?: readonly { name: string; resource: string }[];
+}
+
+export class Overview extends Panel {
+  #readings: readonly Reading[] = [];
+
+  get lacksQuorum(): boolean {
+    return this.#readings.at(-1)?.metrics.get("quorum") === 0;
+  }
+
+  follow(api: Api): void {
+    this.repeat(api.signal, 2000, async () => {
+      const [{ body: status }, metrics] = await Promise.all([api.get<Status>("status"), api.get<string>("metrics")]);
+      this.#readings = withReading(this.#readings, metrics.body, performance.now());
+      const problems = [
+        ...this.lacksQuorum ? ["This node cannot write until a majority of the members is running and connected"] : [],
+        ...status.troubles.map(({ text }) => text),
+        ...(status.no_room ?? []).map(({ name, resource }) => `node ${name} is short of ${resource}: see paxos doctor`),
+      ];
+      const isHealthy = problems.length === 0 && status.peers.every(({ answers }) => answers !== false);
+      const verdict = this.lacksQuorum ? "No quorum" : isHealthy ? "Healthy" : "Degraded";
+      document.title = `Paxos node ${status.uid}`;
+      this.show(
+        h("h2", {}, state(verdict, isHealthy), ` as seen by node ${status.uid}`),
+        ...problems.map((text) => h("p", { class: "bad" }, text)),
+        h("div", { class: "cards" }, ...status.members.map((member) => memberCard(status, member))),
+        h("div", { class: "cards" }, ...plots(this.#readings), quotaCard(status)),
+      );
+    });
+  }
+}
+
+function memberCard(status: Status, { uid, address }: Status["members"][number]): Child {
+  const { answers = null, heard_ms: heardMs = null } = status.peers.find((peer) => peer.uid === uid) ?? {};
+  const health = uid === status.uid
+    ? state(status.votes ? `up for ${duration(status.uptime_ms)}` : "has no vote", status.votes)
+    : state(answers ? "answers" : `no answer${heardMs === null ? "" : ` for ${duration(heardMs)}`}`, answers === true);
+  const facts = [address, uid === status.uid && "this node", uid === status.master_uid && "master"];
+  return h("article", {}, h("div", { class: "row" }, h("b", {}, uid), health), note(facts.filter(Boolean).join(" · ")));
+}
+
+function quotaCard({ usage, machine }: Status): Child {
+  if (usage === null) return null;
+  const share = usage.bytes / usage.max_bytes;
+  return h(
+    "article",
+    { "data-colour": 3 },
+    h("h2", {}, "Quota"),
+    h("strong", {}, `${(100 * share).toFixed(1)}%`),
+    note(`${formatBytes(usage.bytes)} of ${formatBytes(usage.max_bytes)}`),
+    h("meter", { value: share, low: 0.8, high: 0.9, optimum: 0, "aria-label": "Use of the quota" }),
+    note(machine?.name ?? `Keys: ${usage.keys.toLocaleString("en")} · Leases: ${usage.leases.toLocaleString("en")}`),
+  );
+}
