@@ -31,6 +31,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
       "tests/network/slow_links.ts",
       "Large writes and refills on slow links, and blocked TCP (needs root)",
     ],
+    "sweeps": ["tests/sim/sweeps.ts", "Storms of several fault kinds, one kind after the other"],
     "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],
     "consul": ["tests/consul/check.ts", "Real Consul clients, and Patroni under partitions (needs root)"],
     "migration": ["tests/consul/migration.ts", "Import from real Consul and etcd, and roll a bad change back"],

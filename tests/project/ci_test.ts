@@ -16,7 +16,12 @@ async function bash(...args: string[]) {
 async function stepsOf(script: string, ...args: string[]) {
   const { code, text } = await bash(script, "--list", ...args);
   assertEquals(code, 0, text);
-  return text;
+  // Lists each sweep as the command that it runs.
+  return text.replace(
+    /^deno task fault sweeps (.*) --( --master)? (.*)$/gm,
+    (_, kinds: string, mode = "", options) =>
+      kinds.split(" ").map((kind) => `deno task paxos sim${mode} --faults ${kind} ${options}`).join("\n"),
+  );
 }
 
 systemTest("each part of the long suite runs once, in either CI or the soak", async () => {
@@ -31,6 +36,12 @@ systemTest("CI and the soak run every fault kind in both modes", async () => {
       for (const sim of ["sim", "sim --master"]) assertStringIncludes(steps, `${sim} --faults ${kind} `);
     }
   }
+}, BASH);
+
+longTest("a sweep that fails makes its step fail, and the later ones still run", async () => {
+  const { code, text } = await bash("-c", '"$0" task fault sweeps nonsense files -- --seeds 1', Deno.execPath());
+  assertEquals(code, 1, text);
+  assertMatch(text, /no rule was broken.*Failed: deno task paxos sim --faults nonsense --seeds 1\n/s);
 }, BASH);
 
 systemTest("the README's counts of storms match CI and the soak", async () => {

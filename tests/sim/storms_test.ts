@@ -17,13 +17,14 @@ for (const [name, subject] of Object.entries(SUBJECTS)) {
   longTest(`30 fixed storms find no violation: ${name}`, () => void assertStormsPass(subject, 30));
 }
 
-scaledTest("the default node is safe and live in storms", (scale) => {
-  const seeds = scale(10, 100);
+// .ci/run runs 500 seeds of these two through `paxos sim`.
+Deno.test("the default node is safe and live in storms", () => {
+  const seeds = 10;
   assert(assertStormsPass({}, seeds) > seeds * 500, "the storms had too few events");
 });
 
-scaledTest("nodes with a master are safe and live in storms", (scale) => {
-  assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, scale(3, 100));
+Deno.test("nodes with a master are safe and live in storms", () => {
+  assertStormsPass({ nodeClass: MasterNode, stormMs: MASTER_STORM_MS }, 3);
 });
 
 longTest("a mix of master candidates and followers is safe and live in storms", () => {
