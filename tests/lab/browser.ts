@@ -21,6 +21,9 @@ const ARGUMENTS = [
 
 const executablePath = hasPermissions ? PLACES.find(isFile) : undefined;
 
+/** Opening a page from source takes a second, so by default only the tests in tests/long do. The others get a bundle. */
+const IS_SOAK = hasPermissions && Deno.mainModule.startsWith(import.meta.resolve("../long/"));
+
 export interface LabPage {
   readonly url: string;
   /** HTTP origins of real nodes, shown by pages opened afterwards. */
@@ -32,8 +35,8 @@ export interface LabPage {
 }
 
 /** Registers a long test in a browser that also fails on console errors and cross-origin requests. */
-export function browserTest(name: string, run: (lab: LabPage) => Promise<void>): void {
-  chromiumTest(name, () => withLab(run));
+export function browserTest(name: string, run: (lab: LabPage) => Promise<void>, { fromSource = IS_SOAK } = {}): void {
+  chromiumTest(name, () => withLab(run, fromSource));
 }
 
 export function chromiumTest(name: string, run: () => Promise<void>): void {
@@ -54,10 +57,31 @@ const TIMEOUT_MS = 180_000;
 /** The files served so far, so that each module is transpiled only once. */
 const served = new Map<string, ReturnType<PageFiles["get"]>>();
 
+let bundle: Uint8Array<ArrayBuffer> | undefined;
+
+/** Builds the script of a release, but not into dist/, which concurrent tests would share. */
+function bundleLab(): Uint8Array<ArrayBuffer> {
+  const args = [
+    "bundle",
+    "--quiet",
+    "--platform=browser",
+    "--minify",
+    import.meta.resolve("../../src/lab/page/main.ts"),
+  ];
+  const { code, stdout, stderr } = new Deno.Command(Deno.execPath(), { args }).outputSync();
+  assertEquals(code, 0, new TextDecoder().decode(stderr));
+  return stdout;
+}
+
 /** Serves the lab as `paxos lab` does while `run` executes. */
-export async function withLab(run: (lab: LabPage) => Promise<void>): Promise<void> {
+export async function withLab(run: (lab: LabPage) => Promise<void>, fromSource = true): Promise<void> {
   const source = await loadPage();
-  const files = { get: (name: string) => served.get(name) ?? served.set(name, source.get(name)).get(name) };
+  const files = {
+    get: (name: string) =>
+      name === "lab.js" && !fromSource
+        ? bundle ??= bundleLab()
+        : served.get(name) ?? served.set(name, source.get(name)).get(name),
+  };
   const attached: string[] = [];
   const server = Deno.serve(
     { hostname: "127.0.0.1", port: 0, onListen: () => {} },

@@ -24,6 +24,7 @@ browserTest(
     assertEquals(await page.textContent(".entries .main b"), "Continue: lesson 4");
     assert(requests.includes(`${url}lab.js`));
   },
+  { fromSource: true },
 );
 
 browserTest(
