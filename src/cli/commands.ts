@@ -26,6 +26,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
     restore: () => import("./restore.ts").then(({ restore }) => restore),
     recover: () => import("./recover.ts").then(({ recover }) => recover),
     secret: () => import("./secret/secret.ts").then(({ secret }) => secret),
+    token: () => import("./token/token.ts").then(({ token }) => token),
   },
   "Learn and test Paxos": {
     demo: () => import("./demo/demo.ts").then(({ demo }) => demo),

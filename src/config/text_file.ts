@@ -19,14 +19,18 @@ export function readText(path: string, what: string, advice: string, maxBytes: n
 export function readBytes(path: string, maxBytes: number = MAX_FILE_BYTES): Uint8Array {
   const file = platform.openSync(path);
   try {
-    if (file.statSync().size <= maxBytes) {
+    const { size } = file.statSync();
+    // A buffer of the limit's size would cause a garbage collection every few polls of a small file.
+    let buffer = new Uint8Array(Math.min(size, maxBytes) + 1);
+    for (let length = 0; Math.max(size, length) <= maxBytes;) {
       // Pages that are never written take no memory.
-      const buffer = new Uint8Array(maxBytes + 1);
-      for (let length = 0; length <= maxBytes;) {
-        const count = file.readSync(buffer.subarray(length));
-        if (count === null) return buffer.subarray(0, length);
-        length += count;
+      if (length === buffer.length) {
+        const start = buffer;
+        (buffer = new Uint8Array(maxBytes + 1)).set(start);
       }
+      const count = file.readSync(buffer.subarray(length));
+      if (count === null) return buffer.subarray(0, length);
+      length += count;
     }
     throw new RangeError(`it exceeds the limit of ${maxBytes} bytes`);
   } finally {

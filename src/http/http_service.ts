@@ -66,7 +66,7 @@ export interface HttpOptions extends MonitoringOptions {
   /** Enables TLS. */
   readonly certificate?: Certificate;
   /** If given, values, status and events need one of these tokens. */
-  readonly tokens?: TokenSource;
+  readonly tokens?: TokenSource | undefined;
   /** Receives each write and refusal. */
   readonly audit?: Audit | undefined;
   /** Whether links are relative even if no proxy announces a path. Some clients append a link to the node's address. */

@@ -133,17 +133,11 @@ export function readPrivateFile(
   maxBytes: number = MAX_SECRET_BYTES,
 ): Uint8Array {
   try {
-    const { mode, isFile, size, uid, gid } = files.statSync(path);
-    if (!isFile || size > maxBytes) return refuse(path, SIZE_ADVICE);
-    // systemd's LoadCredential= grants access through an ACL, whose mask shows as the group's read bit.
-    const forbidden = uid === 0 && gid === 0 && !((mode ?? 0) & 0o200) ? 0o037 : 0o077;
-    // Windows has no POSIX mode bits.
-    if (os !== "windows" && mode !== null && (mode & forbidden) !== 0) {
-      const bits = (mode & 0o777).toString(8).padStart(4, "0");
-      const risk = `other users can read it (mode ${bits}), and could pretend to be a node`;
-      return refuse(path, `${risk}; run: chmod 600 ${quoted(path)}`);
-    }
-    return files.readFileSync(path);
+    const info = files.statSync(path);
+    const problem = !info.isFile || info.size > maxBytes
+      ? SIZE_ADVICE
+      : privacyProblem(path, info, "pretend to be a node", os);
+    return problem === null ? files.readFileSync(path) : refuse(path, problem);
   } catch (error) {
     if (error instanceof ConfigurationError || isNamed(error, "NotCapable")) throw error;
     const advice = osCode(error) === "EACCES"
@@ -151,6 +145,27 @@ export function readPrivateFile(
       : "copy it from another node, or make one for all of them with: paxos init --secret";
     return refuse(path, `${osReason(error)}; ${advice}`, error);
   }
+}
+
+/** The groups that every account may be in: `staff` on macOS and `users` on Linux. */
+const PUBLIC_GROUPS = [20, 100];
+
+/** Says why a file is not private, and what to do; `null` if it is. `risk` is what a reader could do. */
+export function privacyProblem(
+  path: string,
+  { mode, uid, gid }: ReturnType<SecretFiles["statSync"]>,
+  risk: string,
+  os: string = platform.os,
+): string | null {
+  // Windows has no POSIX mode bits.
+  if (os === "windows" || mode === null) return null;
+  // Root hands a service a read-only file through its group: Kubernetes with fsGroup, and systemd's LoadCredential=
+  // with an ACL, whose mask shows as the group's read bit.
+  const isMounted = uid === 0 && !(mode & 0o200) && !PUBLIC_GROUPS.includes(gid ?? 0);
+  if ((mode & (isMounted ? 0o037 : 0o077)) === 0) return null;
+  const bits = (mode & 0o777).toString(8).padStart(4, "0");
+  const inPod = uid === 0 ? " (in Kubernetes, use defaultMode 0400 and an fsGroup of its own)" : "";
+  return `other users can read it (mode ${bits}), and could ${risk}; run: chmod 600 ${quoted(path)}${inPod}`;
 }
 
 function refuse(path: string, why: string, cause?: unknown): never {

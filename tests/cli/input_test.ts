@@ -1,4 +1,4 @@
-import { httpAccess } from "../../src/cli/serve/http_address.ts";
+import { readSingleToken } from "../../src/cli/token/single_token.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -23,13 +23,7 @@ systemTest("a token file may be UTF-16, but may have no comment", () => {
   const [file, token] = [Deno.makeTempFileSync(), "0123456789abcdef".repeat(2)];
   const read = (text: string) => {
     Deno.writeTextFileSync(file, text);
-    return httpAccess({
-      http: "1",
-      "http-token": file,
-      "http-cert": undefined,
-      "http-key": undefined,
-      "http-host": undefined,
-    }).token;
+    return readSingleToken(file);
   };
   try {
     assertEquals(read(`${token}\r\n`.replace(/./gs, "$&\0")), token);

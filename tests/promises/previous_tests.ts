@@ -31,6 +31,11 @@ const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = 
     platform.connect = (...args) =>
       performance.now === now && this.delayMs > 1 ? Promise.reject(new Error("no TCP")) : connect(...args);`,
   ],
+  // Another internal function now reads the file of --http-token.
+  [
+    /httpAccess\(\{[^}]*\}\)\.token(.*)/s,
+    'readSingleToken(file)$1import { readSingleToken } from "../../src/cli/token/single_token.ts";',
+  ],
   // The internal routes now get the store from a check of the caller's rights.
   [/(service\.answer\(.*), null\)/g, "$1, fullAccess(service.options))"],
   [/(changesRoute\(|Promise\.try\([\w.]+, )(.*), (new Request.*|request), url, null\)/g, "$1fullAccess($2), $3, url)"],

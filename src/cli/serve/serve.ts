@@ -24,6 +24,7 @@ import { auditLog } from "./audit_log.ts";
 /** How long to wait for the log to flush at exit. */
 const FLUSH_MS = 500;
 const CLUSTER_CHECK_MS = 250;
+const CREDENTIALS_POLL_MS = 500;
 const DEV_HTTP_PORT = "8080";
 
 const DESCRIPTION = {
@@ -40,6 +41,7 @@ const DESCRIPTION = {
       "also serve values, status, metrics and events over HTTP on PORT, or on HOST:PORT (default host: 127.0.0.1)",
     "http-write": "with a secret, HTTP is read-only; let every program on this host write anyway",
     "http-token FILE": "require the bearer token in this file to read or write values over HTTP",
+    "http-tokens FILE": "require one of the named tokens in this file, which `paxos token` writes",
     "http-cert FILE": "serve HTTPS with this certificate; with a token, other hosts can then use the values",
     "http-key FILE": "the private key of the certificate",
     "http-host NAMES": "other host names under which clients reach the service, separated by commas",
@@ -139,6 +141,14 @@ async function runNode(
     print,
   });
   const audit = given["http-audit"] ? auditLog(name, format === "json", print, SYSTEM_TIMERS) : null;
+  const warn = (text: string) => log.event({ kind: "trouble", text });
+  // Imported lazily, because it loads `node:crypto`.
+  const credentials = (given["http-token"] ?? given["http-tokens"] ?? given["http-cert"]) === undefined
+    ? null
+    : new (await import("./credentials.ts")).Credentials(given, {
+      warn: (text) => warn(`node ${name} ${text}`),
+      reloaded: (text) => print(format === "json" ? logLine(name, "reloaded", { text }) : escapeForTerminal(text)),
+    });
   const nodeFile = given.node ?? configuration.node;
   // Supervisors restart a crashed node, but not one with a configuration error, so the exit code stays that of a crash.
   const crash = async (error: unknown) => Promise.reject(await blameNodeFile(error, nodeFile, EXIT.unknown));
@@ -154,7 +164,6 @@ async function runNode(
     composition: await loadComposition(nodeFile, given.master),
     log: httpModule === null ? log : tee(log, feed),
   }).catch(crash);
-  const warn = (text: string) => log.event({ kind: "trouble", text });
   let http: HttpService | null = null;
   // Drain in-flight HTTP requests first. A second signal skips the wait.
   const stop = () => void (http?.close() ?? Promise.resolve()).then(() => server.stop());
@@ -168,6 +177,7 @@ async function runNode(
         ...options,
         address: httpAddress,
         metricsAddress,
+        tokens: credentials?.tokens,
         adapter: CONSUL_API,
         ui: uiFiles,
         audit: audit?.add,
@@ -192,7 +202,9 @@ async function runNode(
   );
   clusterLog.check();
   const checks = setInterval(() => clusterLog.check(), CLUSTER_CHECK_MS);
+  const polls = setInterval(() => credentials?.poll(), CREDENTIALS_POLL_MS);
   const error = await server.finished;
+  clearInterval(polls);
   clearInterval(checks);
   removeSignalHandler();
   await http?.close();

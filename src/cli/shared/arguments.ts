@@ -9,6 +9,8 @@ import { UsageError } from "../../platform/errors.ts";
 export interface Syntax {
   readonly parameters?: readonly string[];
   readonly options?: Readonly<Record<string, string>>;
+  /** The names of the options that may be given several times. Their values are lists. */
+  readonly repeatable?: readonly string[];
 }
 
 /** Removes the `?` or `...` from a parameter. */
@@ -21,6 +23,8 @@ export type ParameterValue<P extends string> = P extends `${string}...` | `${str
   : string;
 /** Removes the value placeholder from an option. */
 export type OptionName<O extends string> = O extends `${infer Name} ${string}` ? Name : O;
+/** The names of the options whose values are lists. */
+export type Repeatable<S> = S extends { readonly repeatable: readonly (infer Name)[] } ? Name : never;
 
 /** The parsed arguments, such as `given.NODE` and `given.timeout`. Values stay strings. */
 export type Given<S extends Syntax> =
@@ -28,8 +32,9 @@ export type Given<S extends Syntax> =
     readonly [P in NonNullable<S["parameters"]>[number] as ParameterName<P>]: ParameterValue<P>;
   }
   & {
-    readonly [O in keyof NonNullable<S["options"]> & string as OptionName<O>]: O extends `${string} ${string}`
-      ? string | undefined
+    readonly [O in keyof NonNullable<S["options"]> & string as OptionName<O>]: OptionName<O> extends Repeatable<S>
+      ? readonly string[]
+      : O extends `${string} ${string}` ? string | undefined
       : boolean;
   };
 
@@ -52,8 +57,9 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
   const given: Record<string, unknown> = {};
   for (const [name, value] of options) {
     const all = parsed[name!] ?? [];
-    if (all.length > 1) throw new UsageError(`--${name} is given twice`);
-    given[name!] = value === undefined ? all.length > 0 : all[0];
+    if (syntax.repeatable?.includes(name!)) given[name!] = all;
+    else if (all.length > 1) throw new UsageError(`--${name} is given twice`);
+    else given[name!] = value === undefined ? all.length > 0 : all[0];
   }
   Object.assign(given, nameParameters(values, tail, syntax.parameters ?? []));
   // The names come from the syntax, but the compiler cannot verify that.

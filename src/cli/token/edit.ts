@@ -1,0 +1,40 @@
+import { isNamed, osReason, ReportedError } from "../../platform/errors.ts";
+import { dirname } from "../../platform/paths.ts";
+import { absentAsNull } from "../../storage/atomic_file.ts";
+import { replaceFile } from "../shared/replace_file.ts";
+import { encodeTokens, MAX_TOKEN_FILE_BYTES, parseTokens, readTokensText, type TokenEntry } from "./token_file.ts";
+
+/** Changes the token file under a lock, and undoes that if `deliver` fails. A missing file has no entries. */
+export function editTokens(
+  path: string,
+  change: (entries: readonly TokenEntry[]) => readonly TokenEntry[],
+  deliver: () => boolean = () => true,
+): void {
+  using _lock = lock(path);
+  const before = absentAsNull(() => Deno.lstatSync(path)) === null ? [] : parseTokens(readTokensText(path), path);
+  write(path, change(before));
+  if (deliver()) return;
+  write(path, before);
+  throw new ReportedError("Cannot print the new token, so it was not added. Redirect the output to a writable file.");
+}
+
+function write(path: string, entries: readonly TokenEntry[]): void {
+  const bytes = new TextEncoder().encode(encodeTokens(entries));
+  if (bytes.length > MAX_TOKEN_FILE_BYTES) throw new ReportedError(`${path} is full: remove unused tokens first.`);
+  replaceFile(path, "the token file", bytes, 0o644);
+}
+
+/** A lock on the file itself would be lost when it is replaced. Windows cannot lock a directory. */
+function lock(path: string): Disposable {
+  try {
+    const target = absentAsNull(() => Deno.realPathSync(path)) ?? path;
+    const file = Deno.build.os === "windows"
+      ? Deno.openSync(`${target}.lock`, { write: true, create: true })
+      : Deno.openSync(dirname(target));
+    file.lockSync(true);
+    return file;
+  } catch (error) {
+    if (isNamed(error, "NotCapable")) throw error;
+    throw new ReportedError(`Cannot change ${path}: ${osReason(error)}. Check its directory.`, { cause: error });
+  }
+}

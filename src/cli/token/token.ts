@@ -1,0 +1,175 @@
+import { ReportedError, UsageError } from "../../platform/errors.ts";
+import { quoted } from "../../platform/shell.ts";
+import { newSecret } from "../../security/secret.ts";
+import type { Token } from "../../security/token.ts";
+import { type Given, refuseGarbled } from "../shared/arguments.ts";
+import { type Command, command, EXIT } from "../shared/command.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { asTyped } from "../shared/self.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import { editTokens } from "./edit.ts";
+import { hashOf, NAME_ADVICE, parseTokens, readTokensText, TOKEN_NAME, type TokenEntry } from "./token_file.ts";
+
+const DEFAULT_FILE = "paxos.tokens";
+const FILE = { "file FILE": `the token file (default: ${DEFAULT_FILE})` } as const;
+const NAMED = { parameters: ["NAME"], options: FILE } as const;
+const WITH_RIGHTS = {
+  parameters: ["NAME"],
+  options: {
+    "read PREFIX": "allow reading the keys that begin with PREFIX; can be repeated",
+    "write PREFIX": "allow reading and writing them; can be repeated",
+    "read-all": "allow reading every key",
+    "write-all": "allow reading and writing every key",
+    ...FILE,
+  },
+  repeatable: ["read", "write"],
+} as const;
+
+const add: Command = command({
+  name: "token add",
+  summary: "create a token, and print it once",
+  ...WITH_RIGHTS,
+  examples: { "paxos token add shop --write shop/ --read shared/ > shop.token": "a token for one application" },
+}, (given, terminal) => {
+  const { NAME: name, file = DEFAULT_FILE } = given;
+  if (!TOKEN_NAME.test(name)) throw new UsageError(`NAME is ${JSON.stringify(name)}: ${NAME_ADVICE}`);
+  const secret = newToken();
+  const entry = { name, ...rightsOf(given, terminal), sha256: [hashOf(secret)] };
+  editTokens(file, (entries) => {
+    if (entries.every((other) => other.name !== name)) return [...entries, entry];
+    throw new ReportedError(
+      `${file} already has ${name}. Use \`token rotate\` for a new token, or \`token set\` for other rights.`,
+    );
+  }, () => terminal.print(secret));
+  terminal.note(`wrote ${file}: ${describe(entry)}. The token cannot be shown again.`);
+  return EXIT.done;
+});
+
+const list: Command = command({
+  name: "token list",
+  summary: "list the names and their rights",
+  options: { json: "print one JSON object per name", ...FILE },
+  examples: { "paxos token list": "also shows unfinished rotations" },
+}, ({ json, file = DEFAULT_FILE }, terminal) => {
+  const entries = parseTokens(readTokensText(file), file);
+  for (const entry of entries) terminal.print(json ? escapeForTerminal(JSON.stringify(entry)) : describe(entry));
+  if (entries.length === 0) terminal.note(`${file} has no tokens, so it admits nobody`);
+  return EXIT.done;
+});
+
+const set: Command = command({
+  name: "token set",
+  summary: "replace the rights of a name, and keep its tokens",
+  ...WITH_RIGHTS,
+  examples: { "paxos token set shop --read shop/": "make it read-only" },
+}, (given, terminal) => {
+  const rights = rightsOf(given, terminal);
+  return update(given, terminal, (entry) => ({ ...entry, ...rights }));
+});
+
+const rotate: Command = command({
+  name: "token rotate",
+  summary: "print a new token for a name; the old one works until it is retired",
+  ...NAMED,
+  examples: { "paxos token rotate shop > shop.token.new": "the new token has the same rights and leases" },
+}, (given, terminal) => {
+  const secret = newToken();
+  update(given, terminal, (entry) => ({ ...entry, sha256: [...entry.sha256, hashOf(secret)] }), secret);
+  const next = `paxos token retire ${given.NAME}${given.file === undefined ? "" : ` --file ${quoted(given.file)}`}`;
+  terminal.note(`copy it to all nodes, give the application its new token, then: ${asTyped(next)}`);
+  return EXIT.done;
+});
+
+const retire: Command = command({
+  name: "token retire",
+  summary: "remove all tokens of a name but the newest",
+  ...NAMED,
+  examples: { "paxos token retire shop": "finish a rotation" },
+}, (given, terminal) =>
+  update(given, terminal, (entry) => {
+    if (entry.sha256.length > 1) return { ...entry, sha256: entry.sha256.slice(-1) };
+    throw new ReportedError(
+      `${entry.name} has no older token to retire. To revoke its only one, use \`token remove\`.`,
+    );
+  }));
+
+const remove: Command = command({
+  name: "token remove",
+  summary: "remove a name and all its tokens",
+  ...NAMED,
+  examples: { "paxos token remove shop": "its watches end; its keys and leases stay" },
+}, (given, terminal) => update(given, terminal, () => null));
+
+const SUBCOMMANDS = { add, list, set, rotate, retire, remove };
+
+export const token: Command = {
+  name: "token",
+  summary: "give applications tokens for their own keys",
+  usage: "token <COMMAND> [ARGUMENTS]",
+  help: [
+    "These commands edit a local file of names, prefixes and hashes. Copy it to every node, and name it in " +
+    "`paxos serve --http-tokens`. Nodes reload it automatically, and keep their tokens if it is invalid.",
+  ],
+  examples: add.examples!,
+  subcommands: Object.fromEntries(Object.entries(SUBCOMMANDS).map(([word, it]) => [word, () => Promise.resolve(it)])),
+  run() {
+    throw new UsageError(`token must be followed by one of: ${Object.keys(SUBCOMMANDS).join(", ")}`);
+  },
+};
+
+/** The prefix tells a token from its hash and from the cluster's secret. */
+function newToken(): string {
+  return `paxos_${newSecret().trim()}`;
+}
+
+/** Replaces or removes an existing entry, and prints its new `secret`, if any. */
+function update(
+  { NAME: name, file = DEFAULT_FILE }: Given<typeof NAMED>,
+  terminal: Terminal,
+  change: (entry: TokenEntry) => TokenEntry | null,
+  secret?: string,
+): number {
+  let after: TokenEntry | null = null;
+  editTokens(file, (entries) => {
+    const before = entries.find((entry) => entry.name === name);
+    if (before === undefined) {
+      throw new ReportedError(`There is no ${JSON.stringify(name)} in ${file}. Check \`token list\` and --file.`);
+    }
+    after = change(before);
+    return entries.flatMap((entry) => entry === before ? after ?? [] : entry);
+  }, () => secret === undefined || terminal.print(secret));
+  terminal.note(`wrote ${file}: ${after === null ? `${name} is removed` : describe(after)}`);
+  return EXIT.done;
+}
+
+function rightsOf(given: Given<typeof WITH_RIGHTS>, terminal: Terminal): Omit<Token, "name"> {
+  const prefixesOf = (right: "read" | "write"): string[] => {
+    for (const prefix of given[right]) {
+      if (prefix === "") {
+        throw new UsageError(`--${right} is empty: name a prefix, or use --${right}-all for every key`);
+      }
+      refuseGarbled({ prefix });
+      if (prefix.includes("*")) terminal.note(`the * in ${shown(prefix)} is not a wildcard: it matches only itself`);
+      else if (/[\p{L}\p{N}]$/u.test(prefix)) {
+        terminal.note(
+          `${shown(prefix)} also covers ${shown(`${prefix}2/`)}; for one folder, use ${shown(`${prefix}/`)}`,
+        );
+      }
+    }
+    return given[`${right}-all`] ? [""] : [...new Set(given[right])];
+  };
+  const [read, write] = [prefixesOf("read"), prefixesOf("write")];
+  if (read.length + write.length > 0) return { read, write };
+  throw new UsageError("the rights are missing: use --read PREFIX, --write PREFIX, --read-all or --write-all");
+}
+
+/** Example: `shop writes "shop/" and reads "shared/"`. */
+function describe({ name, read, write, sha256 }: TokenEntry): string {
+  const rights = Object.entries({ writes: write, reads: read }).filter(([, prefixes]) => prefixes.length > 0)
+    .map(([verb, prefixes]) => `${verb} ${prefixes.map(shown).join(", ")}`);
+  return `${name} ${rights.join(" and ") || "has no keys"}${sha256.length === 1 ? "" : ` (${sha256.length} tokens)`}`;
+}
+
+function shown(prefix: string): string {
+  return prefix === "" ? "every key" : escapeForTerminal(JSON.stringify(prefix));
+}

@@ -1,0 +1,155 @@
+import { encodeTokens, hashOf, parseTokens, TOKEN_NAME } from "../../src/cli/token/token_file.ts";
+import { Credentials } from "../../src/cli/serve/credentials.ts";
+import { ConfigurationError } from "../../src/platform/errors.ts";
+import { MIN_RELOAD_INTERVAL_MS } from "../../src/security/polled_file.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
+
+const ENTRY = { name: "shop", read: ["shared/"], write: ["shop/"], sha256: [hashOf("secret")] };
+
+/** A token file with one name, and a node's view of it. */
+function setUp() {
+  const directory = Deno.makeTempDirSync();
+  const file = `${directory}/tokens`;
+  Deno.writeTextFileSync(file, encodeTokens([ENTRY]), { mode: 0o640 });
+  const [reloads, warnings]: [string[], string[]] = [[], []];
+  const log = { reloaded: (text: string) => reloads.push(text), warn: (text: string) => warnings.push(text) };
+  const clock = { nowMs: 0 };
+  const node = new Credentials({ "http-tokens": file }, log, () => clock.nowMs);
+  return {
+    ...{ directory, file, reloads, warnings, log, clock, node },
+    find: node.tokens!.find,
+    run: (...args: string[]) => paxos(["token", ...args, "--file", file]),
+    [Symbol.dispose]: () => Deno.removeSync(directory, { recursive: true }),
+  };
+}
+
+systemTest("a running node follows add, rotate, set, retire and remove", async () => {
+  using it = setUp();
+  const step = async (...args: string[]) => {
+    const { code, printed } = await it.run(...args);
+    assertEquals(code, 0);
+    it.node.poll();
+    return printed.join("\n");
+  };
+  let changes = 0;
+  it.node.tokens!.onChange(() => changes++);
+  const old = await step("add", "app", "--write", "a/", "--write", "b/", "--read-all");
+  assertMatch(old, /^paxos_[0-9a-f]{64}$/);
+  assert(!Deno.readTextFileSync(it.file).includes(old.slice(6)));
+  assertEquals([it.find(old), it.find(hashOf(old))], [{ name: "app", read: [""], write: ["a/", "b/"] }, null]);
+  const next = await step("rotate", "app");
+  await step("set", "app", "--read", "a/");
+  const rights = { name: "app", read: ["a/"], write: [] };
+  assertEquals([it.find(old), it.find(next)], [rights, rights]);
+  assertEquals(await step("list"), 'shop writes "shop/" and reads "shared/"\napp reads "a/" (2 tokens)');
+  await step("retire", "app");
+  assertEquals([it.find(old), it.find(next)], [null, rights]);
+  await step("remove", "app");
+  assertEquals(JSON.parse(await step("list", "--json")), ENTRY);
+  await step("remove", "shop");
+  assertEquals([next, "secret", ""].map(it.find), [null, null, null]);
+  assertEquals([changes, it.reloads.length, it.warnings], [6, 6, []]);
+  if (Deno.build.os !== "windows") assertEquals(Deno.statSync(it.file).mode! & 0o777, 0o640);
+});
+
+systemTest("a mistaken token command explains itself and leaves the file as it was", async () => {
+  using it = setUp();
+  const mistakes = {
+    "--write-all for every key": ["add", "app", "--write", ""],
+    "rights are missing": ["set", "shop"],
+    "up to 32 letters": ["add", "a b", "--read-all"],
+    "already has shop": ["add", "shop", "--read-all"],
+    'no "app"': ["rotate", "app"],
+    "no older token": ["retire", "shop"],
+  };
+  for (const [expected, args] of Object.entries(mistakes)) {
+    const { code, printed, noted } = await it.run(...args);
+    assertEquals([code > 0, printed], [true, []]);
+    assertStringIncludes(noted.join(), expected);
+  }
+  const closed = Object.assign(new FakeTerminal(), { isRead: false });
+  assertEquals((await paxos(["token", "rotate", "shop", "--file", it.file], closed)).code, 1);
+  assertEquals(Deno.readTextFileSync(it.file), encodeTokens([ENTRY]));
+  assertMatch((await it.run("add", "app", "--read", "app", "--read", "b/*")).noted.join(), /also covers.*wildcard/);
+});
+
+systemTest("concurrent edits of a token file lose nothing", async () => {
+  using it = setUp();
+  const code = `import { editTokens } from "${import.meta.resolve("../../src/cli/token/edit.ts")}";
+    for (let i = 0; i < 30; i++) {
+      editTokens(Deno.args[0], (all) => [...all, { name: Deno.pid + "-" + i, read: [], write: [], sha256: [] }]);
+    }`;
+  const args = ["eval", "--import-map=src/npm_import_map.json", code, it.file];
+  await Promise.all([1, 2, 3].map(() => new Deno.Command(Deno.execPath(), { args }).output()));
+  assertEquals((await it.run("list")).printed.length, 91);
+});
+
+systemTest("an unknown token triggers a rate-limited reload, and the file may have a BOM and CRLF", () => {
+  using it = setUp();
+  const text = encodeTokens([{ ...ENTRY, sha256: [hashOf("new")] }]);
+  Deno.writeTextFileSync(it.file, `\ufeff${text.replaceAll("\n", "\r\n")}`);
+  assertEquals(it.find("new"), null);
+  it.clock.nowMs += MIN_RELOAD_INTERVAL_MS;
+  assertEquals(it.find("new")?.name, "shop");
+});
+
+systemTest("a broken or missing token file leaves the tokens in force, with one warning if it lasts", () => {
+  using it = setUp();
+  for (const damage of [() => Deno.truncateSync(it.file, 50), () => Deno.removeSync(it.file)]) {
+    damage();
+    const counts = [1, 2, 3].map(() => (it.node.poll(), it.warnings.length));
+    assertEquals([counts, it.find("secret")?.name], [[0, 1, 1], "shop"]);
+    assertStringIncludes(it.warnings.pop()!, "keeps its previous tokens");
+  }
+});
+
+systemTest("--http-token and --http-tokens work together, and each refuses the other's file", () => {
+  using it = setUp();
+  const [single, secret] = [`${it.directory}/single`, hashOf("single")];
+  Deno.writeTextFileSync(single, secret, { mode: 0o600 });
+  const { find } = new Credentials({ "http-token": single, "http-tokens": it.file }, it.log).tokens!;
+  assertEquals([find(secret), find("secret")?.name], [{ name: null, read: [], write: [""] }, "shop"]);
+  const error = assertThrows(() => new Credentials({ "http-tokens": single }, it.log), Error, "serve --http-token.");
+  assert(!error.message.includes(secret.slice(0, 8)));
+  Deno.writeTextFileSync(single, JSON.stringify({ tokens: [ENTRY] }));
+  for (const path of [single, it.file]) {
+    assertThrows(() => new Credentials({ "http-token": path }, it.log), ConfigurationError, "as --http-tokens");
+  }
+  assertThrows(() => new Credentials({ "http-token": `${single}2` }, it.log), ConfigurationError, "openssl rand");
+});
+
+Deno.test("a token file with unknown, repeated or mistyped fields is refused", () => {
+  const changes = [{ expires: 1 }, { name: null }, { write: "" }, { read: [0] }, { sha256: ["secret"] }, {
+    sha256: [hashOf("")],
+  }];
+  const lists = [
+    ...changes.map((change) => [{ ...ENTRY, ...change }]),
+    [ENTRY, { ...ENTRY, name: "b" }],
+    [ENTRY, { ...ENTRY, sha256: [] }],
+    [null],
+    {},
+  ];
+  const repeated = encodeTokens([ENTRY]).replace('"read"', '"write": [""], "read"');
+  for (const text of [...lists.map((tokens) => JSON.stringify({ tokens })), repeated, "null", "[]", "{}"]) {
+    assertThrows(() => parseTokens(text, "f"), ConfigurationError);
+  }
+});
+
+Deno.test("a truncated token file is refused, and a mutated one never grants every key", () => {
+  const text = encodeTokens([ENTRY]).trim();
+  for (let at = 0; at < text.length; at++) {
+    assertThrows(() => parseTokens(text.slice(0, at), "f"), ConfigurationError);
+    for (const piece of ["", ...'"\\,:[]{}0 \0ä\ud800', "null"]) {
+      for (const removed of [0, 1, 3]) {
+        try {
+          const [entry] = parseTokens(text.slice(0, at) + piece + text.slice(at + removed), "f");
+          assert(TOKEN_NAME.test(entry!.name) && [...entry!.read, ...entry!.write].every(({ length }) => length > 0));
+        } catch (error) {
+          if (!(error instanceof ConfigurationError)) throw error;
+        }
+      }
+    }
+  }
+});
