@@ -147,8 +147,8 @@ export class Access {
         this.authenticate();
         for (const target of this.#reads) this.#require("read", target);
       } catch (error) {
-        reviews.delete(review);
-        end(error as RequestError);
+        // Looking up a token can reload the file, and so run this review within itself.
+        if (reviews.delete(review)) end(error as RequestError);
       }
     };
     reviews.add(review);
