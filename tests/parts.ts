@@ -12,6 +12,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "third-party": [
     "tests/consul/vault_test.ts",
     "tests/consul/patroni_test.ts",
+    "tests/consul/tenants_test.ts",
     "tests/consul/clients_test.ts",
     "tests/consul/migration_test.ts",
     "tests/long/third_party_test.ts",

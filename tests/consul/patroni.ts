@@ -16,7 +16,7 @@ export const PATRONI_NEEDS: readonly (string | Requirement)[] = [
   succeeds("postgresql", "sh", "-c", "ls /usr/lib/postgresql/*/bin/initdb"),
 ];
 
-const AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"];
+export const AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups"];
 const PROBE_MS = 100;
 
 /** Seconds from a fault to the old primary's last write, and to the new one's first. */
@@ -110,6 +110,35 @@ export async function patroniFaults(
   }
 }
 
+function binDirectory(): string {
+  const versions = Deno.readDirSync("/usr/lib/postgresql").map(({ name }) => +name);
+  return `/usr/lib/postgresql/${Math.max(...versions)}/bin`;
+}
+
+/** The guide's YAML, with the settings of one database. */
+export function patroniConfiguration(name: string, home: string, ip: string, apiPort = 8008, port = 5432): string {
+  const user = (username: string) => ({ username, password: "test" });
+  const own = {
+    name,
+    watchdog: { mode: "off" },
+    restapi: { listen: `${ip}:${apiPort}`, connect_address: `${ip}:${apiPort}` },
+    postgresql: {
+      listen: `${ip}:${port}`,
+      connect_address: `${ip}:${port}`,
+      data_dir: `${home}/data`,
+      bin_dir: binDirectory(),
+      pgpass: `${home}/pgpass`,
+      basebackup: { checkpoint: "fast" },
+      pg_hba: ["local all all trust", "host all all samenet trust", "host replication all samenet trust"],
+      authentication: { superuser: user("postgres"), replication: user("replicator") },
+      parameters: { unix_socket_directories: home, fsync: "off", shared_buffers: "16MB" },
+    },
+  };
+  const [, guide] = /^```yaml\n(.*?)^```/ms.exec(read("src/docs/guides/consul.md").text)!;
+  const yaml = Object.entries(own).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);
+  return guide + yaml.join("");
+}
+
 /** The three databases, and a probe that keeps trying to write to each. */
 class Databases implements AsyncDisposable {
   /** Two writable primaries would take turns, and so add terms. */
@@ -117,9 +146,6 @@ class Databases implements AsyncDisposable {
   /** Writes that the current primary refused. */
   failedWrites = 0;
   readonly #directory = Deno.makeTempDirSync({ prefix: "paxos-patroni-" });
-  readonly #bin = `/usr/lib/postgresql/${
-    Math.max(...Deno.readDirSync("/usr/lib/postgresql").map(({ name }) => +name))
-  }/bin`;
   readonly #patronis = new Map<number, HostProcess>();
   readonly #probes: Promise<void>[] = [];
   #isProbing = true;
@@ -181,7 +207,7 @@ class Databases implements AsyncDisposable {
     await this.hosts.run(
       host,
       ...AS_POSTGRES,
-      `${this.#bin}/pg_ctl`,
+      `${binDirectory()}/pg_ctl`,
       "stop",
       "-m",
       "immediate",
@@ -197,27 +223,8 @@ class Databases implements AsyncDisposable {
 
   async #start(host: number): Promise<void> {
     const [home, ip] = [`${this.#directory}/${host}`, `10.77.0.${host}`];
-    const user = (username: string) => ({ username, password: "test" });
-    const own = {
-      name: `db${host}`,
-      watchdog: { mode: "off" },
-      restapi: { listen: `${ip}:8008`, connect_address: `${ip}:8008` },
-      postgresql: {
-        listen: `${ip}:5432`,
-        connect_address: `${ip}:5432`,
-        data_dir: `${home}/data`,
-        bin_dir: this.#bin,
-        pgpass: `${home}/pgpass`,
-        basebackup: { checkpoint: "fast" },
-        pg_hba: ["local all all trust", "host all all 10.77.0.0/24 trust", "host replication all 10.77.0.0/24 trust"],
-        authentication: { superuser: user("postgres"), replication: user("replicator") },
-        parameters: { unix_socket_directories: home, fsync: "off", shared_buffers: "16MB" },
-      },
-    };
-    const [, guide] = /^```yaml\n(.*?)^```/ms.exec(read("src/docs/guides/consul.md").text)!;
-    const yaml = Object.entries(own).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);
     Deno.mkdirSync(home);
-    Deno.writeTextFileSync(`${home}/patroni.yml`, guide + yaml.join(""));
+    Deno.writeTextFileSync(`${home}/patroni.yml`, patroniConfiguration(`db${host}`, home, ip));
     await this.hosts.run(host, "chown", "postgres", home);
     const inHome = ["env", "-i", "-C", home, `HOME=${home}`, `PATH=${Deno.env.get("PATH")}`, "LANG=C.UTF-8"];
     this.#patronis.set(host, this.hosts.spawn(host, ...AS_POSTGRES, ...inHome, "patroni", "patroni.yml"));

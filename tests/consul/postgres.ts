@@ -4,13 +4,16 @@
 export class Postgres implements Disposable {
   #connection: Deno.UnixConn | null = null;
 
-  constructor(private readonly socketDirectory: string) {}
+  constructor(private readonly socketDirectory: string, private readonly port = 5432) {}
 
   /** Returns the first column of the first row, `""` if there is none, and `null` on any failure. */
   async query(sql: string): Promise<string | null> {
     try {
       if (this.#connection === null) {
-        this.#connection = await Deno.connect({ transport: "unix", path: `${this.socketDirectory}/.s.PGSQL.5432` });
+        this.#connection = await Deno.connect({
+          transport: "unix",
+          path: `${this.socketDirectory}/.s.PGSQL.${this.port}`,
+        });
         await this.#exchange("", "\0\x03\0\0user\0postgres\0\0");
       }
       return await this.#exchange("Q", `${sql}\0`);
