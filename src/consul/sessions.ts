@@ -11,7 +11,7 @@ import { booleanResponse, commit, failureOf, parseBody, requireQuorum, respond, 
 import { readAs } from "./stale.ts";
 import { streamList } from "./streams.ts";
 import type { Access, LeaseViewer, Route } from "../http/access/access.ts";
-import { splitNote } from "../http/access/lease_owner.ts";
+import { splitNote } from "../security/lease_owner.ts";
 
 /** Consul ends a session after twice its TTL. Patroni relies on that: it asks for half the time that it needs. */
 const TTL_FACTOR = 2;

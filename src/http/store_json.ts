@@ -3,7 +3,7 @@ import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } fro
 import { toBase64 } from "../client/kv/encoding.ts";
 import type { KeyHistory } from "../client/kv/history.ts";
 import type { KeyAttributes } from "../state/store/steps.ts";
-import { splitNote } from "./access/lease_owner.ts";
+import { splitNote } from "../security/lease_owner.ts";
 
 /** The field that shows each attribute; `null` if there is none. */
 const FIELDS: Record<keyof KeyAttributes, string | null> = {

@@ -35,7 +35,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   jobs: ["client"],
   backup: [...NODE, "wire", "platform", "config", "storage", "client", "jobs"],
   http: ["paxos", "state", "protocol", "node", "service", "wire", ...SYSTEM, "server", "client", "jobs", "version.ts"],
-  consul: ["state", "protocol", "wire", "net", "client", "http", "version.ts"],
+  consul: ["state", "protocol", "wire", "net", "security", "client", "http", "version.ts"],
   sim: [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   check: [...CONSENSUS, "machine", "sim"],

@@ -62,7 +62,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
   const withSecrets = statusToJson("A", { ...(await (await servers.client()).status("A"))!, secrets }, null);
   const steps = join(servers.directory, "steps.json");
-  Deno.writeTextFileSync(steps, '[{"op":"grant","lease":"l"},{"op":"delete","key":"none"}]');
+  Deno.writeTextFileSync(steps, '[{"op":"grant","lease":"l","note":"token app\\n"},{"op":"delete","key":"none"}]');
   const printed: Record<string, unknown> = {
     propose: { ...proposed, ...outcomeToJson("x", outcome) },
     get: await ask("get"),

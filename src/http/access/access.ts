@@ -9,7 +9,7 @@ import { TRY_AGAIN } from "../responses.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
 import { type Gate, unauthorized } from "./gate.ts";
-import { noteWithOwner } from "./lease_owner.ts";
+import { noteWithOwner } from "../../security/lease_owner.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
 
 export type Route = (access: Access, request: Request, url: RequestTarget) => Response | Promise<Response>;

@@ -4,7 +4,7 @@ import type { SessionTag } from "../../state/entry.ts";
 import type { Step } from "../../state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";
-import { splitNote } from "./lease_owner.ts";
+import { splitNote } from "../../security/lease_owner.ts";
 import { shownLeasePage, shownStatus } from "./redaction.ts";
 import { EVERY_KEY } from "./rights.ts";
 

@@ -3,7 +3,7 @@ import type { Token } from "../../security/token.ts";
 import { ALL_VALUES } from "../../state/limits.ts";
 import type { KeyLease } from "../../state/store/steps.ts";
 import type { Target } from "../node_view.ts";
-import { splitNote } from "./lease_owner.ts";
+import { splitNote } from "../../security/lease_owner.ts";
 
 export type Right = "read" | "write";
 export type LeaseUse = "read" | "renew" | "attach keys to" | "end";
