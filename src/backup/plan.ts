@@ -14,7 +14,7 @@ import {
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
 import { Spool } from "./spool.ts";
-import { KeyLookup, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
+import { KeyLookup, lookUp, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../state/store/row.ts";
 import { REFUSALS } from "../state/refusals.ts";
 
@@ -101,18 +101,16 @@ export async function planWrites(
   { overwrite, deletePrefix, ...options }: PlanOptions,
   onProgress?: OnProgress,
 ): Promise<Plan> {
-  const first = await readPage(client, options).catch((error) => {
-    if (error instanceof ReadError && error.failure.outcome === "refused" && error.failure.cause === "refused") {
-      return UNLISTED;
-    }
-    throw error;
+  const { first, lookup } = await lookUp(client, source.items(), options, deletePrefix).catch((error) => {
+    const failure = error instanceof ReadError ? error.failure : null;
+    if (failure?.outcome !== "refused" || failure.cause !== "refused" || failure.denied) throw error;
+    return { first: UNLISTED, lookup: new KeyLookup(client, options, UNLISTED) };
   });
   const usage = await usageOf(client, first, options);
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let [bytes, done] = [before.bytes, 0];
   using owned = new DisposableStack();
   const plan = owned.use(new Plan(source, first.hasTransactions));
-  const lookup = new KeyLookup(client, options, first);
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
@@ -160,7 +158,7 @@ export async function reconsider(
   changes: readonly Change[],
   { overwrite, deletePrefix: _, ...options }: PlanOptions,
 ): Promise<Change[]> {
-  const lookup = new KeyLookup(client, options, await readPage(client, options));
+  const { lookup } = await lookUp(client, changes.map(([, item]) => item), options);
   const decided: Change[] = [];
   for (const [action, item] of changes.toSorted((a, b) => compareKeys(a[1].key, b[1].key))) {
     const old = await lookup.find(item.key);

@@ -88,9 +88,30 @@ export async function usageOf(
   if (!hasTransactions) return undefined;
   // If the node has stopped or paused, a read outlasts that and finds one that answers.
   const status = await client.status(node, options) ??
-    await client.status(node = orThrow(await client.kv.get("", { ...options, keysOnly: true })).node, options);
+    await client.status(
+      node = orThrow(await client.kv.get(client.probeKey, { ...options, keysOnly: true })).node,
+      options,
+    );
   if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
   return status.usage;
+}
+
+/** Begins to look up these items. A token that may not read every key lists only the prefix that they share with `prefix`. */
+export async function lookUp(
+  client: PaxosClient,
+  items: Iterable<Item>,
+  call: CallOptions,
+  prefix?: string,
+): Promise<{ first: StorePage; lookup: KeyLookup }> {
+  if (client.isScoped) {
+    for (const { key } of items) {
+      prefix ??= key;
+      while (!key.startsWith(prefix)) prefix = [...prefix].slice(0, -1).join("");
+    }
+  }
+  const options = client.isScoped ? { ...call, prefix: prefix ?? client.probeKey } : call;
+  const first = await readPage(client, options);
+  return { first, lookup: new KeyLookup(client, options, first) };
 }
 
 /** Looks up keys in ascending order, and skips the pages between them. */

@@ -1,6 +1,6 @@
 import { CHECKSUM, save } from "./backup/save_command.ts";
 import { TASK_TIMEOUT } from "./shared/cluster.ts";
-import { type Command, command, CONFIG } from "./shared/command.ts";
+import { type Command, command, CONNECTION } from "./shared/command.ts";
 
 export const backup: Command = command({
   name: "backup",
@@ -10,7 +10,7 @@ export const backup: Command = command({
     local: "save the newest local copy of any node; works without a quorum",
     ...CHECKSUM,
     ...TASK_TIMEOUT,
-    ...CONFIG,
+    ...CONNECTION,
   },
   help: [
     "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). They are those of one " +

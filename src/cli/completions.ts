@@ -73,5 +73,5 @@ async function valuesOf(placeholder: string): Promise<readonly string[]> {
 }
 
 function nodeNames(terminal: Terminal): readonly string[] {
-  return [...loadConfiguration({ env: (name) => terminal.env(name) }).nodes.keys()];
+  return [...loadConfiguration({ allowsUrls: true, env: (name) => terminal.env(name) }).nodes.keys()];
 }

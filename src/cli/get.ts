@@ -2,7 +2,7 @@ import type { GetOutcome } from "../client/client.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "./shared/hints.ts";
@@ -25,7 +25,7 @@ export const get: Command = command({
     raw: "print the exact value, even on a terminal, and no newline",
     ...TIMEOUT,
     json: "print one JSON object",
-    ...CONFIG,
+    ...CONNECTION,
   },
   help: [
     "The answer includes every write that finished before you asked. Without NODE, any node may answer.",
@@ -41,7 +41,7 @@ export const get: Command = command({
   const { NODE: node, key, local, all, json } = given;
   if (all && key !== undefined) throw new UsageError("use only one of --key and --all");
   const waitMs = timeoutMs(given.timeout);
-  return await withClient(terminal, given.config, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, configuration) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
     const found = await explainWait(client, configuration, terminal, client.get(options)).catch(hintKey("get", node));

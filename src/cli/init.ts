@@ -10,7 +10,7 @@ import type { Terminal } from "./shared/terminal.ts";
 const FILE = "paxos.json";
 const DEFAULT_PORT = 1234;
 
-type Key = Exclude<keyof ClusterConfiguration, "source" | "settings">;
+type Key = Exclude<keyof ClusterConfiguration, "source" | "http" | "settings">;
 
 const KEYS: Readonly<Record<Key, string>> = {
   cluster: "the name of the cluster; nodes ignore messages from clusters with other names (default: unnamed)",

@@ -5,7 +5,7 @@ import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
 import { timeoutMs, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
 import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
@@ -28,7 +28,7 @@ export const propose: Command = command({
     ...WRITE_TIMEOUT,
     "no-wait": "send the value and exit immediately; it may be lost",
     json: "print one JSON object",
-    ...CONFIG,
+    ...CONNECTION,
   },
   help: [
     "Without NODE, any node may answer; VALUE must then not be a node's name, unless --literal is given. The command returns when a majority of the nodes has saved the value.",
@@ -64,7 +64,7 @@ export const propose: Command = command({
   if (given["no-wait"] && node === undefined) throw new UsageError("--no-wait needs both NODE and VALUE");
   const unanswered = given["no-wait"] ? unansweredSizeError(value!) : null;
   if (unanswered !== null) throw new UsageError(unanswered);
-  return await withClient(terminal, given.config, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, configuration) => {
     if (isValueAlone && !given.literal && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
     }

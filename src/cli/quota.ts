@@ -3,7 +3,7 @@ import { UsageError } from "../platform/errors.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
@@ -20,7 +20,7 @@ export const quota: Command = command({
   name: "quota",
   summary: "show or set the limit on the size of the store",
   parameters: ["SIZE?"],
-  options: { ...TIMEOUT, json: "print one JSON object", ...CONFIG },
+  options: { ...TIMEOUT, json: "print one JSON object", ...CONNECTION },
   help: [
     "SIZE is from 1kB to 1GB, such as 500MB or 64MiB, and applies to all nodes. A full store refuses writes that add data. " +
     "Reads, deletions and renewals still work, and keys with a lease may take 20 kB more. A quota below the present use deletes nothing.",
@@ -31,7 +31,7 @@ export const quota: Command = command({
   const bytes = given.SIZE === undefined ? null : parseQuota(given.SIZE);
   const options = { timeoutMs: timeoutMs(given.timeout) };
   const display = (text: string) => escapeForTerminal(asTyped(text));
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     if (bytes === null) {
       const found = await explainWait(client, configuration, terminal, client.quota(options));
       if (found.outcome !== "value") return reportFailedRead(found, terminal);

@@ -2,7 +2,7 @@ import type { PaxosClient } from "../client/client.ts";
 import { statusToJson } from "../http/json.ts";
 import { formatProposalId } from "../paxos/proposal_id.ts";
 import { withClient } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
 import { textField } from "./shared/listing.ts";
 import { commandLine, type Finding, findingsOf, noticesOf } from "./diagnosis/findings.ts";
@@ -17,7 +17,7 @@ export const status: Command = command({
   name: "status",
   summary: "show the nodes, and whether they have a quorum",
   parameters: ["NODE..."],
-  options: { json: "print a JSON array with one object per node; the summary goes to standard error", ...CONFIG },
+  options: { json: "print a JSON array with one object per node; the summary goes to standard error", ...CONNECTION },
   help: [
     "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is available, and what to do if something is " +
     "wrong.",
@@ -25,7 +25,7 @@ export const status: Command = command({
   ],
   examples: { "paxos status": "all nodes", "paxos status B --json": "one node, for a script" },
 }, (given, terminal) =>
-  withClient(terminal, given.config, async (client, configuration) => {
+  withClient(terminal, given, async (client, configuration) => {
     const names = given.NODE.length > 0 ? given.NODE : undefined;
     const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
@@ -53,14 +53,16 @@ export const status: Command = command({
     // `doctor` has nothing to add to these findings.
     const next = findings.find(({ kind }) => kind === "majority_lost" || kind === "separate_clusters")?.next ??
       commandLine("doctor", { config: given.config });
-    if (!isHealthy) print(`what to do: ${next}`);
+    if (!isHealthy) print(`what to do: ${configuration.http ? "run paxos doctor on the host of a node" : next}`);
     return isHealthy ? EXIT.done : EXIT.no;
   }));
 
 /** A status report lacks the instance that chose the value, so this also does a local read on each node. */
 async function toJson(reports: readonly NodeReport[], client: PaxosClient): Promise<string> {
   const nodes = await Promise.all(reports.map(async ({ name, status }) => {
-    const read = status && await client.get({ node: name, local: true, timeoutMs: TIMEOUT_MS });
+    const read = status === null || client.isScoped
+      ? null
+      : await client.get({ node: name, local: true, timeoutMs: TIMEOUT_MS });
     return statusToJson(name, status, read?.outcome === "value" ? read : null);
   }));
   return JSON.stringify(nodes);

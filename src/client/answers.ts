@@ -2,6 +2,7 @@
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../protocol/requests.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
+import { isDenial } from "./link.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause } from "./outcomes.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 
@@ -39,10 +40,11 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
 /** An invalid request must not count as `busy`, which invites retries. */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (codeOf(response) === undefined ? "busy" : "refused");
-  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...unsupported(response) };
+  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...permanentCause(response) };
 }
 
-function unsupported(response: ClientResponse): { cause: "refused"; unsupported: true } | null {
+function permanentCause(response: ClientResponse): { cause: "refused"; unsupported?: true; denied?: true } | null {
+  if (isDenial(response)) return { cause: "refused", denied: true };
   return codeOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
 }
 
@@ -63,7 +65,7 @@ export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcom
     outcome: "refused",
     reason: reasonOf(response),
     ...(cause && { cause }),
-    ...unsupported(response),
+    ...permanentCause(response),
   } as const;
   return { kind: "refusal", value, isClusterWide: value.unsupported === true };
 }

@@ -16,7 +16,7 @@ import type { Verdict } from "./failover.ts";
 import { changesJudge, type ChangesOptions, type ChangesOutcome } from "./kv/changes.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
 import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
-import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored } from "./options.ts";
+import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored, type UrlOptions } from "./options.ts";
 import { OutageMonitor } from "./outages.ts";
 import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
 import { WatchGapError, WatchRefusedError } from "./outcomes.ts";
@@ -126,11 +126,16 @@ export class PaxosClient extends ComposedCalls {
    */
   readonly outages: OutageMonitor;
 
+  /**
+   * Opens a client that needs only HTTPS and a token. It waits up to 2 s for a first answer. If there is none, it rejects with a
+   * `ConfigurationError` for a wrong token, certificate or URL, but not for nodes that are down.
+   */
+  static open(options: UrlOptions): Promise<PaxosClient>;
   /** @deprecated Name the cluster too. */
   static open(options: FormerOptions): Promise<PaxosClient>;
   /** Opens a client. Rejects with a `ConfigurationError` if no host can be found or the secret cannot be used. */
   static open(options: ClientOptions): Promise<PaxosClient>;
-  static async open(options: FormerOptions): Promise<PaxosClient> {
+  static async open(options: FormerOptions | UrlOptions): Promise<PaxosClient> {
     const { maxOutageMs = Infinity } = options;
     if (!(maxOutageMs > 0)) throw new RangeError(`maxOutageMs is ${maxOutageMs}: use a positive number, or omit it`);
     return new PaxosClient(await Router.open(options), maxOutageMs);
@@ -141,7 +146,8 @@ export class PaxosClient extends ComposedCalls {
    * `paxos.json` in the current directory, or the built-in configuration. It reads the addresses again while the cluster cannot be reached.
    */
   static fromConfig(path?: string, options: Pick<ClientOptions, "maxOutageMs"> = {}): Promise<PaxosClient> {
-    const configuration = loadConfiguration({ configFile: path });
+    const configuration = loadConfiguration({ configFile: path, allowsUrls: true });
+    if (configuration.http) return PaxosClient.open({ ...options, ...configuration.http });
     const { cluster, nodes, secretFile } = configuration;
     const locate = () => currentNodes(configuration);
     return PaxosClient.open({ ...options, cluster, nodes: Object.fromEntries(nodes), secretFile, locate });
@@ -179,6 +185,33 @@ export class PaxosClient extends ComposedCalls {
    */
   get preferredNode(): string {
     return this.#router.nodes.preferred;
+  }
+
+  /**
+   * The key for a read whose value does not matter. The default key may have a large value.
+   *
+   * @internal
+   */
+  get probeKey(): string {
+    return this.#router.exchange.link.readableKey || "-";
+  }
+
+  /**
+   * Whether the client's token is limited to prefixes.
+   *
+   * @internal
+   */
+  get isScoped(): boolean {
+    return Boolean(this.#router.exchange.link.readableKey);
+  }
+
+  /**
+   * Passes on the request of a client that uses HTTP. Returns `null` if the node does not answer.
+   *
+   * @internal
+   */
+  relay(node: string, request: Question, timeoutMs: number, signal: AbortSignal): Promise<ClientResponse | null> {
+    return this.#router.relay(node, request, timeoutMs, signal);
   }
 
   /** The nodes known so far. */
@@ -285,7 +318,7 @@ export class PaxosClient extends ComposedCalls {
 
   /** Returns the authentication failure that this node recently reported, if any. */
   objectionOf(node: string): AuthFailure | null {
-    return this.#router.exchange.authFailureOf(node);
+    return this.#router.exchange.link.authFailureOf(node);
   }
 
   /** Returns how an instance was decided; `null` if no node answers in time. */
@@ -299,8 +332,7 @@ export class PaxosClient extends ComposedCalls {
 
   /** Returns the limit on the size of the store, and how much of it is used. */
   quota(options: CallOptions = {}): Promise<QuotaOutcome> {
-    // Any key serves, and the default one may have a large value.
-    return readQuota(this.#router, options, () => this.get({ ...options, key: "-" }));
+    return readQuota(this.#router, options, () => this.get({ ...options, key: this.probeKey }));
   }
 
   /**

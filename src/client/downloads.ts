@@ -1,5 +1,6 @@
 import type { Connection } from "../net/connection.ts";
-import { isRead, type Pending } from "./transmitter.ts";
+import { isRead } from "./transmitter.ts";
+import type { Pending } from "./link.ts";
 
 /** A line that has not grown for this long has stalled. It is also the time that TCP gets to reach its speed. */
 const STALL_MS = 1000;

@@ -3,7 +3,7 @@ import type { ClientResponse, RedirectedResult } from "../protocol/requests.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { largeBytesOf } from "./large_writes.ts";
 import { isLongPoll, workOf } from "./retry_timing.ts";
-import type { Pending } from "./transmitter.ts";
+import { isDenial, type Pending } from "./link.ts";
 import { Upload } from "./upload.ts";
 
 /** How long to wait for a final response after an inconclusive one. */
@@ -116,6 +116,7 @@ export function askWithFailover<T>(
         return scheduleNext();
       }
       const found = { ...judge(response), node: response.node, allRefused: false };
+      if (isDenial(response)) found.kind = "final";
       states.set(node, found.kind === "refusal" ? "refused" : "answered");
       if (best === null || found.kind === "final" || (best.kind === "refusal" && found.kind === "inconclusive")) {
         best = found;

@@ -31,6 +31,12 @@ export class NodeList {
     }
   }
 
+  /** Replaces some names with others, for a client that needs no addresses. */
+  replace(old: readonly string[], names: readonly string[]): void {
+    for (const name of old) this.#addresses.delete(name);
+    for (const name of names) if (!this.has(name)) this.#addresses.set(name, []);
+  }
+
   /** Adds an address that another node has reported. */
   learn(name: string, address: string): void {
     const [first = address] = this.#addresses.get(name) ?? [];

@@ -1,5 +1,6 @@
 // The options of the client and its calls.
 import type { NodeAddress } from "../net/addresses.ts";
+import type { HttpAccess } from "../config/configuration.ts";
 import type { LocalNode } from "./local_node.ts";
 
 export const DEFAULT_TIMEOUT_MS = 5000;
@@ -32,6 +33,13 @@ export interface ClientOptions {
    */
   readonly taskTimeoutMs?: number;
 }
+
+/**
+ * The options of a client that uses the nodes' HTTP addresses.
+ *
+ * @internal
+ */
+export type UrlOptions = HttpAccess & Pick<ClientOptions, "maxOutageMs" | "taskTimeoutMs">;
 
 /** The options of every call. */
 export interface CallOptions {

@@ -36,6 +36,8 @@ export type ProposeOutcome =
     readonly instanceNumber?: number;
     /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
     readonly unsupported?: true;
+    /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
+    readonly denied?: true;
     /** The index of the step that made a transaction fail. */
     readonly failedStep?: number;
     /** Why that step failed. */
@@ -83,6 +85,8 @@ export type GetOutcome =
     readonly cause?: RefusalCause;
     /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
     readonly unsupported?: true;
+    /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
+    readonly denied?: true;
   }
   /** No node has answered in time. */
   | {

@@ -12,10 +12,11 @@ import { Exchange, type Question } from "./exchange.ts";
 import { askWithFailover, type BestResponse, type Verdict } from "./failover.ts";
 import { LongTask } from "./long_task.ts";
 import { NodeList } from "./node_list.ts";
-import type { ClientOptions } from "./options.ts";
+import type { ClientOptions, UrlOptions } from "./options.ts";
 import { isLongPoll } from "./retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
-import type { ExchangeOptions } from "./transmitter.ts";
+import { SocketLink } from "./socket_link.ts";
+import type { Link, Pending } from "./link.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
@@ -35,9 +36,24 @@ export class Router {
   #returnAtMs = 0;
   #task: LongTask | null = null;
 
-  static async open(
-    { cluster = ANY_CLUSTER, nodes, secretFile, locate, localNode, taskTimeoutMs }: FormerOptions,
-  ): Promise<Router> {
+  static async open(options: FormerOptions | UrlOptions): Promise<Router> {
+    // Programs for earlier releases may pass an object that has `urls` of its own.
+    const router =
+      await ("nodes" in options && options.nodes ? Router.#atNodes(options) : Router.#atUrls(options as UrlOptions));
+    const { taskTimeoutMs } = options;
+    if (taskTimeoutMs !== undefined) router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
+    return router;
+  }
+
+  static async #atUrls(options: UrlOptions): Promise<Router> {
+    const { Endpoints, HttpLink } = await import("./https/http_link.ts");
+    const list = new NodeList({});
+    const endpoints = await Endpoints.open(options, list);
+    return new Router(list, {}, (exchange) => new HttpLink(exchange, endpoints));
+  }
+
+  static async #atNodes(options: FormerOptions): Promise<Router> {
+    const { cluster = ANY_CLUSTER, nodes, secretFile } = options;
     const list = new NodeList(nodes);
     const { book, names } = list;
     for (const name of names) book.addressesOf(name);
@@ -51,12 +67,18 @@ export class Router {
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
     book.from = localAddress(addresses);
     const socket = openSocket({ hostname: book.from, port: 0 });
-    const router = new Router(list, locate, { socket, cluster, book, security, local: localNode });
-    if (taskTimeoutMs !== undefined) router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
-    return router;
+    return new Router(
+      list,
+      options,
+      (exchange) => new SocketLink(exchange, { ...exchange.options, socket, cluster, security }),
+    );
   }
 
-  constructor(readonly nodes: NodeList, locate: ClientOptions["locate"], options: Omit<ExchangeOptions, "tracker">) {
+  constructor(
+    readonly nodes: NodeList,
+    { locate, localNode }: Pick<ClientOptions, "locate" | "localNode">,
+    connect: (exchange: Exchange) => Link,
+  ) {
     this.tracker = new ClusterTracker({
       nodes,
       locate,
@@ -68,7 +90,7 @@ export class Router {
         this.exchange.endClusterRequests();
       },
     });
-    this.exchange = new Exchange({ ...options, tracker: this.tracker });
+    this.exchange = new Exchange({ book: nodes.book, local: localNode, tracker: this.tracker }, connect);
   }
 
   close(): void {
@@ -119,6 +141,15 @@ export class Router {
     if (!isLongPoll(request) && found?.node !== nodes[0]) this.tracker.doubt();
     else this.tracker.refresh();
     return found;
+  }
+
+  /** Asks one node for another client, which does its own failover. */
+  async relay(node: string, request: Question, timeoutMs: number, signal: AbortSignal): Promise<ClientResponse | null> {
+    await this.candidates(node);
+    if (signal.aborted) return null;
+    const copies: Pending[] = [];
+    signal.addEventListener("abort", () => copies[0]?.finish(null));
+    return await this.exchange.ask(node, request, { timeoutMs, copies, isRelayed: true });
   }
 
   /** Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. */

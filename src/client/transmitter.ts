@@ -1,6 +1,5 @@
 // Sends a client's requests: directly to a node in this process, otherwise over UDP first and then over TCP.
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
-import type { AddressBook } from "../net/address_book.ts";
 import { isLoopback } from "../net/addresses.ts";
 import type { Connection } from "../net/connection.ts";
 import { Connections } from "../net/connections.ts";
@@ -11,7 +10,7 @@ import type { MessageSecurity } from "../security/message_security.ts";
 import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
-import type { LocalNode } from "./local_node.ts";
+import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
@@ -33,57 +32,27 @@ const SIGNED_MS = 10_000;
 /** The limit from which a request for a page starts over TCP, if the last large response came that way. */
 const LONG_PAGE = 500;
 
-export interface ExchangeOptions {
+export interface SocketOptions extends ExchangeOptions {
   /** The socket. `close` closes it. */
   readonly socket: DatagramSocket;
   readonly cluster: string;
-  readonly book: AddressBook;
   /** Protects messages, if there is a secret. */
   readonly security: MessageSecurity | null;
-  /** Distinguishes the cluster that the client follows from others with the same name. */
-  readonly tracker: { readonly id: string | undefined; accepts(response: ClientResponse): boolean; doubt(): void };
-  readonly local?: LocalNode | undefined;
-}
-
-/** A request that waits for its response. */
-export interface Pending {
-  readonly node: string;
-  readonly request: ClientRequest;
-  /** The requests of the same call to all nodes, including this one. */
-  readonly copies: readonly Pending[];
-  readonly finish: (response: ClientResponse | null) => void;
-  readonly fail: (error: unknown) => void;
-  /** Set while a watch waits on its connection without retransmissions. Resumes them. */
-  resume?: (() => void) | undefined;
-  /** Number of transmissions so far. */
-  sent: number;
-  /** Whether it waits for a connection that is being opened. Unset until it first needs one. */
-  isConnecting?: boolean;
-  /** Whether the other copies of this large write have stopped waiting for it. */
-  isStalled?: boolean;
-  /** When it was handed to its connection. */
-  queuedAtMs?: number;
-  /** Whether it was stuck there, and went by datagram. Its latency then shows the retry delay, and must not raise it. */
-  hasBypassed?: boolean;
-  /** Set once the node has said that the response does not fit into a datagram. Called if no connection can be established. */
-  onNoTcp?: () => void;
-  /** The last connection that carried it. */
-  connection: Connection | null;
 }
 
 export function isRead({ operation }: ClientRequest): boolean {
   return ["get", "list", "leases", "status", "watch", "changes"].includes(operation);
 }
 
-function asDatagram({ request }: Pending): ClientRequest {
+function asDatagram(request: ClientRequest): ClientRequest {
   return isLongPoll(request) && "timeoutMs" in request
     ? { ...request, timeoutMs: Math.min(request.timeoutMs, UDP_WATCH_MS) }
     : request;
 }
 
 /** Guards against queueing a large request repeatedly on a slow connection. */
-export function isInFlightOverTcp({ isConnecting = false, connection }: Pending): boolean {
-  return isConnecting || (connection !== null && !connection.isClosed);
+export function isInFlightOverTcp({ isConnecting = false, isPosted = false, connection }: Pending): boolean {
+  return isConnecting || isPosted || (connection !== null && !connection.isClosed);
 }
 
 /** A node builds a large response for each datagram too, only to refuse it. A long page is probably large. */
@@ -116,7 +85,7 @@ export class Transmitter {
   readonly #bypassedAtMs = new Map<string, number>();
   readonly #sendLocally: ((request: ClientRequest) => void) | undefined;
 
-  constructor(readonly options: ExchangeOptions, readonly listener: Listener) {
+  constructor(readonly options: SocketOptions, readonly listener: Listener) {
     this.connections = new Connections(listener.received, listener.closed);
     this.negotiation = options.security && new CipherNegotiation(options.security, SIGNED_MS);
     this.#sendLocally = options.local?.connect(listener.receivedLocally);
@@ -126,7 +95,7 @@ export class Transmitter {
   sendSoon(pending: Pending): void {
     if (pending.node === this.options.local?.name) {
       pending.sent++;
-      return this.#sendLocally!(this.#withClusterId(asDatagram(pending)));
+      return this.#sendLocally!(asDatagram(withClusterId(pending, this.options)));
     }
     const others = this.#outbox.get(pending.node);
     if (others !== undefined) return void others.push(pending);
@@ -162,7 +131,8 @@ export class Transmitter {
       const large: Uint8Array[] = [];
       if (batch.some(({ sent }) => sent > MAX_UNANSWERED)) this.negotiation?.doubt(node);
       const prefersTcp = this.#prefersTcp.has(node) && this.connections.to(node) !== null;
-      const datagrams = batch.filter((pending) => !skipsDatagram(pending, prefersTcp)).map(asDatagram);
+      const datagrams = batch.filter((pending) => !skipsDatagram(pending, prefersTcp))
+        .map((pending) => asDatagram(withClusterId(pending, this.options)));
       const stuck = batch.filter((pending) => this.#isStuck(pending));
       for (const { bytes, question } of this.#encode(node, datagrams, maxUnits)) {
         const datagram = question ?? bytes;
@@ -214,7 +184,7 @@ export class Transmitter {
     };
     const isWanted = () => batch.some((pending) => pending.copies.includes(pending));
     for (const pending of batch) pending.isConnecting = true;
-    const requests = batch.map(({ request }) =>
+    const requests = batch.map((pending) => withClusterId(pending, this.options)).map((request) =>
       isRead(request) ? { ...request, requestId: request.requestId + TCP_ID_SUFFIX } : request
     );
     for (const { bytes } of this.#encode(node, requests, MAX_PACKED_UNITS)) {
@@ -224,16 +194,10 @@ export class Transmitter {
   }
 
   #encode(node: string, requests: readonly ClientRequest[], maxUnits: number): OutgoingMessage[] {
-    const named = requests.map((request) => this.#withClusterId(request));
-    return encodeRequests(named, this.options.cluster, maxUnits).map((text) => {
+    return encodeRequests(requests, this.options.cluster, maxUnits).map((text) => {
       const bytes = encodeText(text);
       return this.negotiation?.write(node, bytes) ?? { bytes, question: null };
     });
-  }
-
-  #withClusterId(request: ClientRequest): ClientRequest {
-    const { id: clusterId } = this.options.tracker;
-    return clusterId === undefined || request.operation === "status" ? request : { ...request, clusterId };
   }
 
   #send(addresses: readonly Deno.NetAddr[], bytes: Uint8Array, batch: readonly Pending[]): void {

@@ -43,7 +43,8 @@ async function update(
   while (true) {
     const old = await client.get(readOptions(options, leftMs()));
     if (old.outcome !== "value") {
-      return notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
+      const failure = notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
+      return { ...failure, ...("denied" in old && { denied: true }) };
     }
     const value = await change(old.value);
     if (value !== null && typeof value !== "string") {

@@ -3,7 +3,8 @@ import { noTcp } from "./blocked_tcp.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { slowWriteMs } from "./large_writes.ts";
 import { hasQuorum } from "./quorum.ts";
-import { isInFlightOverTcp, type Pending } from "./transmitter.ts";
+import { isInFlightOverTcp } from "./transmitter.ts";
+import type { Pending } from "./link.ts";
 
 /** How long a node with a large write has to report its status. That request queues behind the write. */
 const PROBE_MS = 1500;

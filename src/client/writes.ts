@@ -56,7 +56,7 @@ export async function proposeUpdate(
       if (opened === null) return timeoutOutcome(nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
       const { value: tag, allRefused } = opened;
       // A node that has not answered may accept a retry.
-      if ("outcome" in tag) return allRefused ? tag : { ...tag, cause: "busy" };
+      if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
     // A node of 0.1 cannot receive so large a request, so it could not refuse it either.

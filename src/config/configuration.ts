@@ -7,6 +7,18 @@ import { dirname, isAbsolute, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
 import { decodeText, readBytes } from "./text_file.ts";
 
+/** How an application reaches a cluster without its secret. */
+export interface HttpAccess {
+  /** The `--http` addresses of some nodes, or of a proxy, such as `https://a.example.com:8443`. */
+  readonly urls: readonly string[];
+  /** The bearer token. */
+  readonly token?: string | undefined;
+  /** A file with the token, instead of `token`. The client reloads it when it changes. */
+  readonly tokenFile?: string | undefined;
+  /** A file with the PEM certificates of a private issuer. The client reloads it too. */
+  readonly caFile?: string | undefined;
+}
+
 /** The content of a configuration file. */
 export interface ClusterConfiguration {
   /** The path of the file, or `built-in configuration`. */
@@ -25,6 +37,8 @@ export interface ClusterConfiguration {
   readonly node?: string;
   /** Timeouts and intervals. */
   readonly settings: Settings;
+  /** Set in an application's configuration, which has no `nodes`. */
+  readonly http?: HttpAccess;
 }
 
 /** Returns an environment variable, like `Deno.env.get`. */
@@ -36,6 +50,8 @@ export interface LoadOptions {
   readonly configFile?: string | undefined;
   /** Returns environment variables, for `PAXOS_CONFIG`. */
   readonly env?: Environment;
+  /** Whether an application's configuration will do. */
+  readonly allowsUrls?: boolean;
   readonly readFile?: (path: string) => Uint8Array;
 }
 
@@ -71,7 +87,7 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
       { cause: error },
     );
   }
-  return parseConfiguration(decodeText(bytes, path), path);
+  return parseConfiguration(decodeText(bytes, path), path, options.allowsUrls);
 }
 
 /** Reads the addresses again from the same file. Returns none if the file now describes another cluster. */
@@ -81,8 +97,16 @@ export function currentNodes({ source, cluster }: ClusterConfiguration): Record<
 }
 
 /** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
-export function parseConfiguration(text: string, source: string): ClusterConfiguration {
+export function parseConfiguration(text: string, source: string, allowsUrls = false): ClusterConfiguration {
   const document = parseJson(text, source);
+  if ("urls" in fieldsOf(document, "", document.value)) {
+    const http = parseHttpAccess(document);
+    if (allowsUrls) return applicationConfiguration(source, http);
+    throw new ConfigurationError(
+      `${source} has "urls", so it is for applications. This needs the cluster's own configuration, with its "nodes" and ` +
+        "secret: name that with --config.",
+    );
+  }
   const { cluster, join: joins = false, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
     document,
     "",
@@ -107,6 +131,22 @@ export function parseConfiguration(text: string, source: string): ClusterConfigu
     ...(node === undefined ? {} : { node: parsePath(document, "node", node) }),
     settings: parseSettings(document, timing),
   };
+}
+
+export function applicationConfiguration(source: string, http: HttpAccess): ClusterConfiguration {
+  return { source, cluster: "unnamed", join: true, nodes: new Map(), settings: DEFAULT_SETTINGS, http };
+}
+
+function parseHttpAccess(document: JsonDocument): HttpAccess {
+  const { token, ...fields } = fieldsOf(document, "", document.value);
+  // The usual message would show it.
+  if (token !== undefined) refuse(document, "token", "...", 'put it into a file, and name that with "tokenFile"');
+  const { urls, ...files } = fieldsOf(document, "", fields, ["urls", "tokenFile", "caFile"]);
+  if (!Array.isArray(urls) || urls.length === 0 || urls.some((url) => typeof url !== "string")) {
+    return refuse(document, "urls", urls, 'use a list such as ["https://a.example.com:8443"]');
+  }
+  const paths = Object.entries(files).map(([key, path]) => [key, parsePath(document, key, path)]);
+  return { urls, ...Object.fromEntries(paths) };
 }
 
 /** Returns the address of a node. Throws a `ConfigurationError` if the configuration does not contain it. */

@@ -10,6 +10,21 @@ const FREE_BYTES = 2048;
 /** Waiting bodies are refused if no transfer has finished for this long. */
 const STALL_MS = 5000;
 
+/** How to give up each request's share of the memory for uploads. */
+const uploadShares = new WeakMap<Request, () => void>();
+const reads = new WeakSet<Request>();
+
+/** Treats a request whose body has been read like a GET, so that it does not hold up uploads while it waits. */
+export function admitAsRead(request: Request): void {
+  reads.add(request);
+  endUpload(request);
+}
+
+function endUpload(request: Request): void {
+  uploadShares.get(request)?.();
+  uploadShares.delete(request);
+}
+
 /** Bounds the requests in progress and the memory of their bodies. Large bodies take turns. */
 export class Admission {
   #requests = 0;
@@ -30,7 +45,7 @@ export class Admission {
       const bytes = longBodyBytes(response);
       // Only a read's response may be replaced by a refusal, because a write has taken effect by then.
       // Consul's read-only transactions use PUT. Like all its reads, they return an index.
-      const mayWait = bytes > FREE_BYTES && (isGet || response.headers.has("x-consul-index"));
+      const mayWait = bytes > FREE_BYTES && (isGet || reads.has(request) || response.headers.has("x-consul-index"));
       return mayWait ? await this.#download(response, bytes, info) : response;
     } finally {
       this.#requests--;
@@ -40,12 +55,13 @@ export class Admission {
   async #upload(request: Request, bytes: number, handler: () => Response | Promise<Response>): Promise<Response> {
     const [{ signal }, untilMs] = [request, performance.now() + STALL_MS];
     const isAdmitted = await this.#uploads.acquire(bytes);
+    if (isAdmitted) uploadShares.set(request, () => this.#uploads.release(bytes));
     try {
       // After a long wait the client may have retried elsewhere, and this copy could overwrite a later write.
       const isFresh = !signal.aborted && performance.now() < untilMs;
       return isAdmitted && isFresh ? await handler() : busy("is receiving too many large values");
     } finally {
-      if (isAdmitted) this.#uploads.release(bytes);
+      endUpload(request);
     }
   }
 

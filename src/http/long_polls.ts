@@ -118,6 +118,14 @@ export class LongPolls {
     }
   }
 
+  /** Counts a poll that waits elsewhere, and calls `end` at shutdown. Returns how to stop that; `null` if there is no room. */
+  admit(end: () => void): (() => void) | null {
+    if (this.#pending.size >= MAX_LONG_POLLS) return null;
+    if (this.stopping.aborted) end();
+    this.#pending.add(end);
+    return () => void this.#pending.delete(end);
+  }
+
   /** Shares a read among callers with the same ID. To stay linearizable, nobody joins a read that has already begun. */
   read<T>(id: string, read: () => Promise<T>): Promise<T> {
     if (this.#queuedReads.size > 0 || !this.#mayStart(id)) return this.#queueRead(id, read);

@@ -17,7 +17,7 @@ export function responseTo(error: unknown): Response {
 }
 
 /** Reads the body, stopping once it exceeds the size limit. */
-export async function bodyOf(request: Request): Promise<Uint8Array> {
+export async function bodyOf(request: Request, maxBytes: number = MAX_UPDATE_BYTES): Promise<Uint8Array> {
   const { headers } = request;
   if (headers.get("content-range") !== null) {
     throw new RequestError("Content-Range is not supported: send the whole value");
@@ -29,7 +29,7 @@ export async function bodyOf(request: Request): Promise<Uint8Array> {
   const upload: Upload = { request, signal: null };
   if (newUploads.push(upload) === 1) setImmediate(watchLateUploads);
   try {
-    const body = await (length <= MAX_UPDATE_BYTES ? request.bytes() : readStream(request));
+    const body = await (length <= maxBytes ? request.bytes() : readStream(request, maxBytes));
     // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
     if (upload.signal?.aborted) throw new RequestError("the client disconnected", 503);
     return body;
@@ -52,12 +52,12 @@ function watchLateUploads(): void {
   for (const upload of newUploads.splice(0)) upload.signal = upload.request?.signal ?? null;
 }
 
-async function readStream({ body }: Request): Promise<Uint8Array> {
+async function readStream({ body }: Request, maxBytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array<ArrayBuffer>[] = [];
   let length = 0;
   for await (const chunk of body ?? []) {
     chunks.push(chunk);
-    if ((length += chunk.length) <= MAX_UPDATE_BYTES) continue;
+    if ((length += chunk.length) <= maxBytes) continue;
     const limit = `the value has more than ${MAX_UPDATE_BYTES} bytes, which is the limit`;
     throw new RequestError(`${limit}: send a shorter one, or a pointer to it`, 413);
   }

@@ -4,6 +4,7 @@ import { changesRoute } from "./changes_route.ts";
 import { historyRoute } from "./history_route.ts";
 import { jobsRoute } from "./jobs_route.ts";
 import type { Monitoring } from "./monitoring.ts";
+import { relayRoute } from "./relay_route.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { json } from "./responses.ts";
 import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
@@ -73,6 +74,7 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/jobs", { isReadOnly: true, answer: jobsRoute }],
   ["/ui", page],
   ["/ui/", page],
+  ["/rpc", { answer: (access, request, url, { monitoring }) => relayRoute(access, request, url, monitoring.requests) }],
   ["/token", { isReadOnly: true, answer: ownRights }],
   ["/metrics", readOnly("probe", ({ monitoring }, _, { headers }) => monitoring.metrics(headers))],
   ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],

@@ -1,6 +1,7 @@
 // The platform on Node.js and Bun. The CommonJS build of the client uses this module in place of platform.ts.
 import * as dgram from "node:dgram";
 import * as fs from "node:fs";
+import type { Socket } from "node:net";
 import process from "node:process";
 import { type ByteStream, type DatagramSocket, type Platform, startTimeout } from "./runtime.ts";
 
@@ -26,6 +27,13 @@ export const platform: Platform = {
     return new NodeSocket(socket, { transport: "udp", hostname, port });
   },
   connect: connectWithNode,
+  async connectTls({ hostname: host, port }, signal, ca) {
+    const [{ connect }, { isIP }] = [await import("node:tls"), await import("node:net")];
+    signal.throwIfAborted();
+    const socket = connect({ host, port, ...(!isIP(host) && { servername: host }), ...(ca && { ca }) }).setNoDelay();
+    signal.addEventListener("abort", () => socket.destroy(signal.reason));
+    return await streamAfter("secureConnect", socket, host, port);
+  },
   startTimer: startTimeout,
 };
 
@@ -35,7 +43,11 @@ async function connectWithNode(
 ): Promise<ByteStream> {
   const { connect } = await import("node:net");
   const socket = connect({ host: hostname, port, noDelay: true, keepAlive: true, ...(signal && { signal }) });
-  await new Promise<void>((resolve, reject) => socket.once("connect", resolve).once("error", reject));
+  return await streamAfter("connect", socket, hostname, port);
+}
+
+async function streamAfter(event: string, socket: Socket, hostname: string, port: number): Promise<ByteStream> {
+  await new Promise<void>((resolve, reject) => socket.once(event, resolve).once("error", reject));
   return {
     address: { transport: "tcp", hostname, port },
     input: socket,

@@ -27,6 +27,7 @@ async function denoPlatform(): Promise<Platform> {
     listen: listenAsNode ?? (({ hostname, port }) => Deno.listenDatagram({ transport: "udp", hostname, port })),
     connect: async ({ hostname, port }, signal) =>
       streamOf(await Deno.connect({ hostname, port, ...(signal && { signal }) })),
+    connectTls,
     // The first `setTimeout` call costs 8 ms, far more than a typical request, so only long-lived clients switch to it.
     startTimer(delayMs, fire) {
       if (++timers > ONE_SHOT_TIMERS) return startTimeout(Math.ceil(delayMs), fire);
@@ -41,11 +42,32 @@ async function nodePlatform(): Promise<Platform> {
   return (await import("./node_platform.ts")).platform;
 }
 
+async function connectTls(
+  { hostname, port }: Pick<Deno.NetAddr, "hostname" | "port">,
+  signal: AbortSignal,
+  ca?: string,
+): Promise<ByteStream> {
+  const tcp = await Deno.connect({ hostname, port, signal });
+  tcp.setNoDelay();
+  const connection = await Deno.startTls(tcp, { hostname, ...(ca && { caCerts: [ca] }) });
+  const stream = adapt(connection);
+  signal.addEventListener("abort", stream.close);
+  await connection.handshake().catch((error) => {
+    stream.close();
+    throw error;
+  });
+  return stream;
+}
+
 /** Adapts a Deno connection to `ByteStream`. */
 export function streamOf(connection: Deno.TcpConn): ByteStream {
   connection.setNoDelay();
   // Without keepalive, an idle connection to a dead host would stay open forever.
   connection.setKeepAlive();
+  return adapt(connection);
+}
+
+function adapt(connection: Deno.Conn): ByteStream {
   let written: Promise<void> = Promise.resolve();
   /** Writes that have not begun. They share a system call, which costs more than encoding a response. */
   let batch: { readonly parts: Uint8Array[]; bytes: number } | null = null;
@@ -83,7 +105,7 @@ const MAX_GROWN_BYTES = 8_000_000;
 let grownBytes = 0;
 
 /** Reads into a buffer that grows on demand. Deno's streams hold 64 kB per connection, too much for thousands of them. */
-async function* readChunks(connection: Deno.TcpConn): AsyncGenerator<Uint8Array> {
+async function* readChunks(connection: Deno.Conn): AsyncGenerator<Uint8Array> {
   let buffer = new Uint8Array(MIN_BUFFER_BYTES);
   try {
     for (let count; (count = await connection.read(buffer)) !== null;) {

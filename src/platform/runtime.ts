@@ -33,6 +33,8 @@ export interface Platform {
   listen(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket;
   /** Opens a TCP connection. `signal` aborts the attempt. */
   connect(address: Pick<Deno.NetAddr, "hostname" | "port">, signal?: AbortSignal): Promise<ByteStream>;
+  /** Like `connect`, with TLS. `ca` has the PEM certificates of a private issuer. */
+  connectTls(address: Pick<Deno.NetAddr, "hostname" | "port">, signal: AbortSignal, ca?: string): Promise<ByteStream>;
   /** Calls `fire` after the delay. Returns a function that cancels the timer. */
   startTimer(delayMs: number, fire: () => void): () => void;
 }
@@ -41,4 +43,9 @@ export interface Platform {
 export function startTimeout(delayMs: number, fire: () => void): () => void {
   const timer = setTimeout(fire, delayMs);
   return () => clearTimeout(timer);
+}
+
+/** Resolves a path against the working directory. Few commands need that, so the module is loaded late. */
+export async function absolutePath(path: string): Promise<string> {
+  return (await import("node:path")).resolve(path);
 }

@@ -2,6 +2,7 @@
 import { newSecret } from "../../src/security/secret.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
+import { HttpCluster } from "../http/service.ts";
 import { Servers } from "../support/servers.ts";
 
 const PROGRAM = `
@@ -16,6 +17,11 @@ await client.proposeWithoutAnswer("A", "as in the first version");
 const read = await client.get({ key: "runtime" });
 console.log(outcome.outcome, read.value);
 client.close();
+const [urls, caFile] = [process.argv[4].split(","), process.argv[5]];
+console.log(await PaxosClient.open({ urls, token: "t" }).catch(({ message }) => /is not trusted/.test(message)));
+const application = await PaxosClient.open({ urls, token: "t", caFile });
+console.log((await application.kv.put("k", "v")).outcome);
+application.close();
 `;
 
 const RUNTIMES: readonly (readonly [command: string, ...args: string[]])[] = [
@@ -25,7 +31,7 @@ const RUNTIMES: readonly (readonly [command: string, ...args: string[]])[] = [
 ];
 
 longTest(
-  "the bundled client loads its configuration and authenticates on Deno, Node and Bun",
+  "the bundled client loads its configuration and authenticates, also over HTTPS, on Deno, Node and Bun",
   async () => {
     await using servers = new Servers();
     const { directory, nodes, cluster } = servers;
@@ -48,12 +54,26 @@ longTest(
     const { success, stderr } = await bundle.output();
     assert(success, new TextDecoder().decode(stderr));
     await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { secretFile } })));
+    const pem = (name: string) => `${import.meta.dirname}/../http/certificate/${name}.pem`;
+    const certificate = { cert: Deno.readTextFileSync(pem("cert")), key: Deno.readTextFileSync(pem("key")) };
+    await using http = await HttpCluster.start({ token: "t", certificate });
     const ran: string[] = [];
     for (const [command, ...args] of RUNTIMES) {
-      const all = [...args, `${directory}/program.mjs`, `${directory}/paxos.json`, command];
+      const all = [
+        ...args,
+        `${directory}/program.mjs`,
+        `${directory}/paxos.json`,
+        command,
+        http.urls.join(),
+        pem("cert"),
+      ];
       try {
         const { stdout, stderr } = await new Deno.Command(command, { args: all }).output();
-        assertEquals(new TextDecoder().decode(stdout), `chosen ${command}\n`, new TextDecoder().decode(stderr));
+        assertEquals(
+          new TextDecoder().decode(stdout),
+          `chosen ${command}\ntrue\nchosen\n`,
+          new TextDecoder().decode(stderr),
+        );
         ran.push(command);
       } catch (error) {
         // Skip runtimes that are not installed.

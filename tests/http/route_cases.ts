@@ -33,6 +33,14 @@ const leased = (request: string, body?: unknown): Case[] => [["own lease", reque
 const get = (need: Need, ...paths: string[]) =>
   Object.fromEntries(paths.map((path): [string, Case[]] => [path, [[need, `GET ${path}`]]]));
 
+const timeoutMs = 5000;
+const rpc = (
+  operation: string,
+  more = {},
+): [string, unknown] => ["POST /rpc?node=B", { operation, requestId: "1", ...more }];
+const proposal = (update: object) =>
+  rpc("propose", { update: { value: null, session: [1, "$NEW", 1], ...update }, timeoutMs });
+
 export const CASES: Record<string, Case[]> = {
   ...get("nothing", "/metrics", "/healthz", "/livez", "/readyz", "/ui", "/ui/"),
   ...get("monitor", "/status", "/events"),
@@ -62,6 +70,23 @@ export const CASES: Record<string, Case[]> = {
     "GET /history?key=",
   ]],
   "/jobs": [["read all", "GET /jobs"], ...reads("GET /jobs?prefix=KEY")],
+  "/rpc": [
+    ["token", ...rpc("open")],
+    ["token", ...rpc("status", { reach: false })],
+    ["token", ...rpc("leases", { timeoutMs })],
+    ...around("read", (key) => rpc("get", { key, local: false, timeoutMs })),
+    ...around("read", (key) => rpc("list", { key, prefix: true, local: true, timeoutMs })),
+    ["read app", ...rpc("list", { key: "app/", prefix: true, within: [["other/", true]], local: true, timeoutMs })],
+    ...around("read", (key) => rpc("watch", { key, from: null, timeoutMs })),
+    ...around("read", (key) => rpc("changes", { key, prefix: true, after: 1, timeoutMs: 0 })),
+    ["read all", ...rpc("explain", { instanceNumber: 1 })],
+    ...around("write", (key) => proposal({ key, value: "v" })),
+    ...around("write", (key) => proposal({ steps: [set(key)] })),
+    ...leased(...proposal({ steps: [{ op: "revoke", lease: "$OWN" }] })),
+    ["secret", ...proposal({ steps: [], quota: 5000 })],
+    ["secret", ...rpc("remove", { member: "C", memory: null, timeoutMs })],
+    ["secret", ...rpc("advance", { instanceNumber: 9999, timeoutMs })],
+  ],
   "/txn": [
     ...around("write", (key) => ["POST /txn", [set("app/k"), set(key)]]),
     ...around("write", (key) => ["POST /txn", [{ op: "delete", key, prefix: true }]]),

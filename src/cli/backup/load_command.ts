@@ -3,7 +3,7 @@ import { UsageError } from "../../platform/errors.ts";
 import { advancePastBackup } from "../shared/advance.ts";
 import type { Given } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { CONFIG, EXIT } from "../shared/command.ts";
+import { CONNECTION, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal, escapeLine } from "../shared/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
@@ -21,7 +21,7 @@ export const LOAD_OPTIONS = {
   overwrite: "also replace values that are different in the cluster",
   "dry-run": "list the changes, and write nothing",
   ...TASK_TIMEOUT,
-  ...CONFIG,
+  ...CONNECTION,
 } as const;
 
 export const LOAD_EXIT_CODES =
@@ -59,10 +59,10 @@ export class LoadCommand implements ReadOptions, Disposable {
 
   /** Compares, writes and reports. Returns the exit code. */
   run({ source, origin = {}, success, deletion, ...wording }: Load): Promise<number> {
-    const { terminal, onProgress, warn, given: { overwrite, config, "dry-run": isDryRun } } = this;
+    const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
-    return withClient(terminal, config, async (client) => {
+    return withClient(terminal, this.given, async (client) => {
       try {
         using plan = await planWrites(client, source, options, onProgress);
         if (plan.problem !== null) return report.stopped({ outcome: "refused", reason: plan.problem }, false);

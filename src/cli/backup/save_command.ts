@@ -10,7 +10,7 @@ import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_
 import { TaskProgress } from "./task_progress.ts";
 import { asciiJson, writeBackup } from "../../backup/writer.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { EXIT } from "../shared/command.ts";
+import { type Connection, EXIT } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { commandLine } from "../diagnosis/findings.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -24,12 +24,11 @@ export const CHECKSUM = { checksum: "add a checksum for paxos verify; 0.3 refuse
 
 class ClosedOutput extends Error {}
 
-export interface SaveOptions {
+export interface SaveOptions extends Connection {
   readonly file: string;
   readonly prefix: string;
   readonly local: boolean;
   readonly checksum: boolean;
-  readonly config: string | undefined;
   readonly timeout: string | undefined;
 }
 
@@ -40,7 +39,9 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
   const adviceFor = (failure: Failure): string =>
-    failure.outcome === "refused" && failure.cause === "refused"
+    failure.outcome === "refused" && failure.denied
+      ? "Use `paxos kv export PREFIX` with a prefix that the token may read"
+      : failure.outcome === "refused" && failure.cause === "refused"
       ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
         asTyped(commandLine("get", { config }))
       }`
@@ -78,7 +79,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     return EXIT.done;
   };
 
-  return await withClient(terminal, config, async (client, { cluster }) => {
+  return await withClient(terminal, given, async (client, { cluster }) => {
     let found: StoreCopy;
     try {
       const options = { timeoutMs: waitMs, prefix, ...(local && { local, node: await newestNode(client, waitMs) }) };

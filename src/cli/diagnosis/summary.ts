@@ -112,7 +112,7 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
   if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
     reasons.push("waiting: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");
   }
-  reasons.push(...reports.flatMap(({ objection }) => objection ? [`waiting: ${objection.text}`] : []));
+  reasons.push(...new Set(reports.flatMap(({ objection }) => objection ? [`waiting: ${objection.text}`] : [])));
   if (answers.some(({ name, master }) => name === master)) return reasons;
   for (const { name, master, leaseRemainingMs, leaseWaitMs, troubles } of answers) {
     if (leaseWaitMs > 0) {
@@ -138,7 +138,8 @@ export function missingConfiguration(reports: readonly NodeReport[], { source }:
 
 /** Suggests edits that bring the configuration file in line with the current membership. */
 export function adviceOf(reports: readonly NodeReport[], configuration: ClusterConfiguration): string[] {
-  const { source, nodes, join } = configuration;
+  const { source, nodes, join, http } = configuration;
+  if (http) return [];
   const answers = answersOf(reports);
   const members = membersOf(reports);
   // A single member is a development cluster, which no configuration can describe.

@@ -24,6 +24,8 @@ export class Candidacy {
   #signals: Deno.Signal[] = [];
   #wasInterrupted = false;
   #ended: { readonly code: number | null } | null = null;
+  /** The exit code of the last command, unless its lease ran out. */
+  #lastCode: number | null = null;
   #wakeup: PromiseWithResolvers<null> = Promise.withResolvers();
 
   constructor(readonly options: CandidacyOptions) {}
@@ -60,6 +62,7 @@ export class Candidacy {
           break;
         case "read": {
           const found = await Promise.race([client.get({ ...named, timeoutMs: step.timeoutMs }), this.#wakeup.promise]);
+          if (found?.outcome === "refused" && found.denied) return await this.#giveUp(found.reason);
           if (found !== null) contender.onRead(found, this.#now());
           break;
         }
@@ -68,6 +71,7 @@ export class Candidacy {
           const { value, condition, timeoutMs, claim } = step;
           const outcome = await this.#awaitWrite(client.propose(value, { ...named, ...condition, timeoutMs, claim }));
           if (outcome === null) break;
+          if (outcome.outcome === "not_chosen" && outcome.denied) return await this.#giveUp(outcome.reason);
           // The monotonic clock may pause during suspend. Count that time against the lease before starting the
           // command.
           const sleptMs = this.#command === null ? Date.now() - wallMs - (this.#now() - sentAtMs) : 0;
@@ -93,6 +97,14 @@ export class Candidacy {
     this.#wakeup.resolve(null);
   }
 
+  /** With a token that is refused, the lease can be neither renewed nor released. */
+  async #giveUp(reason: string): Promise<number> {
+    this.options.log(`giving up: ${reason}`, true);
+    if (this.#command === null) return this.#lastCode ?? ELECT_EXIT.notStarted;
+    if (this.#ended === null) this.#command.stop();
+    return await this.#command.ended ?? ELECT_EXIT.signal + constants.signals.SIGTERM;
+  }
+
   #now(): number {
     return performance.now() - this.#startMs;
   }
@@ -114,6 +126,7 @@ export class Candidacy {
     }
     this.#command.ended.then((code) => {
       this.#ended = { code };
+      this.#lastCode = code;
       this.#wakeup.resolve(null);
     });
   }

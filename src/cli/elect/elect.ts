@@ -6,7 +6,7 @@ import { quoted } from "../../platform/shell.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
-import { type Command, command, CONFIG } from "../shared/command.ts";
+import { type Command, command, CONNECTION, connectionOf } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { commandLine } from "../diagnosis/findings.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
@@ -43,7 +43,7 @@ export const elect: Command = command({
       "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services), or for its own --ttl if that is longer",
     "value TEXT": "what `paxos get` shows while this host holds the lease (default: NAME)",
     ...MAX_OUTAGE,
-    ...CONFIG,
+    ...CONNECTION,
   },
   help: [
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
@@ -66,7 +66,7 @@ export const elect: Command = command({
       "a job; put this into the crontab of every host",
   },
 }, async (given, terminal) => {
-  const { COMMAND: program, key, config } = given;
+  const { COMMAND: program, key } = given;
   if (program.length === 0) throw new UsageError("COMMAND is missing: write it after --");
   refuseGarbled({ value: given.value });
   const isJob = given.once !== undefined;
@@ -102,10 +102,10 @@ export const elect: Command = command({
     if (text !== last && (isWarning || isVerbose)) terminal.note(escapeForTerminal(text));
     last = text;
   };
-  return await withClient(terminal, config, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key, bytes });
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
-    const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, config });
+    const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, ...connectionOf(given) });
     const keyAdvice = adviceOnKey(key, given.NAME);
     const options = { key, ttlMs, waitMs, log, configHint, deleteCommand };
     const contender: Contender = isJob

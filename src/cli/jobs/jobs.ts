@@ -35,9 +35,14 @@ export const jobs: Command = command({
   const { PREFIX: prefix = "", json } = given;
   const waitMs = duration("--wait", given.wait ?? "5", 0, MAX_WAIT_SECONDS);
   const options = { timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     // Only this short read may be explained as an outage: the scan takes long in a healthy cluster too.
-    const reached = await explainWait(client, configuration, terminal, client.get({ ...options, key: "-" }));
+    const reached = await explainWait(
+      client,
+      configuration,
+      terminal,
+      client.get({ ...options, key: client.probeKey }),
+    );
     if (reached.outcome === "unknown") return reportFailedRead(reached, terminal);
     using progress = new TaskProgress();
     try {

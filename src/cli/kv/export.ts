@@ -1,6 +1,6 @@
 import { CHECKSUM, save } from "../backup/save_command.ts";
 import { TASK_TIMEOUT } from "../shared/cluster.ts";
-import { type Command, command, CONFIG } from "../shared/command.ts";
+import { type Command, command, CONNECTION } from "../shared/command.ts";
 
 export const kvExport: Command = command(
   {
@@ -11,7 +11,7 @@ export const kvExport: Command = command(
       "output FILE": "replace this file atomically, instead of printing",
       ...CHECKSUM,
       ...TASK_TIMEOUT,
-      ...CONFIG,
+      ...CONNECTION,
     },
     help: [
       "Writes what `paxos backup` does: the keys of one instance, without expiring ones. `paxos kv import` and `paxos restore` read it.",

@@ -35,7 +35,7 @@ export const history: Command = command({
   };
   const lineOf = (version: Version): string =>
     `${version.revision} ${"deleted" in version ? "del" : `put ${valueField(version, terminal.isInteractive)}`}`;
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
     const found = await explainWait(client, configuration, terminal, readHistory(client, key, options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);

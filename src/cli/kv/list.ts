@@ -44,7 +44,7 @@ export const list: Command = command({
   const { isInteractive } = terminal;
   const lineOf = (entry: KvEntry) =>
     `${given.keys ? textField(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     using progress = new Progress();
     const startedMs = performance.now();
     const pages = client.kv.pages(prefix, options);

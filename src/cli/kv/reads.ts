@@ -26,7 +26,7 @@ export const get: Command = command({
   const revision = given.revision === undefined ? null : checkRevision("--revision", given.revision);
   if (revision !== null && given.local) throw new UsageError("use only one of --revision and --local");
   const options = { local: given.local, timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
     const read = revision === null
       ? client.kv.get(key, options)

@@ -4,7 +4,7 @@ import { UsageError } from "../../platform/errors.ts";
 import { instanceOf } from "../../state/store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
 import { withClient } from "../shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
+import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
@@ -29,7 +29,7 @@ export const watch: Command = command({
     json: "print one JSON object per change",
     ...PROCESS_OPTIONS,
     ...MAX_OUTAGE,
-    ...CONFIG,
+    ...CONNECTION,
   },
   help: [
     "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
@@ -42,7 +42,7 @@ export const watch: Command = command({
     "paxos kv watch jobs/ --prefix --from 0": "miss nothing, and print revisions",
   },
 }, async (given, terminal) => {
-  const { KEY: key, COMMAND: program, prefix, from, json, config, "max-outage": maxOutage } = given;
+  const { KEY: key, COMMAND: program, prefix, from, json, "max-outage": maxOutage } = given;
   if (!prefix) hintPrefix("watch", checkKey(key), terminal);
   if (program.length > 0 && json) throw new UsageError("use only one of --json and COMMAND");
   if (program.length > 0 && from !== undefined) throw new UsageError("use only one of --from and COMMAND");
@@ -87,7 +87,7 @@ export const watch: Command = command({
   using cleanUp = new DisposableStack();
   cleanUp.defer(onStopSignal(() => end.abort()));
   if (program.length === 0) cleanUp.defer(onStdoutClosed(() => end.abort()));
-  return await withClient(terminal, config, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key });
     using _ = noteOutages(client, terminal);
     if (after !== null) {

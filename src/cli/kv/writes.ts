@@ -33,7 +33,7 @@ export function write(
   isLongTask = false,
 ): Promise<number> {
   const waitMs = timeoutMs(given.timeout);
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     const outcome = await awaitWrite(client, configuration, terminal, send(client, waitMs));
     const isChosen = outcome.outcome === "chosen";
     terminal.print(

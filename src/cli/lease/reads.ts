@@ -34,7 +34,7 @@ export const list: Command = command({
   const after = given.after === undefined ? "" : checkLease("--after", given.after);
   const maxKeys = json ? Infinity : KEYS_PER_LINE;
   const options = { details: true, maxKeys, limit, after, timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     const pages = client.kv.leasePages(options);
     let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
@@ -78,7 +78,7 @@ export const show: Command = command({
   help: [`${ESTIMATE} Exits with code 1 if the lease has ended. \`paxos kv get KEY --json\` names the lease of a key.`],
 }, (given, terminal) => {
   const options = { lease: checkLease("ID", given.ID), details: true, timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     const found = await explainWait(client, configuration, terminal, client.kv.leases(options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const [lease] = found.leases;

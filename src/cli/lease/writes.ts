@@ -25,7 +25,7 @@ export const grant: Command = command({
   }
   const settings = { ttlMs: ttlOf("TTL", given.TTL), ...(name && { name }) };
   const options = { timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given, async (client, configuration) => {
     const outcome = await awaitWrite(client, configuration, terminal, client.kv.grant(settings, options));
     if (given.json) terminal.print(writeJson(outcome));
     // A script must not take a failure for an ID.

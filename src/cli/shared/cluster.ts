@@ -1,6 +1,13 @@
 // Functions for commands that talk to a cluster.
 import { type CallOptions, type ClientOptions, PaxosClient } from "../../client/client.ts";
-import { type ClusterConfiguration, currentNodes, loadConfiguration } from "../../config/configuration.ts";
+import {
+  applicationConfiguration,
+  type ClusterConfiguration,
+  currentNodes,
+  loadConfiguration,
+} from "../../config/configuration.ts";
+import { UsageError } from "../../platform/errors.ts";
+import type { Connection } from "./command.ts";
 import { duration } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../security/secret.ts";
@@ -18,16 +25,19 @@ export const TASK_TIMEOUT = {
 
 const MAX_TIMEOUT_SECONDS = 86_400;
 
-/** Opens a client for the configured cluster, runs the function, and closes the client. */
+/**
+ * Opens a client for the configured cluster, runs the function, and closes the client. A command that needs the cluster's secret
+ * passes only the value of `--config`.
+ */
 export async function withClient<T>(
   terminal: Terminal,
-  configFile: string | undefined,
+  given: Connection | string | undefined,
   use: (client: PaxosClient, configuration: ClusterConfiguration) => Promise<T>,
   options: Pick<ClientOptions, "maxOutageMs" | "taskTimeoutMs"> = {},
 ): Promise<T> {
-  const configuration = loadConfiguration({ configFile, env: (name) => terminal.env(name) });
-  const { cluster, nodes, secretFile } = configuration;
-  const client = await PaxosClient.open({
+  const configuration = configurationFor(given, terminal);
+  const { cluster, nodes, secretFile, http } = configuration;
+  const client = http ? await PaxosClient.open({ ...options, ...http }) : await PaxosClient.open({
     ...options,
     cluster,
     nodes: Object.fromEntries(nodes),
@@ -44,6 +54,16 @@ export async function withClient<T>(
       for (const warning of secretWarnings(secretFile)) terminal.note(escapeForTerminal(`warning: ${warning}`));
     }
   }
+}
+
+function configurationFor(given: Connection | string | undefined, terminal: Terminal): ClusterConfiguration {
+  const env = (name: string) => terminal.env(name);
+  if (typeof given !== "object") return loadConfiguration({ configFile: given, env });
+  const { config, url, "token-file": tokenFile, "ca-file": caFile } = given;
+  if (url !== undefined && config !== undefined) throw new UsageError("use only one of --url and --config");
+  if (url !== undefined) return applicationConfiguration("--url", { urls: url.split(","), tokenFile, caFile });
+  if ((tokenFile ?? caFile) !== undefined) throw new UsageError("--token-file and --ca-file need --url");
+  return loadConfiguration({ configFile: config, env, allowsUrls: true });
 }
 
 /** The value of `--timeout`, in milliseconds: at least 1. */

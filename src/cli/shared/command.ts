@@ -77,6 +77,21 @@ export const CONFIG = {
     "the configuration file (default: $PAXOS_CONFIG, or paxos.json here, or nodes A, B and C on this host)",
 } as const;
 
+/** For the commands that an application may run with its token. */
+export const CONNECTION = {
+  ...CONFIG,
+  "url URLS": "HTTPS addresses of the nodes, separated by commas, instead of a configuration",
+  "token-file FILE": "the token for --url",
+  "ca-file FILE": "the certificates to trust for --url",
+} as const;
+
+export type Connection = Partial<Given<{ options: typeof CONNECTION }>>;
+
+/** Returns only these options, to repeat them in a suggested command. */
+export function connectionOf(given: Connection): Given<{ options: typeof CONNECTION }> {
+  return { config: given.config, url: given.url, "token-file": given["token-file"], "ca-file": given["ca-file"] };
+}
+
 function usageOf({ name, parameters = [], options = {} }: Description): string {
   const [own, others] = [false, true].map((isTail) =>
     parameters.filter((parameter) => parameter.startsWith("-- ") === isTail).map(bracket)

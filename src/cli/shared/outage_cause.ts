@@ -17,6 +17,10 @@ export async function outageCause(
   answering: typeof nodesAnswering = nodesAnswering,
 ): Promise<OutageCause | null> {
   const { nodes } = client;
+  if (configuration.http) {
+    const failure = client.objectionOf(client.preferredNode);
+    return failure && { text: failure.text, isFinal: false };
+  }
   // A named key keeps the answer small.
   const reads = await Promise.all(nodes.map((node) => client.get({ node, key: "-", local: true, timeoutMs: ASK_MS })));
   const refusals = reads.flatMap((read) =>

@@ -157,7 +157,7 @@ function readJob({ bug, node, nodes, master, faults }: Options, terminal: Termin
 /** Returns the configuration's node file, if any. An unreadable configuration is not fatal to a simulation. */
 function configuredNode(terminal: Terminal): string | null {
   try {
-    const { node = null, source } = loadConfiguration({ env: (name) => terminal.env(name) });
+    const { node = null, source } = loadConfiguration({ allowsUrls: true, env: (name) => terminal.env(name) });
     if (node !== null) terminal.note(`note: testing ${node}, configured in ${source}`);
     return node;
   } catch (error) {

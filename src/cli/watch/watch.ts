@@ -2,7 +2,7 @@ import type { WatchEvent } from "../../client/client.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
+import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintKey, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
@@ -25,7 +25,7 @@ export const watch: Command = command({
     json: "print one JSON object per line",
     ...PROCESS_OPTIONS,
     ...MAX_OUTAGE,
-    ...CONFIG,
+    ...CONNECTION,
   },
   help: [
     "Prints a line `INSTANCE VALUE` for each change, until Ctrl+C. Without NODE, any node may answer. Nodes remember the last 1,024 " +
@@ -58,7 +58,7 @@ export const watch: Command = command({
   const { signal } = end;
   const removeListeners = onStopSignal(() => end.abort());
   try {
-    return await withClient(terminal, given.config, async (client, configuration) => {
+    return await withClient(terminal, given, async (client, configuration) => {
       using _ = noteOutages(client, terminal, node);
       if (program.length > 0) {
         const options = {

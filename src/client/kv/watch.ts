@@ -174,7 +174,7 @@ export class KvWatch {
   /** Returns a revision that includes every acknowledged write. */
   #lastRevision(): Promise<number> {
     return this.#retry(async () => {
-      const found = await this.lists.read({ key: "", prefix: false }, { ...this.#call, keysOnly: true });
+      const found = await this.lists.read({ key: this.key, prefix: false }, { ...this.#call, keysOnly: true });
       return found.outcome === "value" ? found.resumeRevision : found;
     });
   }

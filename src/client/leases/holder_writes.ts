@@ -67,7 +67,7 @@ export class HolderWrites implements ValueCalls {
     if (this.#is(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
     const row = await kv?.get(key, { keysOnly: true, ...left() });
     // Going on without an answer could cut the holder's ttl short.
-    if (row?.outcome === "unknown" || (row?.outcome === "refused" && row.cause === "busy")) return row;
+    if (row?.outcome === "unknown" || (row?.outcome === "refused" && (row.cause === "busy" || row.denied))) return row;
     // If this is a later write, a takeover from the earlier one fails whatever its ttl.
     const entry = row?.outcome === "value" ? row.entry : null;
     const holder = `${entry?.createRevision} ${value}`;

@@ -151,6 +151,7 @@ export class Term {
   async #poll(): Promise<void> {
     const found = await this.#calls.get({ key: this.key, timeoutMs: this.#election.ttlMs });
     if (this.#isOver) return;
+    if (found.outcome === "refused" && found.denied) return this.abandon(found.reason);
     if (isRefusedByMachine(found)) return this.abandon(NEEDS_VALUES);
     if (found.outcome !== "value") {
       this.#obstacle = found.reason;

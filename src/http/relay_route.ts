@@ -1,0 +1,75 @@
+// Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches them all.
+import { isLongPoll, workOf } from "../client/retry_timing.ts";
+import { ConfigurationError } from "../platform/errors.ts";
+import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
+import { MAX_UPDATE_BYTES } from "../state/limits.ts";
+import { clientRequest } from "../wire/client_shapes.ts";
+import { HOLD_MS, type RelayReply } from "../wire/relay.ts";
+import type { Access } from "./access/access.ts";
+import { relay } from "./access/protocol.ts";
+import { admitAsRead } from "./admission.ts";
+import type { RequestCounts } from "./request_counts.ts";
+import type { RequestTarget } from "./request_target.ts";
+import { bodyOf, parseJson, RequestError, validate } from "./requests.ts";
+import { json, notAllowed, TRY_AGAIN } from "./responses.ts";
+import type { StoreOptions } from "./store.ts";
+
+/** The largest update, with room for the rest of its request. */
+const MAX_REQUEST_BYTES = MAX_UPDATE_BYTES + 4000;
+/** Enough for the largest update on a slow link, and below the usual timeout of a proxy. */
+const MAX_WAIT_MS = 30_000;
+
+export async function relayRoute(
+  access: Access,
+  http: Request,
+  url: RequestTarget,
+  { durations }: RequestCounts,
+): Promise<Response> {
+  if (http.method !== "POST") return notAllowed("POST");
+  const [{ name, node }, { read, write }, beganMs] = [access.cluster(), access.authenticate(), performance.now()];
+  const request = validate<ClientRequest>(
+    "the request",
+    clientRequest,
+    parseJson(await bodyOf(http, MAX_REQUEST_BYTES)),
+  );
+  const [target, work] = [url.searchParams.get("node") ?? name, workOf(request)];
+  if (work !== "write") admitAsRead(http);
+  const response = await relay(access, request, (store, checked) => forward(store, target, checked, http.signal));
+  if (work !== "nothing" && response !== null && !["status", "redirected"].includes(response.result)) {
+    durations[work].add(performance.now() - beganMs);
+  }
+  const reply: RelayReply = {
+    via: name,
+    members: node.state.members.names,
+    // With the same ID, the polls that one change wakes share the memory of their answer.
+    response: response && { ...response, requestId: "-" },
+    readable: [...read, ...write].sort()[0],
+  };
+  return json(200, reply);
+}
+
+async function forward(
+  { client, polls, name }: StoreOptions,
+  target: string,
+  request: ClientRequest,
+  disconnected: AbortSignal,
+): Promise<ClientResponse | null> {
+  const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
+    client.relay(target, request, timeoutMs, signal).catch((error) => {
+      // This node may not have learned of a new member yet.
+      throw error instanceof ConfigurationError ? new RequestError(error.message, 503, TRY_AGAIN) : error;
+    });
+  if (!isLongPoll(request) || !("timeoutMs" in request)) return await ask(request, MAX_WAIT_MS, disconnected);
+  if (disconnected.aborted) return null;
+  const end = new AbortController();
+  disconnected.addEventListener("abort", () => end.abort());
+  const release = polls.admit(() => end.abort());
+  if (release === null) {
+    const reason = `node ${name} has too many long polls: try again later, or ask another node`;
+    return { result: "refused", reason, cause: "busy", requestId: request.requestId, node: name };
+  }
+  // The target does not hear of a disconnect, and keeps the poll until its timeout.
+  return await ask({ ...request, timeoutMs: Math.min(request.timeoutMs, HOLD_MS) }, HOLD_MS, end.signal).finally(
+    release,
+  );
+}
