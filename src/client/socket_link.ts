@@ -47,7 +47,9 @@ export class SocketLink implements Link {
     this.#transmitter.sendSoon(pending);
   }
 
-  parks({ connection }: Pending): boolean {
+  parks({ connection, isRelayed, node, sent }: Pending): boolean {
+    // There may be thousands, and their own clients repeat them.
+    if (isRelayed && node === this.options.local?.name) return sent > 0;
     if (connection?.isClosed !== false) return false;
     this.#watchSecrets();
     return true;

@@ -95,7 +95,8 @@ export class Transmitter {
   sendSoon(pending: Pending): void {
     if (pending.node === this.options.local?.name) {
       pending.sent++;
-      return this.#sendLocally!(asDatagram(withClusterId(pending, this.options)));
+      const request = withClusterId(pending, this.options);
+      return this.#sendLocally!(pending.isRelayed ? request : asDatagram(request));
     }
     const others = this.#outbox.get(pending.node);
     if (others !== undefined) return void others.push(pending);

@@ -155,6 +155,9 @@ longTest("the commands ask for nothing outside the token's prefix", async () => 
     const found = await run([...line.split(" "), "--config", config], terminal);
     assertEquals([found, refusals], [code, []], `${line}: ${JSON.stringify(terminal)}`);
   }
+  for (const verb of ["list", "export"]) {
+    assertEquals(await run(["kv", verb, "--config", config], new FakeTerminal()), 1);
+  }
   assertEquals(
     await run(["kv", "get", "app/a", "--url", http.urls.join(), "--token-file", http.tokenFile], new FakeTerminal()),
     0,

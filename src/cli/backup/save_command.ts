@@ -89,7 +89,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       if (!(error instanceof ReadError || error instanceof InconsistentCopy)) throw error;
       const advice = error instanceof ReadError ? adviceFor(error.failure) : "Try again with fewer writes";
       note(`error: nothing was saved: ${error.message}. ${advice}`);
-      return EXIT.unknown;
+      return error instanceof ReadError && "denied" in error.failure ? EXIT.no : EXIT.unknown;
     }
     using copy = found;
     if (prefix !== "" && copy.size === 0) note(`warning: no key begins with ${prefix}`);

@@ -15,7 +15,7 @@ export const kvExport: Command = command(
     },
     help: [
       "Writes what `paxos backup` does: the keys of one instance, without expiring ones. `paxos kv import` and `paxos restore` read it.",
-      "Exit codes: 0 done, 1 the output cannot be written, 3 no majority of the nodes answered in time.",
+      "Exit codes: 0 done, 1 the output cannot be written or the token lacks the right, 3 no majority of the nodes answered in time.",
     ],
     examples: { "paxos kv export app/ > app.json": "save the keys of one application" },
   },
