@@ -15,6 +15,7 @@ import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
 import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
 import { Admission } from "./admission.ts";
+import { type Certificate, HttpsListener } from "./https_listener.ts";
 import { HttpListener } from "./listener.ts";
 import { type RequestTarget, targetOf } from "./request_target.ts";
 import { responseTo } from "./requests.ts";
@@ -45,14 +46,6 @@ export interface HttpAddress {
   readonly port: number;
 }
 
-/** The certificate of the service, as PEM. */
-export interface Certificate {
-  /** The certificate chain. */
-  readonly cert: string;
-  /** Its private key. */
-  readonly key: string;
-}
-
 export interface HttpOptions extends MonitoringOptions {
   /** Where to serve all routes. */
   readonly address: HttpAddress | null;
@@ -64,7 +57,7 @@ export interface HttpOptions extends MonitoringOptions {
   /** Additional names accepted in the Host header. */
   readonly hosts?: readonly string[];
   /** Enables TLS. */
-  readonly certificate?: Certificate;
+  readonly certificate?: Certificate | undefined;
   /** If given, values, status and events need one of these tokens. */
   readonly tokens?: TokenSource | undefined;
   /** Receives each write and refusal. */
@@ -78,13 +71,15 @@ export interface HttpOptions extends MonitoringOptions {
   readonly warn?: (text: string) => void;
 }
 
+type Listener = HttpListener | HttpsListener;
+
 /** Serves the routes of a node. */
 export class HttpService {
   /** Empty without that address. */
   readonly url: string = "";
   readonly metricsUrl: string = "";
-  readonly #server: HttpListener | null = null;
-  readonly #metricsServer: HttpListener | null = null;
+  readonly #server: Listener | null = null;
+  readonly #metricsServer: Listener | null = null;
   readonly #admission: Admission = new Admission();
   readonly #metricsAdmission: Admission = new Admission();
   readonly #options: HttpOptions;
@@ -172,22 +167,21 @@ export class HttpService {
     this.client.close();
   }
 
-  #listen({ host, port }: HttpAddress, onlyProbes: boolean): HttpListener {
+  #listen({ host, port }: HttpAddress, onlyProbes: boolean): Listener {
     const { certificate, warn = () => {} } = this.#options;
+    const options = {
+      hostname: host,
+      port,
+      tcpBacklog: BACKLOG,
+      onListen: () => {},
+      // An error affects only the request that caused it.
+      onError: () => text(500, "this request has failed"),
+    };
+    const handler: Deno.ServeHandler = (request, info) => this.#handle(request, info, onlyProbes);
     try {
-      return new HttpListener(
-        // An error affects only the request that caused it.
-        {
-          hostname: host,
-          port,
-          tcpBacklog: BACKLOG,
-          ...(!onlyProbes && certificate),
-          onListen: () => {},
-          onError: () => text(500, "this request has failed"),
-        },
-        (request, info) => this.#handle(request, info, onlyProbes),
-        warn,
-      );
+      return certificate && !onlyProbes
+        ? new HttpsListener(options, certificate, handler, warn)
+        : new HttpListener(options, handler, warn);
     } catch (error) {
       if (error instanceof Deno.errors.NotCapable) throw error;
       const advice = `Give ${onlyProbes ? "--metrics" : "--http"} another address or a free port`;

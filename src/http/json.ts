@@ -40,6 +40,8 @@ export function statusToJson(
     usage: status?.usage === undefined ? null : usageToJson(status.usage),
     quota: status?.usage?.quota ?? null,
     ...(status?.noRoom && { no_room: status.noRoom }),
+    certificate_expires_ms: status?.credentials?.certificateExpiresMs ?? null,
+    credential_warnings: status?.credentials?.warnings ?? [],
     capacity: status?.capacity?.map(capacityToJson) ?? [],
     transfer: status?.transfer === undefined ? null : transferToJson(status.transfer),
   };

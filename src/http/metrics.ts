@@ -126,6 +126,18 @@ function statusGauges(name: string, status: StatusResult): Family[] {
       "bytes",
     ),
     ...capacityGauges(capacity),
+    ...credentialGauges(status),
+  ];
+}
+
+function credentialGauges({ credentials }: StatusResult): Family[] {
+  if (credentials === undefined) return [];
+  const { warnings, certificateExpiresMs: atMs } = credentials;
+  return [
+    gauge("paxos_credential_warnings", "Expiring certificates and failed reloads", warnings.length),
+    ...atMs === null
+      ? []
+      : [gauge("paxos_certificate_expiry_timestamp_seconds", "When the certificate expires", atMs / 1000, "seconds")],
   ];
 }
 

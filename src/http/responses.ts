@@ -60,7 +60,7 @@ export function notAllowed(allow: string): Response {
 const DRAIN_TIMEOUT_MS = 1000;
 
 /** Shuts down gracefully, but waits at most `DRAIN_TIMEOUT_MS` for in-flight requests. */
-export async function closeServer(server: Deno.HttpServer): Promise<void> {
+export async function closeServer(server: { shutdown(): Promise<unknown> }): Promise<void> {
   const { promise: timeout, resolve } = Promise.withResolvers<void>();
   const timer = setTimeout(resolve, DRAIN_TIMEOUT_MS);
   await Promise.race([server.shutdown(), timeout]);

@@ -17,7 +17,7 @@ const GRACE_MS = 50;
  * Deno completes 128 operations eagerly per event loop turn. An accept beyond that would queue behind all busy connections and delay new
  * clients by seconds.
  */
-const ACCEPTS_PER_TURN = 16;
+export const ACCEPTS_PER_TURN = 16;
 /** File descriptors to keep free after hitting the process limit. */
 const RESERVED_DESCRIPTORS = 64;
 /** Timeout for a connection's first valid line, and for completing a partial line. */

@@ -169,6 +169,13 @@ export interface StatusResult extends Result<"status"> {
   readonly noQuota?: string;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
+  /** Present if the node serves HTTP with tokens or a certificate. */
+  readonly credentials?: {
+    /** When the certificate in use expires, in milliseconds since 1970; `null` without one. */
+    readonly certificateExpiresMs: number | null;
+    /** A near expiry, and files that could not be reloaded, each with what to do. They leave the node healthy. */
+    readonly warnings: readonly { readonly text: string; readonly next: string }[];
+  };
   /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
   readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
   /** Present while the node receives the store from a peer. */

@@ -23,6 +23,7 @@ import { NONE } from "../security/secret.ts";
 import { SecretFile } from "../security/secret_file.ts";
 import { largeStoreOf } from "../storage/saved_state.ts";
 import { statePath, StateStore } from "../storage/state_store.ts";
+import type { StatusResult } from "../protocol/requests.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
@@ -59,9 +60,11 @@ export interface ServerOptions {
   readonly withoutTcp?: boolean;
   /** Overrides DNS resolution. */
   readonly lookup?: Lookup;
+  /** Describes the tokens and the certificate of the HTTP service, for the status. */
+  readonly credentials?: (() => StatusResult["credentials"]) | undefined;
 }
 
-export interface ServerParts {
+export interface ServerParts extends Pick<ServerOptions, "credentials"> {
   readonly owner: Owner;
   readonly node: ReplicatedValue;
   readonly store: StateStore;
@@ -180,7 +183,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();
-  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, monitor, capacity, gauge, log };
+  const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
+  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, ...observers };
 }
 
 /** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */

@@ -15,7 +15,14 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
   // With the result of a poll, it tells `doctor` that this release understands the request for a test.
   const hasTcp = status.tcp !== undefined || status.peers.some(({ answers }) => answers !== null);
-  const own = { ...status, troubles, ...(hasTcp && { tcp }), ...(capacity.length > 0 && { capacity }) };
+  const credentials = parts.credentials?.();
+  const own = {
+    ...status,
+    troubles,
+    ...(hasTcp && { tcp }),
+    ...(capacity.length > 0 && { capacity }),
+    ...(credentials && { credentials }),
+  };
   if (staleClients === null) return own;
   const { fingerprints, allowsSigned } = staleClients.security;
   return { ...own, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };

@@ -161,6 +161,10 @@ export const clientResponse: Shape = variant("result", {
     usage,
     noQuota: text(),
     capacity,
+    credentials: openRecord({
+      certificateExpiresMs: orNull(whole()),
+      warnings: listOf(openRecord({ text: text(), next: text() })),
+    }),
     noRoom: listOf(openRecord({ name, resource: text() })),
     transfer,
     tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),

@@ -14,6 +14,7 @@ const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
     "outvoted",
     "noQuota",
     "capacity",
+    "credentials",
     "noRoom",
     "transfer",
     "tcp",

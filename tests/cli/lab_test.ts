@@ -8,7 +8,7 @@ import { PaxosProcess } from "../support/paxos_process.ts";
 
 Deno.test("--attach takes the addresses of nodes and nothing else", () => {
   assertEquals(parseAttach("http://127.0.0.1:1,http://[::1]:2/"), ["http://127.0.0.1:1", "http://[::1]:2"]);
-  for (const text of ["", "127.0.0.1:1", "https://a", "http://a/events", "http://a,", "http://a?x"]) {
+  for (const text of ["", "127.0.0.1:1", "ftp://a", "http://a/events", "http://a,", "http://a?x"]) {
     assertThrows(() => parseAttach(text), UsageError, "--attach is");
   }
 });

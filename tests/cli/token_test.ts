@@ -16,7 +16,7 @@ function setUp() {
   const [reloads, warnings]: [string[], string[]] = [[], []];
   const log = { reloaded: (text: string) => reloads.push(text), warn: (text: string) => warnings.push(text) };
   const clock = { nowMs: 0 };
-  const node = new Credentials({ "http-tokens": file }, log, () => clock.nowMs);
+  const node = new Credentials({ "http-tokens": file }, log, { monotonicMs: () => clock.nowMs, wallMs: () => 0 });
   return {
     ...{ directory, file, reloads, warnings, log, clock, node },
     find: node.tokens!.find,

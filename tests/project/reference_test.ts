@@ -70,6 +70,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     status: [await ask("status"), withSecrets, {
       transfer: transferToJson(TRANSFER),
       no_room: [{ name: "A", resource: "disk" }],
+      credential_warnings: [{ text: "", next: "" }],
       troubles: [{ kind: "other", code: "outvoted", about: "A", text: "" } satisfies Diagnostic],
     }],
     kv: [

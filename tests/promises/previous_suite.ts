@@ -40,6 +40,11 @@ export const RENAMED: Readonly<Record<string, string>> = {
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
     {
+      file: "tests/cli/lab_test.ts",
+      test: "--attach takes the addresses of nodes and nothing else",
+      reason: "it also takes HTTPS addresses",
+    },
+    {
       file: "tests/cli/handler_test.ts",
       test: "a step that has ended is not waited for, even if nobody reaps it",
       reason: "the internal process list is asynchronous; today's suite has the same test",

@@ -23,13 +23,22 @@ const [encoder, decoder] = [new TextEncoder(), new TextDecoder("latin1")];
 /** Connects on demand, and takes one request at a time. */
 export class HttpConnection {
   #buffer = new Uint8Array(1024);
-  #socket: Deno.TcpConn | null = null;
+  #socket: Deno.Conn | null = null;
 
-  constructor(readonly port: number) {}
+  /** With `ca`, it uses TLS. */
+  constructor(readonly port: number, readonly ca?: string) {}
 
   /** Returns `null` if the connection cannot be opened. */
-  async open(): Promise<Deno.TcpConn | null> {
-    return this.#socket ??= await Deno.connect({ hostname: "127.0.0.1", port: this.port }).catch(() => null);
+  async open(): Promise<Deno.Conn | null> {
+    return this.#socket ??= await this.#connect().catch(() => null);
+  }
+
+  async #connect(): Promise<Deno.Conn> {
+    const socket = await Deno.connect({ hostname: "127.0.0.1", port: this.port });
+    if (this.ca === undefined) return socket;
+    // The handshake would wait for delayed acknowledgements.
+    socket.setNoDelay();
+    return await Deno.startTls(socket, { caCerts: [this.ca] });
   }
 
   async ask({ method, path, headers = {}, body = "" }: HttpRequest, timeoutMs: number): Promise<HttpResult> {
@@ -49,7 +58,7 @@ export class HttpConnection {
     this.#socket = null;
   }
 
-  async #exchange(socket: Deno.TcpConn, request: Uint8Array): Promise<HttpResponse | null> {
+  async #exchange(socket: Deno.Conn, request: Uint8Array): Promise<HttpResponse | null> {
     for (let sent = 0; sent < request.length;) sent += await socket.write(request.subarray(sent));
     let text = "";
     for (let count; (count = await socket.read(this.#buffer)) !== null;) {

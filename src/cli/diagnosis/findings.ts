@@ -36,11 +36,16 @@ export interface Finding {
 }
 
 /** Something to know that is no problem for the cluster yet. It affects no exit code. */
-export type Notice = Omit<Finding, "kind"> & { readonly kind: "low_capacity" | "unused_segments" | "blocked_tcp" };
+export type Notice = Omit<Finding, "kind"> & {
+  readonly kind: "low_capacity" | "credentials" | "unused_segments" | "blocked_tcp";
+};
 
-/** Returns the nodes that could not hold a full store, but have room for now. */
+/** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
-  return lowCapacity(reports, false);
+  const credentials = answersOf(reports).flatMap(({ name, credentials }) =>
+    credentials?.warnings.map(({ text, next }): Notice => ({ kind: "credentials", node: name, text, next })) ?? []
+  );
+  return [...credentials, ...lowCapacity(reports, false)];
 }
 
 function lowCapacity(reports: readonly NodeReport[], near: boolean): (Finding & Notice)[] {

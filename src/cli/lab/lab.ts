@@ -1,3 +1,4 @@
+import { checkedUrl, credentialsOf } from "../../client/https/credentials.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
@@ -14,6 +15,8 @@ export const lab: Command = command({
     "no-open": "print the address, but do not open a browser",
     "run TEXT": "show a run printed by `paxos sim`",
     "attach URL,...": "watch real nodes started with `paxos serve --http` (read-only)",
+    "token-file FILE": "the token for --attach; every user of this host can then see the events that it may see",
+    "ca-file FILE": "the certificates to trust for --attach",
     starter: "print the starter file for your own strategy, and exit",
     build: "build the page into dist/lab for a web server, and exit (in a checkout only)",
     "url URL": "with --build, the public URL of the page, used for link previews",
@@ -31,6 +34,12 @@ export const lab: Command = command({
 }, async (given, terminal) => {
   const port = given.port === undefined ? 0 : integerInRange("--port", given.port, 1, 65_535);
   const attached = given.attach === undefined ? [] : parseAttach(given.attach);
+  const { "token-file": tokenFile, "ca-file": caFile } = given;
+  if ((tokenFile ?? caFile) !== undefined && attached.length === 0) {
+    throw new UsageError("--token-file and --ca-file need --attach");
+  }
+  const urls = tokenFile === undefined ? attached : attached.map(checkedUrl);
+  const access = { ...await credentialsOf({ urls, tokenFile, caFile }), warn: (text: string) => terminal.note(text) };
   const run = given.run === undefined ? null : parseRun(given.run);
   const published = given.url === undefined ? null : parseUrl(given.url);
   if (published !== null && !given.build) {
@@ -46,7 +55,7 @@ export const lab: Command = command({
     terminal.print("made dist/lab");
     return EXIT.done;
   }
-  const { url, close } = await serveLab(port, attached);
+  const { url, close } = await serveLab(port, attached, access);
   const address = run === null ? url : `${url}#run=${run}`;
   const { promise: interrupted, resolve } = Promise.withResolvers<void>();
   // Listen for signals before the address is printed, because a reader may interrupt the lab at once.

@@ -3,7 +3,7 @@
 import { PAGE_HEADERS as HEADERS } from "../../http/ui_route.ts";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { programName } from "../shared/self.ts";
-import { liveStream } from "./live.ts";
+import { type LiveAccess, liveStream } from "./live.ts";
 import type { PageFiles } from "./page.ts";
 
 /** Serves the list of attached nodes and their events. */
@@ -18,6 +18,7 @@ export function answer(
   files: PageFiles,
   isOwnHost: (host: string) => boolean,
   attached: readonly string[] = [],
+  access?: LiveAccess,
 ): Response {
   if (!isOwnHost(request.headers.get("host") ?? "")) return plain(421, "this server answers to its own address only\n");
   if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "read only\n");
@@ -25,7 +26,7 @@ export function answer(
   if (pathname === LIVE) return Response.json({ attached, program: programName() }, { headers: HEADERS });
   const origin = attached.find((_, index) => pathname === `${LIVE}/${index}`);
   if (origin !== undefined) {
-    return new Response(liveStream(origin), { headers: { ...HEADERS, "content-type": "text/event-stream" } });
+    return new Response(liveStream(origin, access), { headers: { ...HEADERS, "content-type": "text/event-stream" } });
   }
   const name = pathname === "/" ? "index.html" : pathname.slice(1);
   const body = files.get(name);

@@ -1,6 +1,7 @@
 import { closeServer } from "../../http/responses.ts";
 import { serve } from "../../http/serve.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
+import type { LiveAccess } from "./live.ts";
 import { loadPage } from "./page.ts";
 import { answer } from "./server.ts";
 
@@ -11,7 +12,7 @@ export interface ServedLab {
 }
 
 /** Serves the page on loopback. Port 0 selects a free port. `attached` lists the HTTP origins of real nodes. */
-export async function serveLab(port: number, attached: readonly string[]): Promise<ServedLab> {
+export async function serveLab(port: number, attached: readonly string[], access?: LiveAccess): Promise<ServedLab> {
   const files = await loadPage();
   const isOwnHost = (host: string) => {
     const { port: bound } = server.addr as Deno.NetAddr;
@@ -21,7 +22,7 @@ export async function serveLab(port: number, attached: readonly string[]): Promi
   try {
     server = serve(
       { hostname: "127.0.0.1", port, onListen: () => {} },
-      (request) => answer(request, files, isOwnHost, attached),
+      (request) => answer(request, files, isOwnHost, attached, access),
     );
   } catch (error) {
     if (!(error instanceof Deno.errors.AddrInUse)) throw error;

@@ -9,6 +9,8 @@ export interface CredentialFormat<T> {
   /** What the log calls it. */
   readonly name: string;
   readonly paths: readonly string[];
+  /** Whether new texts count only once two successive reloads have seen them. */
+  readonly mustSettle?: boolean;
   read(path: string): string;
   /** Gets the text of each path. Throws if they cannot replace `current`, which is `null` at the start. */
   parse(texts: readonly string[], current: T | null): T;
@@ -24,16 +26,19 @@ export class CredentialFile<T> {
   #previousError: string | null = null;
 
   /** Throws a `ConfigurationError` if the files are unusable. */
-  constructor(private readonly format: CredentialFormat<T>, private readonly log: ReloadLog, now?: () => number) {
-    const { paths, read, parse } = format;
+  constructor(readonly format: CredentialFormat<T>, private readonly log: ReloadLog, now?: () => number) {
+    const { paths, read, parse, mustSettle } = format;
     const first = paths.map((path) => read(path));
     // A pipe can be read only once, and opening it again may block the node.
     const isRegular = paths.map((path) => Deno.statSync(path).isFile);
+    let latest = first;
     this.#file = new PolledFile({ texts: first as readonly string[], parsed: parse(first, null) }, () => {
       const before = this.#file.content;
       const texts = paths.map((path, index) => isRegular[index] ? read(path) : first[index]!);
-      const isSame = texts.every((text, index) => text === before.texts[index]);
-      return isSame ? before : { texts, parsed: parse(texts, before.parsed) };
+      const equals = (other: readonly string[]) => texts.every((text, index) => text === other[index]);
+      const isChanging = mustSettle && !equals(latest);
+      latest = texts;
+      return isChanging || equals(before.texts) ? before : { texts, parsed: parse(texts, before.parsed) };
     }, now);
   }
 

@@ -1,21 +1,31 @@
+import type { Certificate } from "../../http/https_listener.ts";
+import { type Clocks, SYSTEM_CLOCKS } from "../../platform/clock.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../security/polled_file.ts";
 import type { Token, TokenSource } from "../../security/token.ts";
 import { counted } from "../shared/counted.ts";
 import { readSingleToken } from "../token/single_token.ts";
 import { hashOf, parseTokens, readTokensText } from "../token/token_file.ts";
+import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";
 import { CredentialFile, type CredentialFormat, type ReloadLog } from "./credential_file.ts";
-import type { AccessOptions } from "./http_address.ts";
+import { type AccessOptions, parseHttpAddress } from "./http_address.ts";
 
 type TokensByHash = ReadonlyMap<string, Token>;
 
-/** The tokens that the flags of `paxos serve` name, kept up to date. */
+const RENEW = "replace the files of --http-cert and --http-key, which the node then reloads";
+
+/** The tokens and the certificate that the flags of `paxos serve` name, kept up to date. */
 export class Credentials {
   readonly tokens: TokenSource | undefined;
+  readonly certificate: Certificate | undefined;
+  readonly #certificateFile: CredentialFile<DatedCertificate> | undefined;
   readonly #tokenFiles: readonly CredentialFile<TokensByHash>[];
+  #expiry: string | null = null;
 
   /** Throws a `ConfigurationError` if a file is unusable. */
-  constructor(given: AccessOptions, log: ReloadLog, now?: () => number) {
-    const { "http-tokens": named, "http-token": single } = given;
+  constructor(given: AccessOptions, private readonly log: ReloadLog, private readonly clocks: Clocks = SYSTEM_CLOCKS) {
+    const { "http-tokens": named, "http-token": single, "http-cert": cert, "http-key": key, http = "0" } = given;
+    const now = () => clocks.monotonicMs();
     // A token that is in both files gets the narrower rights.
     const formats = [
       ...named === undefined ? [] : [namedTokens(named)],
@@ -26,10 +36,31 @@ export class Credentials {
       find: (secret) => this.#find(hashOf(secret)),
       onChange: (listener) => this.#tokenFiles.forEach(({ listeners }) => listeners.push(listener)),
     };
+    if (cert === undefined || key === undefined) return;
+    const format = certificateFormat(cert, key, parseHttpAddress(http).host, () => clocks.wallMs());
+    const file = this.#certificateFile = new CredentialFile(format, log, now);
+    const certificate = this.certificate = { ...file.content };
+    file.listeners.push(() => Object.assign(certificate, file.content));
   }
 
   poll(): void {
-    for (const file of this.#tokenFiles) file.poll();
+    for (const file of [...this.#tokenFiles, this.#certificateFile]) file?.poll();
+    const expiry = this.#certificateFile ? expiryWarning(this.#certificateFile.content, this.clocks.wallMs()) : null;
+    if (expiry !== null && expiry !== this.#expiry) this.log.warn(`${expiry}; ${RENEW}`);
+    this.#expiry = expiry;
+  }
+
+  /** Every token may see this, so it leaves out the errors, which can quote the files. */
+  report(name: string): NonNullable<StatusResult["credentials"]> {
+    const warnings = [...this.#tokenFiles, this.#certificateFile].filter((file) => file?.problem).map((file) => ({
+      text: `node ${name} keeps its previous ${file!.format.name}, because it cannot use the new file`,
+      next: "correct the file as the node's log says, before the node restarts",
+    }));
+    if (this.#expiry !== null) warnings.push({ text: `node ${name} ${this.#expiry}`, next: RENEW });
+    return {
+      certificateExpiresMs: this.#certificateFile ? Math.max(this.#certificateFile.content.untilMs, 0) : null,
+      warnings,
+    };
   }
 
   /** Only hashes are compared, so the time taken reveals nothing about a token. */

@@ -1,6 +1,5 @@
 import type { HttpAddress, HttpOptions } from "../../http/http_service.ts";
 import { UsageError } from "../../platform/errors.ts";
-import { readText } from "../../config/text_file.ts";
 
 /** Parses `--http` or `--metrics`. A bare port means loopback. Throws a `UsageError` if the value is invalid. */
 export function parseHttpAddress(text: string, flag: string = "--http"): HttpAddress {
@@ -18,19 +17,12 @@ const ACCESS_FLAGS = ["http-token", "http-tokens", "http-cert", "http-key", "htt
 export type AccessOptions = { readonly [Flag in "http" | typeof ACCESS_FLAGS[number]]?: string | undefined };
 
 /** Validates the flags. */
-export function httpAccess(given: AccessOptions): Pick<HttpOptions, "certificate" | "hosts"> {
+export function httpAccess(given: AccessOptions): Pick<HttpOptions, "hosts"> {
   const { "http-cert": cert, "http-key": key, "http-host": hosts } = given;
   const first = ACCESS_FLAGS.find((name) => given[name]);
   if (first !== undefined && given.http === undefined) throw new UsageError(`--${first} needs --http ADDRESS`);
   if ((cert === undefined) !== (key === undefined)) {
     throw new UsageError("--http-cert and --http-key go together: name the certificate and its private key");
   }
-  return {
-    ...(cert !== undefined && key !== undefined && { certificate: { cert: readPem(cert), key: readPem(key) } }),
-    ...(hosts !== undefined && { hosts: hosts.split(",").map((name) => name.trim()) }),
-  };
-}
-
-function readPem(path: string): string {
-  return readText(path, "the file", "Name a file in PEM format");
+  return hosts === undefined ? {} : { hosts: hosts.split(",").map((name) => name.trim()) };
 }

@@ -161,6 +161,7 @@ async function runNode(
     // Release 0.1 used only UDP, so existing setups may serve HTTP on the node's own port number.
     withoutTcp: httpAddress?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
+    credentials: () => credentials?.report(name),
     composition: await loadComposition(nodeFile, given.master),
     log: httpModule === null ? log : tee(log, feed),
   }).catch(crash);
@@ -178,6 +179,7 @@ async function runNode(
         address: httpAddress,
         metricsAddress,
         tokens: credentials?.tokens,
+        certificate: credentials?.certificate,
         adapter: CONSUL_API,
         ui: uiFiles,
         audit: audit?.add,

@@ -1,0 +1,75 @@
+import { X509Certificate } from "node:crypto";
+import { readText } from "../../config/text_file.ts";
+import { type Certificate, internalHost } from "../../http/https_listener.ts";
+import { secureContext } from "../../net/tls_termination.ts";
+import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
+import type { CredentialFormat } from "./credential_file.ts";
+
+const DAY_MS = 86_400_000;
+const MAX_WARNING_MS = 30 * DAY_MS;
+/** A fixed period would always warn of a short-lived certificate, even though its renewal is not due. */
+const WARNING_SHARE = 0.1;
+
+export interface DatedCertificate extends Certificate {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+/** The files of `--http-cert` and `--http-key`, for a service on `host`. */
+export function certificateFormat(
+  certPath: string,
+  keyPath: string,
+  host: string,
+  wallMs: () => number,
+): CredentialFormat<DatedCertificate> {
+  const refuse = (why: string): never => {
+    throw new ConfigurationError(`Cannot use the certificate ${certPath} with the key ${keyPath}: ${why}.`);
+  };
+  const validate = (cert: string, key: string): DatedCertificate => {
+    try {
+      // This checks the whole chain and the key, before a handshake can fail on them.
+      Deno.listenTls({ hostname: internalHost(host), port: 0, cert, key }).close();
+      secureContext(cert, key);
+      // The file may begin with the key, or with text.
+      const leaf = new X509Certificate(cert.slice(cert.indexOf("-----BEGIN CERTIFICATE-----")));
+      return { cert, key, fromMs: leaf.validFromDate.getTime(), untilMs: leaf.validToDate.getTime() };
+    } catch (error) {
+      if (isNamed(error, "NotCapable")) throw error;
+      return refuse(
+        /KeyMismatch/.test(String(error))
+          ? "the key belongs to another certificate. Name the matching key, and put the node's own certificate first in its file"
+          : `${osReason(error)}. --http-cert needs a complete PEM chain, and --http-key a PEM key without a passphrase`,
+      );
+    }
+  };
+  return {
+    name: "certificate",
+    paths: [certPath, keyPath],
+    // A chain that ends after its first certificate looks complete.
+    mustSettle: true,
+    read: (path) => readText(path, path === certPath ? "the certificate" : "the key", "Name a readable PEM file"),
+    parse([cert, key], current) {
+      const next = validate(cert!, key!);
+      // A node starts with any dates, because the cluster needs its vote.
+      if (current === null) return next;
+      if (wallMs() > next.untilMs) refuse(`it expired at ${timeText(next.untilMs)}. Renew it`);
+      if (wallMs() < next.fromMs) refuse(`it is not valid before ${timeText(next.fromMs)}, and will be used from then`);
+      return next;
+    },
+    describe: ({ untilMs }) => `it expires at ${timeText(untilMs)}`,
+  };
+}
+
+/** Describes a certificate that is invalid or soon will be; otherwise `null`. The text changes daily until it expires. */
+export function expiryWarning({ fromMs, untilMs }: DatedCertificate, nowMs: number): string | null {
+  const leftMs = untilMs - nowMs;
+  if (nowMs < fromMs) return `has a certificate that is not valid before ${timeText(fromMs)}`;
+  if (leftMs < 0) return `has a certificate that expired at ${timeText(untilMs)}`;
+  if (leftMs > Math.min(MAX_WARNING_MS, WARNING_SHARE * (untilMs - fromMs))) return null;
+  const within = leftMs > DAY_MS ? ` within ${Math.ceil(leftMs / DAY_MS)} days,` : "";
+  return `has a certificate that expires${within} at ${timeText(untilMs)}`;
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace(".000", "");
+}
