@@ -20,8 +20,10 @@ import { runPaxos } from "../support/paxos_process.ts";
 import { HANG_MS, until } from "../support/until.ts";
 import { HttpConnection, type HttpRequest } from "./http_connection.ts";
 
+const CLIENTS_PER_KIND = 30;
+
 const given = parseCommandLine(Deno.args, { options: { "rounds N": "" } });
-const rounds = integerInRange("--rounds", given.rounds ?? "10", 1, 100);
+const rounds = integerInRange("--rounds", given.rounds ?? "20", 1, 100);
 const authority = new Authority();
 const ca = authority.cert;
 const ports = freePorts(3);
@@ -101,7 +103,10 @@ await cluster.founded();
 for (const port of ports) await until("the node serves", async () => await askOnce(port, put("end", token)) === 200);
 
 using library = await PaxosClient.open({ urls, tokenFile: pathOf("token"), caFile: pathOf("ca") });
-const connections = ports.map((port) => new HttpConnection(port, ca));
+const connections = Array.from(
+  { length: CLIENTS_PER_KIND },
+  (_, index) => new HttpConnection(ports[index % ports.length]!, ca),
+);
 const sessions = urls.map((url) => connect(url, { ca }));
 const streams = await Promise.all(sessions.map((session) => askHttp2(session, "/events", watcher)));
 const longPolls = await Promise.all(connections.map(async (connection) => {
@@ -109,15 +114,15 @@ const longPolls = await Promise.all(connections.map(async (connection) => {
   const first = await connection.ask(read, HANG_MS);
   return { ...read, path: `${read.path}?wait=10m&index=${"header" in first && first.header("x-consul-index")}` };
 }));
-const clients = ports.flatMap((port, index) => [
+const clients = connections.flatMap(({ port }, index) => [
   repeat("writes on new connections", () => askOnce(port, put("new", token))),
   repeat(
-    "writes on one HTTP/1.1 connection",
+    "writes on kept HTTP/1.1 connections",
     async () => (await connections[index]!.ask(put("kept", token), HANG_MS)).status,
   ),
   repeat(
-    "reads on one HTTP/2 connection",
-    async () => (await askHttp2(sessions[index]!, "/values/app/end", token)).status,
+    "reads on kept HTTP/2 connections",
+    async () => (await askHttp2(sessions[ports.indexOf(port)]!, "/values/app/end", token)).status,
   ),
   repeat("writes of the library", async () => (await library.kv.put("app/library", "x")).outcome, "chosen"),
   askOnce(port, longPolls[index]!).then((status) =>
