@@ -40,8 +40,10 @@ export function statusToJson(
     usage: status?.usage === undefined ? null : usageToJson(status.usage),
     quota: status?.usage?.quota ?? null,
     ...(status?.noRoom && { no_room: status.noRoom }),
-    certificate_expires_ms: status?.credentials?.certificateExpiresMs ?? null,
-    credential_warnings: status?.credentials?.warnings ?? [],
+    ...(status?.credentials && {
+      certificate_expires_ms: status.credentials.certificateExpiresMs,
+      credential_warnings: status.credentials.warnings,
+    }),
     capacity: status?.capacity?.map(capacityToJson) ?? [],
     transfer: status?.transfer === undefined ? null : transferToJson(status.transfer),
   };

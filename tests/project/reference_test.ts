@@ -60,7 +60,12 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
   assertEquals(healthy, { healthy: true, findings: [] });
   const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
-  const withSecrets = statusToJson("A", { ...(await (await servers.client()).status("A"))!, secrets }, null);
+  const credentials = { certificateExpiresMs: 1, warnings: [{ text: "", next: "" }] };
+  const withSecrets = statusToJson(
+    "A",
+    { ...(await (await servers.client()).status("A"))!, secrets, credentials },
+    null,
+  );
   const steps = join(servers.directory, "steps.json");
   Deno.writeTextFileSync(steps, '[{"op":"grant","lease":"l","note":"token app\\n"},{"op":"delete","key":"none"}]');
   const printed: Record<string, unknown> = {
@@ -70,7 +75,6 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     status: [await ask("status"), withSecrets, {
       transfer: transferToJson(TRANSFER),
       no_room: [{ name: "A", resource: "disk" }],
-      credential_warnings: [{ text: "", next: "" }],
       troubles: [{ kind: "other", code: "outvoted", about: "A", text: "" } satisfies Diagnostic],
     }],
     kv: [
