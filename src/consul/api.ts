@@ -29,6 +29,10 @@ const route: Route = (access, request, url) => {
   refuseTenant("?partition", query.get("partition"));
   refuseTenant("X-Consul-Namespace", request.headers.get("x-consul-namespace"));
   refuseTenant("X-Consul-Partition", request.headers.get("x-consul-partition"));
+  if (pathname === "/v1/kv" && request.method === "DELETE") {
+    // Consul deletes nothing here, and an empty variable in a script gives this path.
+    return text(400, "name a key or prefix; to delete every key, use /v1/kv/?recurse");
+  }
   for (const [path, answer] of CONSUL_ROUTES) {
     if (path.endsWith("/") ? pathname.startsWith(path) : pathname === path) return answer(access, request, url);
     if (`${pathname}/` === path) {

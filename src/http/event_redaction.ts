@@ -11,8 +11,8 @@ const SHOWN_OF_MESSAGE: readonly string[] = [
   ...["type", "operation", "result", "outcome", "node"],
   ...["instanceNumber", "proposalId", "promisedId", "acceptedId"],
 ];
-/** Their texts are diagnostics, like those of `/healthz`. */
-const WITHOUT_DATA: readonly string[] = ["cluster", "notice", "trouble", "retired"];
+/** A `trouble` is not among these, because it can quote a key, or an error of a custom state machine. */
+const WITHOUT_DATA: readonly string[] = ["cluster", "notice", "retired"];
 const HIDDEN = "(hidden: needs a token that reads every key)";
 /** Fields that were never `null` keep their type. */
 const PLACEHOLDERS: Fields = { text: HIDDEN, description: HIDDEN, entry: {}, no_effect: [] };

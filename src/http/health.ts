@@ -3,6 +3,7 @@ import type { PaxosClient } from "../client/client.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { isStall } from "../protocol/diagnostic.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
+import { publicStatus } from "./access/redaction.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 /** How long to wait for all peers before settling for a quorum. */
@@ -21,7 +22,7 @@ export class Health {
   async healthz(): Promise<Response> {
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer");
-    const reasons = status.troubles.map(({ text }) => text);
+    const reasons = publicStatus(status).troubles.map(({ text }) => text);
     // Peers ignore the probes of an empty node until it has the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
@@ -41,7 +42,7 @@ export class Health {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
-    const reasons = status.troubles.map(({ text }) => text).join("\n");
+    const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
     if (status.outvoted || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);

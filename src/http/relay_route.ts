@@ -59,6 +59,8 @@ async function forward(
       // This node may not have learned of a new member yet.
       throw error instanceof ConfigurationError ? new RequestError(error.message, 503, TRY_AGAIN) : error;
     });
+  // A write goes on without its client, and the audit log needs its outcome.
+  if (request.operation === "propose") return await ask(request, MAX_WAIT_MS, new AbortController().signal);
   if (!isLongPoll(request) || !("timeoutMs" in request)) return await ask(request, MAX_WAIT_MS, disconnected);
   if (disconnected.aborted) return null;
   const end = new AbortController();

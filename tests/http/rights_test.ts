@@ -7,7 +7,7 @@ import { revisionAt } from "../../src/state/store/steps.ts";
 import { Values } from "../../src/state/values.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { until } from "../support/until.ts";
+import { HANG_MS, until } from "../support/until.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster } from "./service.ts";
 
@@ -29,7 +29,9 @@ systemTest("a removed or narrowed token loses its open watches, and other watche
   const [removed, narrowed, kept] = [watch("a"), watch("narrowed"), watch("kept")];
   await until("all watches are open", () => tokens.lookups === lookups + 3 * paths.length);
   const streams = await Promise.all(
-    ["a", "narrowed"].map((token) => fetch(http.url("/events"), { headers: as(token) })),
+    ["a", "narrowed"].map((token) =>
+      fetch(http.url("/events"), { headers: as(token), signal: AbortSignal.timeout(HANG_MS) })
+    ),
   );
   tokens.replace({ kept: { write: ["a/"] }, narrowed: { read: ["b/"] } });
   assertEquals([await removed, await narrowed], [paths.map(() => 401), paths.map(() => 403)]);
@@ -142,6 +144,7 @@ systemTest("links and redirects stay under a proxy's path", async () => {
     assertEquals(new URL(link, `https://proxy.test/p${path}`).pathname, `/p${target}`);
   }
   assertEquals((await http.ask("GET", "/v1/kv?keys"))[2], '["a/1","a/2"]');
+  assertEquals((await http.ask("DELETE", "/v1/kv?recurse"))[0], 400);
 });
 
 Deno.test("a relative link allows for the dot segments that a client resolves", () => {

@@ -28,10 +28,11 @@ export function auditLog(name: string, isJson: boolean, print: (line: string) =>
   return { add, close: () => budget.flush() };
 }
 
-function describe({ token, from, outcome, revision, path, steps }: AuditRecord): string {
+function describe({ token, from, outcome, revision, path, steps, update }: AuditRecord): string {
   const who = token === null ? "unnamed client" : `token ${token}`;
   const what = steps.length === 0 ? JSON.stringify(path) : steps.map(describeStep).join(", ");
-  return `audit: ${who} at ${from}: ${what}: ${outcome.replace("_", " ")}${revision ? `, revision ${revision}` : ""}`;
+  const result = [outcome.replace("_", " "), revision && `revision ${revision}`, update && `update ${update}`];
+  return `audit: ${who} at ${from}: ${what}: ${result.filter(Boolean).join(", ")}`;
 }
 
 function describeStep({ op, key, prefix, lease }: AuditedStep): string {

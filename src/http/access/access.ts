@@ -30,11 +30,16 @@ export interface LeaseViewer {
   readonly shown: (leases: Leases) => Leases;
 }
 
+type LeaseStep = Step & { readonly lease: string };
+
 interface Written {
-  readonly outcome: "chosen" | "not_chosen" | "unknown";
+  readonly outcome: "chosen" | "not_chosen" | "unknown" | "redirected";
+  readonly reason?: string | null;
+  readonly update?: string;
   readonly revision?: number | undefined;
 }
 
+const STAND_IN = /missing-[0-9a-f]{32}/;
 const NO_KEYS: ReadonlySet<string> = new Set();
 const NEEDS_HTTP_WRITE =
   "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
@@ -125,16 +130,25 @@ export class Access {
     send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
   ): Promise<T> {
     this.#requireKeys(steps);
-    if (!this.may("write", EVERY_KEY) && steps.some((step) => "lease" in step)) {
-      await this.#requireLeases(steps);
+    let missing: LeaseStep | null = null;
+    if (!this.may("write", EVERY_KEY) && steps.some(namesLease)) {
+      missing = await this.#requireLeases(steps);
       this.#requireKeys(steps);
     }
     const { name } = this.authenticate();
-    const owned = name === null ? steps : steps.map((step) => withOwner(name, step));
+    // Another token could grant a missing lease before the step is applied. With an ID that nobody knows, the step is
+    // sure to fail. It is still sent, because a repeated update must get the outcome of its first copy.
+    const checked = steps.map((step) =>
+      step === missing
+        ? { ...step, lease: `missing-${crypto.randomUUID().replaceAll("-", "")}` }
+        : withOwner(name, step)
+    );
     this.#isWriting = true;
-    const written = await send(this.#gate.store, owned);
-    if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(audited), written.revision);
-    return written;
+    const written = await send(this.#gate.store, checked);
+    if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(audited), written.revision, written.update);
+    return missing && written.reason
+      ? { ...written, reason: written.reason.replace(STAND_IN, missing.lease) }
+      : written;
   }
 
   /** Calls `end` if the token is removed, or loses a right that this request has used. Returns how to stop watching. */
@@ -187,34 +201,27 @@ export class Access {
     this.expectWrite();
   }
 
-  /** A lease that does not exist passes: its step fails by itself, and a repeated write must get its first outcome. */
-  async #requireLeases(steps: readonly Step[]): Promise<void> {
+  /** Checks the steps up to the first whose lease does not exist, and returns that one. */
+  async #requireLeases(steps: readonly Step[]): Promise<LeaseStep | null> {
     const granted = new Set<string>();
-    const uses: (readonly [id: string, use: LeaseUse, step: Step])[] = [];
-    for (const step of steps) {
-      if (!("lease" in step) || step.lease === undefined || granted.has(step.lease)) continue;
+    for (const step of steps.filter(namesLease)) {
       // The transaction fails at the grant if the ID is taken.
       if (step.op === "grant") granted.add(step.lease);
-      else uses.push([step.lease, step.op === "set" ? "attach keys to" : step.op === "renew" ? "renew" : "end", step]);
+      if (granted.has(step.lease)) continue;
+      const lease = this.#gate.store.node.state.store?.lease(step.lease) ?? await this.#readLease(step.lease);
+      if (lease === undefined) return step;
+      const use = step.op === "set" ? "attach keys to" : step.op === "renew" ? "renew" : "end";
+      if (this.#mayUse(this.authenticate(), use, lease)) continue;
+      this.forbid(`${use} lease ${lease.id}`, "it has not granted that lease", audited(step));
     }
-    const { client, node } = this.#gate.store;
-    const leases = new Map<string, KeyLease | undefined>();
-    const untilMs = performance.now() + TIMEOUT_MS;
-    for (const [id, use, step] of uses) {
-      let lease = leases.get(id) ?? node.state.store?.lease(id);
-      // This node may not have learned of the grant yet.
-      if (lease === undefined && !leases.has(id)) {
-        const timeoutMs = Math.ceil(untilMs - performance.now());
-        const found = timeoutMs > 0 ? await client.kv.leases({ lease: id, timeoutMs }) : null;
-        if (found?.outcome !== "value") {
-          const why = found?.reason ?? "the transaction names too many leases that have ended";
-          throw new RequestError(`this node cannot tell who owns lease ${id}: ${why}`, 503, TRY_AGAIN);
-        }
-        leases.set(id, lease = found.leases[0]);
-      }
-      if (lease === undefined || this.#mayUse(this.authenticate(), use, lease)) continue;
-      this.forbid(`${use} lease ${id}`, "it has not granted that lease", audited(step));
-    }
+    return null;
+  }
+
+  /** For a node that may not have learned of the grant yet. */
+  async #readLease(lease: string): Promise<KeyLease | undefined> {
+    const found = await this.#gate.store.client.kv.leases({ lease, timeoutMs: TIMEOUT_MS });
+    if (found.outcome === "value") return found.leases[0];
+    throw new RequestError(`this node cannot tell who owns lease ${lease}: ${found.reason}`, 503, TRY_AGAIN);
   }
 
   #mayUse(token: Token, use: LeaseUse, lease: KeyLease): boolean {
@@ -227,14 +234,23 @@ export class Access {
     throw this.#refusal = refusal;
   }
 
-  #log(outcome: AuditRecord["outcome"], steps: readonly AuditedStep[], revision: number | null = null): void {
+  #log(
+    outcome: AuditRecord["outcome"],
+    steps: readonly AuditedStep[],
+    revision: number | null = null,
+    update?: string,
+  ): void {
     const { from, path } = this.#caller;
-    this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps });
+    this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps, ...(update && { update }) });
   }
 }
 
-function withOwner(name: string, step: Step): Step {
-  if (step.op !== "grant") return step;
+function namesLease(step: Step): step is LeaseStep {
+  return "lease" in step && step.lease !== undefined;
+}
+
+function withOwner(name: string | null, step: Step): Step {
+  if (name === null || step.op !== "grant") return step;
   const note = noteWithOwner(name, step.note);
   if (note.length <= MAX_NOTE_UNITS) return { ...step, note };
   const room = MAX_NOTE_UNITS - noteWithOwner(name).length;

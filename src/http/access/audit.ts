@@ -13,10 +13,12 @@ export interface AuditRecord {
   readonly token: string | null;
   /** The IP address of the client or its proxy. */
   readonly from: string | null;
-  readonly outcome: "chosen" | "not_chosen" | "unknown" | "unauthorized" | "forbidden";
+  readonly outcome: "chosen" | "not_chosen" | "unknown" | "redirected" | "unauthorized" | "forbidden";
   readonly revision: number | null;
   /** The path of the request, without the query, which may hold a token. */
   readonly path: string;
+  /** Identifies an update of the library, which may send it several times. */
+  readonly update?: string;
   readonly steps: readonly AuditedStep[];
 }
 

@@ -49,14 +49,19 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   const { key = "", value } = command;
   const plain: Step = value === null ? { op: "delete", key } : { op: "set", key, value };
   const session = await sessionOf(name, tag);
-  const { response } = await access.write(given ?? [plain], async (store, steps) => {
+  const { response, reason } = await access.write(given ?? [plain], async (store, steps) => {
     const update = given ? { value: null, steps, session } : { ...command, session };
     const response = await send(store, { ...request, update });
-    if (response?.result === "proposed") return { ...response, response };
-    // Another node may still choose an update that this one has redirected.
-    return { outcome: response?.result === "refused" ? "not_chosen" as const : "unknown" as const, response };
+    const logged = { response, update: `${session[1]}/${session[2]}` };
+    if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
+    const outcome = response?.result === "refused"
+      ? "not_chosen"
+      : response?.result === "redirected"
+      ? "redirected"
+      : "unknown";
+    return { ...logged, outcome, reason: null } as const;
   });
-  return response;
+  return response?.result === "proposed" ? { ...response, text: reason } : response;
 }
 
 /** Whoever could name another client's session would get its last result, and could have its next update skipped. */

@@ -12,7 +12,16 @@ interface LeasePage {
 const SCAN_LEASES = 1000;
 
 export function shownStatus<T extends StatusResult>(access: Access, status: T): T {
-  return access.may("read", EVERY_KEY) ? status : { ...status, value: null };
+  return access.may("read", EVERY_KEY) ? status : publicStatus(status);
+}
+
+/** The error that a custom state machine throws in its migration can quote its state. */
+export function publicStatus<T extends StatusResult>(status: T): T {
+  const troubles = status.troubles.map((trouble) => ({
+    ...trouble,
+    text: trouble.text.replace(/(cannot be upgraded to version \d+: ).*/s, "$1the node's log says why"),
+  }));
+  return { ...status, value: null, troubles };
 }
 
 /** Reads on until the page has a lease or is the last, because the client continues after the last one that it got. */
