@@ -40,7 +40,9 @@ export class JobList {
     };
     this.panel.repeat(api.signal, 3000, async () => {
       const startMs = performance.now();
-      const next = await read(prefix, 1000);
+      // One large value ends a page early.
+      let next = await read(prefix, 250);
+      for (let pages = 1; pages < 4 && next !== null; pages++) next = await read(prefix, 250, next);
       for (const { key, readMs } of this.#under(prefix)) {
         if (readMs < startMs && next !== null) await read(key, 1);
         if (this.#jobs.get(key)!.readMs < startMs) this.#jobs.delete(key);

@@ -65,7 +65,7 @@ function signIn(token: string | null): void {
 function showCluster(token: string | null, rights: Rights | string): void {
   if (token !== null) storage()?.setItem(STORAGE_KEY, token);
   const { name, read, write }: Rights = typeof rights === "string" ? { name: null, read: [], write: [] } : rights;
-  const roots = [...new Set([...read, ...write])].sort();
+  const roots = [...new Set([...write, ...read])];
   const overview = new Overview("overview");
   const keys = new KeyBrowser(roots, () => overview.lacksQuorum);
   const [jobs, leases] = [new JobList(keys.linkTo), new Panel("leases", h("h2", {}, "Leases"))];
