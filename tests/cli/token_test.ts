@@ -5,6 +5,7 @@ import { MIN_RELOAD_INTERVAL_MS } from "../../src/security/polled_file.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
+import { selfCommand } from "../../src/cli/shared/self.ts";
 
 const ENTRY = { name: "shop", read: ["shared/"], write: ["shop/"], sha256: [hashOf("secret")] };
 
@@ -153,3 +154,13 @@ Deno.test("a truncated token file is refused, and a mutated one never grants eve
     }
   }
 });
+
+systemTest("other users cannot read the file that a new token is redirected to", async () => {
+  using cleanup = new DisposableStack();
+  const cwd = cleanup.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
+  const { command, args } = selfCommand(["token", "add", "shop", "--write", "a/,b/"]);
+  const { stderr } = await new Deno.Command("sh", { args: ["-c", 'umask 022; "$@" >t', "-", command, ...args], cwd })
+    .output();
+  assertMatch(new TextDecoder().decode(stderr), /is one prefix.*only token in this file/s);
+  assertEquals(Deno.statSync(`${cwd}/t`).mode! & 0o777, 0o600);
+}, { needs: ["sh"] });

@@ -74,6 +74,10 @@ systemTest("writes, long polls and events work through nginx", async () => {
   const url = `http://127.0.0.1:${nginx.port}/paxos`;
   await nginx.start("nginx", ["-e", "stderr", "-c", file], `${url}/readyz`);
   await checkProxy(url);
+  for (const key of ["p/1", "p/2"]) await http.ask("PUT", `/values/${key}`);
+  const first = await fetch(`${url}/values?prefix=p/&keys&limit=1`);
+  const second = await fetch(new URL(/<(.*)>/.exec(first.headers.get("link")!)![1]!, first.url));
+  assertEquals([await first.json(), await second.json()], [["p/1"], ["p/2"]]);
 }, { needs: ["nginx"] });
 
 systemTest("writes, long polls and events work through HAProxy with a readiness check", async () => {

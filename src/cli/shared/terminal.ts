@@ -18,6 +18,8 @@ export interface Terminal {
   write(text: string): Promise<boolean>;
   /** Writes a line to standard error, for notes and errors. */
   note(line: string): void;
+  /** If standard output is an empty file that every user can read, makes it private. */
+  protectOutput?(): void;
   /** Makes `note` asynchronous, so that a full pipe cannot block the process. */
   unblockNotes?(): void;
   /** Reads standard input to the end, up to a limit; returns `null` if it is closed. */
@@ -67,6 +69,15 @@ export const systemTerminal: Terminal = {
       return true;
     } catch (error) {
       return reportWriteError(error);
+    }
+  },
+  protectOutput() {
+    const { fchmodSync, fstatSync } = globalThis.process.getBuiltinModule("node:fs");
+    try {
+      const file = fstatSync(1);
+      if (file.isFile() && file.size === 0 && file.mode & 0o004) fchmodSync(1, 0o600);
+    } catch {
+      // The file belongs to another user, or its file system has no modes.
     }
   },
   unblockNotes() {

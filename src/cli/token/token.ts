@@ -33,15 +33,20 @@ const add: Command = command({
 }, (given, terminal) => {
   const { NAME: name, file = DEFAULT_FILE } = given;
   if (!TOKEN_NAME.test(name)) throw new UsageError(`NAME is ${JSON.stringify(name)}: ${NAME_ADVICE}`);
-  const secret = newToken();
+  const secret = newToken(terminal);
   const entry = { name, ...rightsOf(given, terminal), sha256: [hashOf(secret)] };
+  let isFirst = false;
   editTokens(file, (entries) => {
+    isFirst = entries.length === 0;
     if (entries.every((other) => other.name !== name)) return [...entries, entry];
     throw new ReportedError(
       `${file} already has ${name}. Use \`token rotate\` for a new token, or \`token set\` for other rights.`,
     );
   }, () => terminal.print(secret));
   terminal.note(`wrote ${file}: ${describe(entry)}. The token cannot be shown again.`);
+  if (isFirst) {
+    terminal.note("it is the only token in this file; if your nodes have others, add it to their file instead");
+  }
   return EXIT.done;
 });
 
@@ -73,7 +78,7 @@ const rotate: Command = command({
   ...NAMED,
   examples: { "paxos token rotate shop > shop.token.new": "the new token has the same rights and leases" },
 }, (given, terminal) => {
-  const secret = newToken();
+  const secret = newToken(terminal);
   update(given, terminal, (entry) => ({ ...entry, sha256: [...entry.sha256, hashOf(secret)] }), secret);
   const next = `paxos token retire ${given.NAME}${given.file === undefined ? "" : ` --file ${quoted(given.file)}`}`;
   terminal.note(`copy it to all nodes, give the application its new token, then: ${asTyped(next)}`);
@@ -118,7 +123,8 @@ export const token: Command = {
 };
 
 /** The prefix tells a token from its hash and from the cluster's secret. */
-function newToken(): string {
+function newToken(terminal: Terminal): string {
+  terminal.protectOutput?.();
   return `paxos_${newSecret().trim()}`;
 }
 
@@ -139,6 +145,7 @@ function update(
     return entries.flatMap((entry) => entry === before ? after ?? [] : entry);
   }, () => secret === undefined || terminal.print(secret));
   terminal.note(`wrote ${file}: ${after === null ? `${name} is removed` : describe(after)}`);
+  if (secret === undefined) terminal.note("copy it to all nodes: each one admits the old tokens and rights until then");
   return EXIT.done;
 }
 
@@ -150,6 +157,7 @@ function rightsOf(given: Given<typeof WITH_RIGHTS>, terminal: Terminal): Omit<To
       }
       refuseGarbled({ prefix });
       if (prefix.includes("*")) terminal.note(`the * in ${shown(prefix)} is not a wildcard: it matches only itself`);
+      else if (prefix.includes(",")) terminal.note(`${shown(prefix)} is one prefix; for several, repeat --${right}`);
       else if (/[\p{L}\p{N}]$/u.test(prefix)) {
         terminal.note(
           `${shown(prefix)} also covers ${shown(`${prefix}2/`)}; for one folder, use ${shown(`${prefix}/`)}`,

@@ -41,7 +41,7 @@ export function parseTokens(text: string, path: string): TokenEntry[] {
     throw new ConfigurationError(
       /^\s*[^\s{]+\s*$/.test(text)
         ? `${path} seems to hold a token, not the hashes that \`paxos token add\` writes. For one token with all rights, use serve --http-token.`
-        : `The token file ${path} is incomplete, or is not JSON without comments. Correct it or copy it again.`,
+        : `The token file ${path} is incomplete or not valid JSON. Correct it or copy it again.`,
     );
   }
   const document = parseJson(text, path);
