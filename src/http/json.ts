@@ -40,7 +40,8 @@ export function statusToJson(
     usage: status?.usage === undefined ? null : usageToJson(status.usage),
     quota: status?.usage?.quota ?? null,
     ...(status?.noRoom && { no_room: status.noRoom }),
-    ...(status?.credentials && {
+    ...(status?.credentials && (status.credentials.tokens ?? status.credentials.certificateExpiresMs) !== null && {
+      tokens_fingerprint: status.credentials.tokens,
       certificate_expires_ms: status.credentials.certificateExpiresMs,
       credential_warnings: status.credentials.warnings,
     }),

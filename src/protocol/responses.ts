@@ -169,8 +169,10 @@ export interface StatusResult extends Result<"status"> {
   readonly noQuota?: string;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
-  /** Present if the node serves HTTP with tokens or a certificate. */
+  /** Present if the node has `--http`. */
   readonly credentials?: {
+    /** A fingerprint of the named tokens and their rights, or "none"; `null` if the node asks for no token at all. */
+    readonly tokens: string | null;
     /** When the certificate in use expires, in milliseconds since 1970; `null` without one. */
     readonly certificateExpiresMs: number | null;
     /** A near expiry, and files that could not be reloaded, each with what to do. They leave the node healthy. */

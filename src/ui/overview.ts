@@ -15,6 +15,7 @@ interface Status {
   readonly troubles: readonly { text: string }[];
   readonly machine: { name: string } | null;
   readonly usage: { bytes: number; max_bytes: number; keys: number; leases: number } | null;
+  readonly credential_warnings?: readonly { text: string; next: string }[];
   readonly no_room?: readonly { name: string; resource: string }[];
 }
 
@@ -34,12 +35,13 @@ export class Overview extends Panel {
         ...status.troubles.map(({ text }) => text),
         ...(status.no_room ?? []).map(({ name, resource }) => `node ${name} is short of ${resource}: see paxos doctor`),
       ];
+      const notices = (status.credential_warnings ?? []).map(({ text, next }) => `${text}; ${next}`);
       const isHealthy = problems.length === 0 && status.peers.every(({ answers }) => answers !== false);
       const verdict = this.lacksQuorum ? "No quorum" : isHealthy ? "Healthy" : "Degraded";
       document.title = `Paxos node ${status.uid}`;
       this.show(
         h("h2", {}, state(verdict, isHealthy), ` as seen by node ${status.uid}`),
-        ...problems.map((text) => h("p", { class: "bad" }, text)),
+        ...[...problems, ...notices].map((text) => h("p", { class: "bad" }, text)),
         h("div", { class: "cards" }, ...status.members.map((member) => memberCard(status, member))),
         h("div", { class: "cards" }, ...plots(this.#readings), quotaCard(status)),
       );

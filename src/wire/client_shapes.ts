@@ -162,6 +162,7 @@ export const clientResponse: Shape = variant("result", {
     noQuota: text(),
     capacity,
     credentials: openRecord({
+      tokens: orNull(text()),
       certificateExpiresMs: orNull(whole()),
       warnings: listOf(openRecord({ text: text(), next: text() })),
     }),

@@ -32,6 +32,7 @@ const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = 
       performance.now === now && this.delayMs > 1 ? Promise.reject(new Error("no TCP")) : connect(...args);`,
   ],
   // Another internal function now reads the file of --http-token.
+  [/import \{ httpAccess \}.*\n/, ""],
   [
     /httpAccess\(\{[^}]*\}\)\.token(.*)/s,
     'readSingleToken(file)$1import { readSingleToken } from "../../src/cli/token/single_token.ts";',

@@ -2,6 +2,7 @@
 import type { AuthFailure } from "../../client/client.ts";
 import { type Diagnostic, type DiagnosticKind, isStall } from "../../protocol/diagnostic.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
+import { credentialNotices } from "./credentials.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "../shared/self.ts";
@@ -42,10 +43,7 @@ export type Notice = Omit<Finding, "kind"> & {
 
 /** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
-  const credentials = answersOf(reports).flatMap(({ name, credentials }) =>
-    credentials?.warnings.map(({ text, next }): Notice => ({ kind: "credentials", node: name, text, next })) ?? []
-  );
-  return [...credentials, ...lowCapacity(reports, false)];
+  return [...credentialNotices(answersOf(reports)), ...lowCapacity(reports, false)];
 }
 
 function lowCapacity(reports: readonly NodeReport[], near: boolean): (Finding & Notice)[] {

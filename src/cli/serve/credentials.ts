@@ -8,8 +8,11 @@ import { readSingleToken } from "../token/single_token.ts";
 import { hashOf, parseTokens, readTokensText } from "../token/token_file.ts";
 import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";
 import { CredentialFile, type CredentialFormat, type ReloadLog } from "./credential_file.ts";
-import { type AccessOptions, parseHttpAddress } from "./http_address.ts";
+import { parseHttpAddress } from "./http_address.ts";
 
+type CredentialFlags = {
+  readonly [Flag in "http" | `http-${"token" | "tokens" | "cert" | "key"}`]?: string | undefined;
+};
 type TokensByHash = ReadonlyMap<string, Token>;
 
 const RENEW = "replace the files of --http-cert and --http-key, which the node then reloads";
@@ -20,10 +23,15 @@ export class Credentials {
   readonly certificate: Certificate | undefined;
   readonly #certificateFile: CredentialFile<DatedCertificate> | undefined;
   readonly #tokenFiles: readonly CredentialFile<TokensByHash>[];
+  #fingerprint: string | null = null;
   #expiry: string | null = null;
 
   /** Throws a `ConfigurationError` if a file is unusable. */
-  constructor(given: AccessOptions, private readonly log: ReloadLog, private readonly clocks: Clocks = SYSTEM_CLOCKS) {
+  constructor(
+    given: CredentialFlags,
+    private readonly log: ReloadLog,
+    private readonly clocks: Clocks = SYSTEM_CLOCKS,
+  ) {
     const { "http-tokens": named, "http-token": single, "http-cert": cert, "http-key": key, http = "0" } = given;
     const now = () => clocks.monotonicMs();
     // A token that is in both files gets the narrower rights.
@@ -36,6 +44,7 @@ export class Credentials {
       find: (secret) => this.#find(hashOf(secret)),
       onChange: (listener) => this.#tokenFiles.forEach(({ listeners }) => listeners.push(listener)),
     };
+    this.tokens?.onChange(() => this.#fingerprint = null);
     if (cert === undefined || key === undefined) return;
     const format = certificateFormat(cert, key, parseHttpAddress(http).host, () => clocks.wallMs());
     const file = this.#certificateFile = new CredentialFile(format, log, now);
@@ -58,6 +67,7 @@ export class Credentials {
     }));
     if (this.#expiry !== null) warnings.push({ text: `node ${name} ${this.#expiry}`, next: RENEW });
     return {
+      tokens: this.tokens ? this.#fingerprint ??= fingerprintOf(this.#tokenFiles[0]!.content) : null,
       certificateExpiresMs: this.#certificateFile ? Math.max(this.#certificateFile.content.untilMs, 0) : null,
       warnings,
     };
@@ -74,6 +84,13 @@ export class Credentials {
     for (const file of this.#tokenFiles) if (file.problem === null) file.reload(MIN_RELOAD_INTERVAL_MS);
     return this.#find(hash, false);
   }
+}
+
+/** Ignores the order of the file, and the token of `--http-token`, which may be guessable or differ between nodes. */
+function fingerprintOf(tokens: TokensByHash): string {
+  const lines = [...tokens].filter(([, { name }]) => name !== null)
+    .map(([hash, { name, read, write }]) => JSON.stringify([hash, name, read.toSorted(), write.toSorted()]));
+  return lines.length === 0 ? "none" : hashOf(lines.sort().join()).slice(0, 8);
 }
 
 function namedTokens(path: string): CredentialFormat<TokensByHash> {

@@ -1,0 +1,140 @@
+// The HTTP flags of `paxos serve`, and the service that they describe.
+import type { ClusterConfiguration } from "../../config/configuration.ts";
+import { EventFeed } from "../../http/event_feed.ts";
+import { logLine } from "../../http/event_json.ts";
+import type { HttpService } from "../../http/http_service.ts";
+import { UsageError } from "../../platform/errors.ts";
+import { SYSTEM_TIMERS } from "../../platform/timers.ts";
+import type { StatusResult } from "../../protocol/requests.ts";
+import type { NodeLog } from "../../server/log.ts";
+import type { Server } from "../../server/server.ts";
+import type { Given } from "../shared/arguments.ts";
+import { escapeForTerminal } from "../shared/escape.ts";
+import { auditLog } from "./audit_log.ts";
+import { parseHttpAddress } from "./http_address.ts";
+
+const CREDENTIALS_POLL_MS = 500;
+const NO_CREDENTIALS = { tokens: null, certificateExpiresMs: null, warnings: [] };
+
+export const HTTP_OPTIONS = {
+  "http ADDRESS":
+    "also serve values, status, metrics and events over HTTP on PORT, or on HOST:PORT (default host: 127.0.0.1)",
+  "http-write": "with a secret, HTTP is read-only; let every program on this host write anyway",
+  "http-token FILE": "require the bearer token in this file to read or write values over HTTP",
+  "http-tokens FILE": "require one of the named tokens in this file, which `paxos token` writes",
+  "http-cert FILE": "serve HTTPS with this certificate; with a token, other hosts can then use the values",
+  "http-key FILE": "the private key of the certificate",
+  "http-host NAMES": "other host names under which clients reach the service, separated by commas",
+  "http-audit":
+    "log each HTTP write and refusal with its token, keys and revision; implies --quiet, so no value is logged",
+  "http-relative-links": "send relative links, for a proxy that adds a path and sends no X-Forwarded-Prefix",
+  "metrics ADDRESS": "serve only /metrics and the health checks on PORT or HOST:PORT, without TLS or a token",
+} as const;
+
+type HttpFlags = Given<{ options: typeof HTTP_OPTIONS }> & { readonly verbose: boolean };
+
+export interface HttpSetup {
+  /** The port of `--http`. */
+  readonly port: number | undefined;
+  /** The node's log, which also feeds `/events`. */
+  readonly log: NodeLog;
+  readonly credentials: () => StatusResult["credentials"];
+  start(server: Server): Promise<void>;
+  /** Drains the requests in flight. A second call does not wait. */
+  close(): Promise<void>;
+}
+
+/** Checks the flags and their files before the node starts. Returns `null` if it serves no HTTP. */
+export async function prepareHttp(
+  name: string,
+  configuration: ClusterConfiguration,
+  given: HttpFlags,
+  { log, isJson, print }: { readonly log: NodeLog; readonly isJson: boolean; readonly print: (line: string) => void },
+): Promise<HttpSetup | null> {
+  const address = given.http === undefined ? null : parseHttpAddress(given.http);
+  const metricsAddress = given.metrics === undefined ? null : parseHttpAddress(given.metrics, "--metrics");
+  checkCombination(given);
+  if (address === null && metricsAddress === null) return null;
+  // Imported lazily, so that a node spends no memory on HTTP, the client or `node:crypto` unless it uses them.
+  const { HttpService } = await import("../../http/http_service.ts");
+  const { CONSUL_API } = await import("../../consul/api.ts");
+  const { uiFiles } = await import("./ui_files.ts");
+  const warn = (text: string) => log.event({ kind: "trouble", text });
+  const credentials = (given["http-token"] ?? given["http-tokens"] ?? given["http-cert"]) === undefined
+    ? null
+    : new (await import("./credentials.ts")).Credentials(given, {
+      warn: (text) => warn(`node ${name} ${text}`),
+      reloaded: (text) => print(isJson ? logLine(name, "reloaded", { text }) : escapeForTerminal(text)),
+    });
+  const feed = new EventFeed(name);
+  const audit = given["http-audit"] ? auditLog(name, isJson, print, SYSTEM_TIMERS) : null;
+  let service: HttpService | undefined;
+  let polls: ReturnType<typeof setInterval> | undefined;
+  return {
+    port: address?.port,
+    log: tee(log, feed),
+    credentials: () => address === null ? undefined : credentials?.report(name) ?? NO_CREDENTIALS,
+    async start(observed) {
+      const { url, metricsUrl } = service = await HttpService.start({
+        name,
+        configuration,
+        observed,
+        feed,
+        warn,
+        address,
+        metricsAddress,
+        mayWrite: configuration.secretFile === undefined || given["http-write"],
+        hosts: given["http-host"]?.split(",").map((host) => host.trim()) ?? [],
+        tokens: credentials?.tokens,
+        certificate: credentials?.certificate,
+        adapter: CONSUL_API,
+        ui: uiFiles,
+        audit: audit?.add,
+        hasRelativeLinks: given["http-relative-links"],
+      });
+      if (url) print(isJson ? logLine(name, "http", { url }) : `serves HTTP on ${url}`);
+      if (url && !isJson) print(`shows the cluster at ${url}/ui/`);
+      if (metricsUrl) print(isJson ? logLine(name, "metrics", { url: metricsUrl }) : `serves metrics on ${metricsUrl}`);
+      if (given["http-tokens"] !== undefined && configuration.secretFile === undefined) {
+        warn(
+          `the cluster has no secret, so whoever reaches node ${name}'s own port bypasses the tokens: see paxos secret --help`,
+        );
+      }
+      if (credentials) polls = setInterval(() => credentials.poll(), CREDENTIALS_POLL_MS);
+    },
+    async close() {
+      clearInterval(polls);
+      await service?.close();
+      audit?.close();
+    },
+  };
+}
+
+function checkCombination(given: HttpFlags): void {
+  for (const flag of ["token", "tokens", "cert", "key", "host", "audit", "relative-links"] as const) {
+    if (given[`http-${flag}`] && given.http === undefined) throw new UsageError(`--http-${flag} needs --http ADDRESS`);
+  }
+  if ((given["http-cert"] === undefined) !== (given["http-key"] === undefined)) {
+    throw new UsageError("--http-cert and --http-key go together: name the certificate and its private key");
+  }
+  if (given["http-audit"] && given.verbose) {
+    throw new UsageError("--verbose would put values into the log of --http-audit: leave one out");
+  }
+}
+
+function tee(first: NodeLog, second: NodeLog): NodeLog {
+  return {
+    get showsMessages() {
+      return first.showsMessages || second.showsMessages;
+    },
+    sent(to, message) {
+      if (first.showsMessages) first.sent(to, message);
+      if (second.showsMessages) second.sent(to, message);
+    },
+    received(from, message) {
+      if (first.showsMessages) first.received(from, message);
+      if (second.showsMessages) second.received(from, message);
+    },
+    event: (event) => [first, second].forEach((log) => log.event(event)),
+  };
+}
