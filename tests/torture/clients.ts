@@ -34,10 +34,10 @@ function updateOf(type: "write" | "compareAndSet", key: string, value: string, e
   return type === "write" ? { type, key, value } : { type, key, value, expected };
 }
 
-export function libraryClient(client: PaxosClient, random: Random): TortureClient {
+export function libraryClient(client: PaxosClient, random: Random, kind = "library"): TortureClient {
   const seen = new Map<string, string | null>();
   return {
-    kind: "library",
+    kind,
     async perform(type, key, value, target) {
       const node = target?.node ?? random.pick(client.nodes);
       const isPinned = target === undefined ? random.chance(0.5) : client.nodes.includes(node);

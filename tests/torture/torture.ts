@@ -1,7 +1,7 @@
 /**
  * Fault injection with real processes: packet loss, duplication, reordering, partitions, SIGKILL, SIGSTOP, tolerable
- * disk losses and membership changes, while clients write, read and compare-and-set through the library, the native
- * HTTP API and Consul's:
+ * disk losses and membership changes, while clients write, read and compare-and-set through the library (over UDP and
+ * over HTTP), the native HTTP API and Consul's:
  *
  *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS] [--value-bytes N]
  *
@@ -109,6 +109,11 @@ export async function torture(
   const clients = HTTP_CLIENTS.map((api) => httpClient(api, portsByNode, random));
   for (let i = 0; i < LIBRARY_CLIENTS; i++) {
     clients.push(libraryClient(await PaxosClient.open({ cluster: name, nodes }), random));
+  }
+  // The second client lacks the first node's URL, so its requests for that node are forwarded.
+  for (const ports of [httpPorts, httpPorts.slice(1)]) {
+    const urls = ports.map((port) => `http://127.0.0.1:${port}`);
+    clients.push(libraryClient(await PaxosClient.open({ urls }), random, "library over HTTP"));
   }
   const counts = new Map<string, number>();
   const violations = () => [...nemesis.violations, ...checker.violations];
