@@ -3,7 +3,10 @@ import { concat, encodeText } from "../platform/bytes.ts";
 import type { ByteStream } from "../platform/platform.ts";
 
 /** Far above any answer of a node. */
-const MAX_RESPONSE_BYTES = 32_000_000;
+const MAX_BYTES = { head: 200_000, body: 32_000_000 };
+/** The memory that each part of a response takes beside its bytes. */
+const PART_BYTES = 200;
+export const NOT_HTTP = "its response is not HTTP";
 const decoder = new TextDecoder();
 
 /** Carries one request at a time. Close it if one fails. */
@@ -13,7 +16,7 @@ export class HttpConnection {
   readonly #input: AsyncIterator<Uint8Array>;
   #next: Promise<Uint8Array | null>;
   #unread: Uint8Array = new Uint8Array();
-  #receivedBytes = 0;
+  #leftBytes = 0;
   /** `null` while no request is open. */
   #progressed: (() => void) | null = null;
 
@@ -29,21 +32,22 @@ export class HttpConnection {
     text: string,
     progressed: () => void,
   ): Promise<[status: number, body: string]> {
-    [this.#progressed, this.#receivedBytes] = [progressed, 0];
+    [this.#progressed, this.#leftBytes] = [progressed, MAX_BYTES.head];
     const body = encodeText(text);
     const lines = [`POST ${url.pathname}${url.search} HTTP/1.1`, `host: ${url.host}`, `content-length: ${body.length}`];
     // A server may refuse the request without reading it, so only the response counts.
     this.stream.write(concat([encodeText([...lines, ...headers, "", ""].join("\r\n")), body])).catch(() => {});
-    let head = await this.#section();
-    while (/^HTTP\/1\.1 1/.test(head)) head = await this.#section();
-    const status = Number(/^HTTP\/1\.[01] (\d{3})\b/.exec(head)?.[1]);
-    if (!status) throw new Error("its response is not HTTP");
-    const parts = /^transfer-encoding:.*chunked/im.test(head)
-      ? await this.#chunks()
-      : await this.#take(Number(/^content-length: *(\d+)/im.exec(head)?.[1] ?? Infinity));
+    let head = await this.#head();
+    while (/^1\.1 1/.test(head)) head = await this.#head();
+    const status = Number(/^1\.[01] (\d{3})\s/.exec(head)?.[1]);
+    const [length, ...others] = [...head.matchAll(/\ncontent-length:(.*)/gi)].map((match) => match[1]!);
+    if (!status || others.length > 0 || !/^\s*\d+$/.test(length ?? "0")) throw new Error(NOT_HTTP);
+    this.#leftBytes = MAX_BYTES.body;
+    const isChunked = /\ntransfer-encoding:.*chunked/i.test(head);
+    const content = await (isChunked ? this.#chunks() : this.#take(Number(length ?? Infinity)));
     [this.#progressed, this.usedAtMs] = [null, performance.now()];
-    if (status !== 200 || this.#unread.length > 0 || /^connection:.*close/im.test(head)) this.close();
-    return [status, decoder.decode(concat(parts))];
+    if (status !== 200 || this.#unread.length > 0 || /^1\.0|\nconnection:.*close/i.test(head)) this.close();
+    return [status, decoder.decode(content)];
   }
 
   close(): void {
@@ -54,7 +58,7 @@ export class HttpConnection {
   /** One read is always pending, which shows at once when the server closes an idle connection. */
   async #receive(): Promise<Uint8Array | null> {
     const chunk: Uint8Array | undefined = (await this.#input.next().catch(() => null))?.value;
-    if (chunk && this.#progressed && (this.#receivedBytes += chunk.length) <= MAX_RESPONSE_BYTES) {
+    if (chunk && this.#progressed) {
       this.#progressed();
       return new Uint8Array(chunk);
     }
@@ -64,7 +68,7 @@ export class HttpConnection {
   }
 
   /** Reads this many bytes, or up to the byte `last`. Without either, it reads until the connection ends. */
-  async #take(count: number, last?: number): Promise<Uint8Array[]> {
+  async #take(count: number, last?: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
     while (count > 0) {
       if (this.#unread.length === 0) {
@@ -75,14 +79,15 @@ export class HttpConnection {
       }
       if (last !== undefined) count = this.#unread.indexOf(last) + 1 || count;
       const part = this.#unread.subarray(0, count);
+      if ((this.#leftBytes -= PART_BYTES + part.length) < 0) throw new Error("its response is too large");
       parts.push(part);
       [this.#unread, count] = [this.#unread.subarray(part.length), count - part.length];
     }
-    return parts;
+    return concat(parts);
   }
 
   async #line(): Promise<string> {
-    return decoder.decode(concat(await this.#take(Infinity, 0x0a))).trimEnd();
+    return decoder.decode(await this.#take(Infinity, 0x0a)).trimEnd();
   }
 
   /** Reads up to an empty line. */
@@ -92,13 +97,19 @@ export class HttpConnection {
     return text;
   }
 
-  async #chunks(): Promise<Uint8Array[]> {
+  /** Returns what follows `HTTP/`. Another protocol may never send a whole line. */
+  async #head(): Promise<string> {
+    if (decoder.decode(await this.#take(5)) !== "HTTP/") throw new Error(NOT_HTTP);
+    return await this.#section();
+  }
+
+  async #chunks(): Promise<Uint8Array> {
     const parts: Uint8Array[] = [];
-    for (let size; (size = parseInt(await this.#line(), 16)) !== 0; await this.#line()) {
-      if (!(size > 0)) throw new Error("its response is not HTTP");
-      parts.push(concat(await this.#take(size)));
+    for (let size; (size = Number(`0x${(await this.#line()).split(";")[0]}`)) !== 0;) {
+      parts.push(await this.#take(size));
+      if (Number.isNaN(size) || await this.#line() !== "") throw new Error(NOT_HTTP);
     }
     await this.#section();
-    return parts;
+    return concat(parts);
   }
 }
