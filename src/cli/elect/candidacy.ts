@@ -24,8 +24,7 @@ export class Candidacy {
   #signals: Deno.Signal[] = [];
   #wasInterrupted = false;
   #ended: { readonly code: number | null } | null = null;
-  /** The exit code of the last command, unless its lease ran out. */
-  #lastCode: number | null = null;
+  #lastCommand: Pick<GuardedCommand, "ended"> | null = null;
   #wakeup: PromiseWithResolvers<null> = Promise.withResolvers();
 
   constructor(readonly options: CandidacyOptions) {}
@@ -99,10 +98,10 @@ export class Candidacy {
 
   /** With a token that is refused, the lease can be neither renewed nor released. */
   async #giveUp(reason: string): Promise<number> {
-    this.options.log(`giving up: ${reason}`, true);
-    if (this.#command === null) return this.#lastCode ?? ELECT_EXIT.notStarted;
-    if (this.#ended === null) this.#command.stop();
-    return await this.#command.ended ?? ELECT_EXIT.signal + constants.signals.SIGTERM;
+    const last = this.#lastCommand;
+    this.options.log(`giving up: ${reason}${last ? ". Another host may run the command again" : ""}`, true);
+    if (this.#ended === null) this.#command?.stop();
+    return last ? await last.ended ?? ELECT_EXIT.signal + constants.signals.SIGTERM : ELECT_EXIT.notStarted;
   }
 
   #now(): number {
@@ -116,7 +115,7 @@ export class Candidacy {
 
   #start(lease: Lease, run: string | null): void {
     try {
-      this.#command = this.options.start(this.#local(lease), run);
+      this.#lastCommand = this.#command = this.options.start(this.#local(lease), run);
     } catch (error) {
       // Handled like a failed command, so the lease is released instead of left to expire.
       const reason = error instanceof Error ? error.message : error;
@@ -126,7 +125,6 @@ export class Candidacy {
     }
     this.#command.ended.then((code) => {
       this.#ended = { code };
-      this.#lastCode = code;
       this.#wakeup.resolve(null);
     });
   }
