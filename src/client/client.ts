@@ -210,8 +210,8 @@ export class PaxosClient extends ComposedCalls {
    *
    * @internal
    */
-  relay(node: string, request: Question, timeoutMs: number, signal: AbortSignal): Promise<ClientResponse | null> {
-    return this.#router.relay(node, request, timeoutMs, signal);
+  relay(...args: Parameters<Router["relay"]>): Promise<ClientResponse | null> {
+    return this.#router.relay(...args);
   }
 
   /** The nodes known so far. */

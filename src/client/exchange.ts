@@ -61,7 +61,7 @@ export class Exchange {
     const work = workOf(question);
     const beganMs = performance.now();
     const deadlineMs = beganMs + timeoutMs;
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve, fail) => {
       let stopTimer = () => {};
       const finish = (response: ClientResponse | null) => {
         stopTimer();
@@ -73,7 +73,17 @@ export class Exchange {
         resolve(response);
       };
       const abort = () => finish(null);
-      const pending: Pending = { node, request, copies, finish, fail: reject, sent: 0, connection: null, isRelayed };
+      const pending: Pending = {
+        node,
+        request,
+        copies,
+        deadlineMs,
+        finish,
+        fail,
+        sent: 0,
+        connection: null,
+        isRelayed,
+      };
       const send = () => {
         const leftMs = deadlineMs - performance.now();
         if (leftMs <= 0) return finish(null);

@@ -33,6 +33,7 @@ export interface Pending {
   readonly request: ClientRequest;
   /** The requests of the same call to all nodes, including this one. */
   readonly copies: readonly Pending[];
+  readonly deadlineMs: number;
   readonly finish: (response: ClientResponse | null) => void;
   readonly fail: (error: unknown) => void;
   /** Set while a watch waits on its connection without retransmissions. Resumes them. */

@@ -143,13 +143,17 @@ export class Router {
     return found;
   }
 
-  /** Asks one node for another client, which does its own failover. */
-  async relay(node: string, request: Question, timeoutMs: number, signal: AbortSignal): Promise<ClientResponse | null> {
-    await this.candidates(node);
-    if (signal.aborted) return null;
+  /** Asks one member for another client, which does its own failover. */
+  relay(
+    { name, address }: { name: string; address: string },
+    request: Question,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<ClientResponse | null> {
+    if (!this.nodes.has(name)) this.nodes.learn(name, address);
     const copies: Pending[] = [];
     signal.addEventListener("abort", () => copies[0]?.finish(null));
-    return await this.exchange.ask(node, request, { timeoutMs, copies, isRelayed: true });
+    return this.exchange.ask(name, request, { timeoutMs, copies, isRelayed: true });
   }
 
   /** Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. */

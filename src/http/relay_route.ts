@@ -1,7 +1,8 @@
 // Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches them all.
+import { setTimeout as sleep } from "node:timers/promises";
 import { isLongPoll, workOf } from "../client/retry_timing.ts";
-import { ConfigurationError } from "../platform/errors.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
+import { addText } from "../state/store/digest.ts";
 import { MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { clientRequest } from "../wire/client_shapes.ts";
 import { HOLD_MS, type RelayReply } from "../wire/relay.ts";
@@ -11,7 +12,7 @@ import { admitAsRead } from "./admission.ts";
 import type { RequestCounts } from "./request_counts.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { bodyOf, parseJson, RequestError, validate } from "./requests.ts";
-import { json, notAllowed, TRY_AGAIN } from "./responses.ts";
+import { json, notAllowed } from "./responses.ts";
 import type { StoreOptions } from "./store.ts";
 
 /** The largest update, with room for the rest of its request. */
@@ -26,15 +27,23 @@ export async function relayRoute(
   { durations }: RequestCounts,
 ): Promise<Response> {
   if (http.method !== "POST") return notAllowed("POST");
-  const [{ name, node }, { read, write }, beganMs] = [access.cluster(), access.authenticate(), performance.now()];
+  const [{ name, node }, beganMs] = [access.cluster(), performance.now()];
   const request = validate<ClientRequest>(
     "the request",
     clientRequest,
     parseJson(await bodyOf(http, MAX_REQUEST_BYTES)),
   );
   const [target, work] = [url.searchParams.get("node") ?? name, workOf(request)];
+  const { read, write } = access.authenticate();
+  const rights = `${addText(1, JSON.stringify([read, write]))}`;
   if (work !== "write") admitAsRead(http);
-  const response = await relay(access, request, (store, checked) => forward(store, target, checked, http.signal));
+  const response = await relay(access, request, (store, checked) => forward(store, target, checked, http.signal))
+    .catch((error) => {
+      // A proxy may have sent this write before, when the token had other rights. A refusal would deny that.
+      const hadOtherRights = (url.searchParams.get("rights") ?? rights) !== rights;
+      if (work === "write" && hadOtherRights && error instanceof RequestError) return null;
+      throw error;
+    });
   if (work !== "nothing" && response !== null && !["status", "redirected"].includes(response.result)) {
     durations[work].add(performance.now() - beganMs);
   }
@@ -44,25 +53,27 @@ export async function relayRoute(
     // With the same ID, the polls that one change wakes share the memory of their answer.
     response: response && { ...response, requestId: "-" },
     readable: [...read, ...write].sort()[0],
+    rights,
+    master: node.leaseStatus().master,
   };
-  return json(200, reply);
+  // A TCP load balancer would keep sending the connection's polls to this node.
+  return json(200, reply, response === null && !node.health.isInTouch ? { connection: "close" } : {});
 }
 
 async function forward(
-  { client, polls, name }: StoreOptions,
+  { client, polls, name, node }: StoreOptions,
   target: string,
   request: ClientRequest,
   disconnected: AbortSignal,
 ): Promise<ClientResponse | null> {
-  const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
-    client.relay(target, request, timeoutMs, signal).catch((error) => {
-      // This node may not have learned of a new member yet.
-      throw error instanceof ConfigurationError ? new RequestError(error.message, 503, TRY_AGAIN) : error;
-    });
-  // A write goes on without its client, and the audit log needs its outcome.
-  if (request.operation === "propose") return await ask(request, MAX_WAIT_MS, new AbortController().signal);
-  if (!isLongPoll(request) || !("timeoutMs" in request)) return await ask(request, MAX_WAIT_MS, disconnected);
   if (disconnected.aborted) return null;
+  const member = target === name ? { name, address: "" } : node.state.members.find(target);
+  // Clients go on asking a removed member. To them it is a node that is down, not a fault of this one.
+  const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
+    member && !signal.aborted
+      ? client.relay(member, request, timeoutMs, signal)
+      : sleep(timeoutMs, null, { signal }).catch(() => null);
+  if (!isLongPoll(request) || !("timeoutMs" in request)) return await ask(request, MAX_WAIT_MS, disconnected);
   const end = new AbortController();
   disconnected.addEventListener("abort", () => end.abort());
   const release = polls.admit(() => end.abort());
@@ -71,7 +82,6 @@ async function forward(
     return { result: "refused", reason, cause: "busy", requestId: request.requestId, node: name };
   }
   // The target does not hear of a disconnect, and keeps the poll until its timeout.
-  return await ask({ ...request, timeoutMs: Math.min(request.timeoutMs, HOLD_MS) }, HOLD_MS, end.signal).finally(
-    release,
-  );
+  const timeoutMs = Math.min(request.timeoutMs, HOLD_MS);
+  return await ask({ ...request, timeoutMs }, timeoutMs || HOLD_MS, end.signal).finally(release);
 }

@@ -15,9 +15,13 @@ export interface RelayReply {
   readonly response: ClientResponse | null;
   /** The first prefix that the token may read; empty if it may read every key. */
   readonly readable?: string | undefined;
+  /** A checksum of the token's rights, which the client sends back as `?rights`. */
+  readonly rights?: string;
+  /** Asking it first saves a redirect. */
+  readonly master?: string | null;
 }
 
 export const relayReply: Shape = openRecord(
   { via: name, members: listOf(name), response: orNull(clientResponse) },
-  { readable: text() },
+  { readable: text(), rights: text(), master: orNull(name) },
 );

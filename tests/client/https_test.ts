@@ -26,14 +26,14 @@ async function start(options: Parameters<typeof HttpCluster.start>[0] = {}) {
 /** A proxy under the path /paxos. */
 function proxy(
   target: string,
-  handle: (operation: string, pass: () => Promise<Response>) => Response | Promise<Response>,
+  handle: (operation: string, pass: () => Promise<Response>, timeoutMs: number) => Response | Promise<Response>,
 ) {
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
     const [{ headers, url }, body] = [request, await request.text()];
     return handle(JSON.parse(body).operation, async () => {
       const response = await fetch(target + url.split("/paxos")[1], { method: "POST", headers, body });
       return new Response(await response.text(), { status: response.status });
-    });
+    }, JSON.parse(body).timeoutMs);
   });
   return Object.assign(server, { urls: [`http://127.0.0.1:${server.addr.port}/paxos/`] });
 }
@@ -60,6 +60,10 @@ longTest("one URL reaches every node and the master, and a large value is upload
   assertEquals(client.nodes, ["A", "B", "C"]);
   for (const node of client.nodes) assertEquals(summary(await client.get({ key: "app/k", node })), "value");
   assertEquals([summary(await client.kv.put("app/k", "x".repeat(1e6))), uploads], ["chosen", 1]);
+  for (const url of http.urls) {
+    using fresh = await PaxosClient.open({ urls: [url], token });
+    assertEquals(fresh.preferredNode, (await client.status("A"))!.master);
+  }
 });
 
 longTest("a refusal is definite with an address down, but unknown after a copy whose answer was lost", async () => {
@@ -80,6 +84,48 @@ longTest("a refusal is definite with an address down, but unknown after a copy w
   assertEquals(found.outcome === "value" && found.value, "v");
 });
 
+longTest(
+  "a write that a proxy repeats while its token loses the right is unknown, and the next is denied",
+  async () => {
+    await using http = await start();
+    for (const after of [{}, { app: { read: ["app/"] } }]) {
+      http.tokens.replace({ app: APP });
+      await using repeating = proxy(http.urls[0], async (operation, pass) => {
+        if (operation === "propose") await pass().then(() => http.tokens.replace(after));
+        return pass();
+      });
+      using client = await PaxosClient.open({ urls: repeating.urls, token });
+      assertEquals(summary(await client.kv.put("app/k", "v", { node: "A" })), "unknown");
+      assertEquals(summary(await client.kv.put("app/k", "v", { node: "A" })), "not_chosen, denied");
+    }
+  },
+);
+
+longTest("an address that rejects every request fails no call", async () => {
+  await using http = await start();
+  let losses = 0;
+  await using wrong = proxy("", () => new Response("", { status: 400 }));
+  await using lossy = proxy(http.urls[0], (_, pass) => losses-- > 0 ? new Response("", { status: 502 }) : pass());
+  using client = await PaxosClient.open({ urls: [...wrong.urls, ...lossy.urls], token });
+  losses = 2;
+  assertEquals(summary(await client.get({ key: "app/k", node: "A" })), "value");
+});
+
+longTest("a long poll ends with its call, so that its connection need not be closed", async () => {
+  await using http = await start();
+  const { promise: repeated, resolve } = Promise.withResolvers<void>();
+  const timeouts: number[] = [];
+  await using front = proxy(http.urls[0], (operation, pass, timeoutMs) => {
+    if (operation !== "changes") return pass();
+    if (timeouts.push(timeoutMs) === 2) resolve();
+    return new Response("", { status: 502 });
+  });
+  using client = await PaxosClient.open({ urls: front.urls, token });
+  client.changes({ key: "app/k", prefix: false, after: 0, waits: true, timeoutMs: 60_000 });
+  await repeated;
+  assert(timeouts[0] !== timeouts[1], "each repetition has only the remaining time");
+});
+
 longTest("a rotated token fails no call, and a removed one ends watches, leases and elect", async () => {
   await using http = await start();
   using client = await PaxosClient.open({ urls: http.urls, tokenFile: http.tokenFile });
@@ -94,9 +140,9 @@ longTest("a rotated token fails no call, and a removed one ends watches, leases 
 
   const { promise: ended, resolve } = Promise.withResolvers<null>();
   const log = () => {};
-  const elect = () =>
+  const elect = (key = "app/service") =>
     new Candidacy({
-      ...{ client, key: "app/service", log },
+      ...{ client, key, log },
       contender: new Service({ ttlMs: 4000, value: "a", waitMs: Infinity, deleteCommand: "", configHint: "", log }),
       start: () => (http.tokens.replace({}), { ended, extend() {}, signal() {}, stop: () => resolve(null) }),
     }).run();
@@ -109,6 +155,9 @@ longTest("a rotated token fails no call, and a removed one ends watches, leases 
     new Promise((resolve) => lease.signal.addEventListener("abort", resolve)),
   ]);
   assertEquals([code, await elect()], [143, 124]);
+  // This time, the command has lost its lease before the first refusal.
+  http.tokens.replace({ next: APP });
+  assertEquals(await elect("app/expired"), 143);
 });
 
 longTest("open explains a wrong address or token, and outlasts an outage", async () => {
@@ -117,7 +166,7 @@ longTest("open explains a wrong address or token, and outlasts an outage", async
   const headers = { location: http.url("/rpc") };
   await using front = proxy(http.urls[0], (_, pass) => status ? new Response("", { status, headers }) : pass());
   const open = () => PaxosClient.open({ urls: front.urls, token });
-  for (const [code, text] of [[307, "redirects"], [404, "release 0.5"], [401, "token"]] as const) {
+  for (const [code, text] of [[307, "redirects"], [404, "release 0.5"], [401, "token"], [200, "not a node"]] as const) {
     status = code;
     await assertRejects(open, ConfigurationError, text);
   }

@@ -24,6 +24,7 @@ export interface Endpoint {
 export class Endpoints {
   readonly urls: readonly string[];
   readableKey: string | undefined;
+  #rights: string | undefined;
   readonly #all: readonly Endpoint[];
   readonly #credentials: Credentials;
   readonly #poster = new Poster();
@@ -38,7 +39,7 @@ export class Endpoints {
       const result = await endpoints.#probe(endpoint);
       return "via" in result ? [] : Promise.reject(result);
     })).catch(({ errors }) => errors);
-    const mistake = failures.find(({ kind }) => kind !== "lost" && kind !== "unreachable");
+    const mistake = failures.find(({ kind }) => kind !== "lost");
     if (mistake === undefined) return endpoints;
     endpoints.close();
     throw new ConfigurationError(`Cannot use the cluster: ${mistake.reason}.`);
@@ -82,19 +83,22 @@ export class Endpoints {
     )[0]!;
   }
 
-  async post(endpoint: Endpoint, post: Omit<Post, "url">): Promise<RelayReply | Failure> {
+  async post(endpoint: Endpoint, post: Omit<Post, "url" | "rights">): Promise<RelayReply | Failure> {
     const { token, ca } = this.#credentials;
-    const used = token(RELOAD_INTERVAL_MS);
-    const result = await this.#poster.post({ ...post, url: endpoint.url }, used, ca(RELOAD_INTERVAL_MS));
+    const [used, rights] = [token(RELOAD_INTERVAL_MS), this.#rights];
+    const result = await this.#poster.post({ ...post, url: endpoint.url, rights }, used, ca(RELOAD_INTERVAL_MS));
     if ("via" in result) {
       Object.assign(endpoint, { node: result.via, heardAtMs: performance.now(), failure: null });
-      this.readableKey = result.readable;
+      [this.readableKey, this.#rights] = [result.readable, result.rights];
       this.nodes.replace(this.urls, [...result.members, result.via]);
-      this.nodes.preferred ||= result.via;
+      this.nodes.preferred ||= result.master ?? result.via;
     } else if (post.signal.aborted) {
       // The silence of a long poll, or of another node, says nothing about this address.
       if (!post.isLongPoll && (post.node === null || post.node === endpoint.node)) endpoint.failure = result;
-    } else if (!isAboutRequest(result)) {
+    } else if (result.kind === "invalid" && endpoint.node === null) {
+      // A proxy may answer everything with 400, as nginx does without a client certificate.
+      return endpoint.failure = { ...result, kind: "misconfigured" };
+    } else if (result.kind !== "cancelled" && !isAboutRequest(result)) {
       if (result.kind === "unauthorized" && token(0) !== used) return await this.post(endpoint, post);
       endpoint.failure = result;
     }

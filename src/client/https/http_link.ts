@@ -63,7 +63,8 @@ export class HttpLink implements Link {
     const open = this.#deliveries.get(pending)?.open;
     this.#deliveries.delete(pending);
     if (!open?.size || this.exchange.closed) return;
-    this.exchange.timers.start(LINGER_MS, () => open.forEach((request) => request.abort()));
+    const lingerMs = isLongPoll(pending.request) ? STALL_MS : LINGER_MS;
+    this.exchange.timers.start(lingerMs, () => open.forEach((request) => request.abort()));
   }
 
   authFailureOf(): AuthFailure | null {
@@ -92,20 +93,18 @@ export class HttpLink implements Link {
     if (!this.#deliveries.has(pending)) return;
     const { exchange, endpoints } = this;
     const { node, request } = pending;
-    const [endpoint, cancel, beganMs] = [
-      endpoints.choose(node, delivery.tried),
-      new AbortController(),
-      performance.now(),
-    ];
+    const endpoint = endpoints.choose(node, delivery.tried);
+    const [cancel, beganMs] = [new AbortController(), performance.now()];
     const usualMs = "update" in request ? slowWriteMs(largeBytesOf(request.update)) : isLongPoll(request) ? HOLD_MS : 0;
     const patienceMs = STALL_MS * 2 ** delivery.open.size;
-    let hasLeft = false;
     const begin = (): string | null => {
       if (!this.#deliveries.has(pending)) return null;
-      if (!hasLeft) this.#countCopies(pending, 1);
-      hasLeft = true;
+      this.#countCopies(pending, 1);
       delivery.dueMs = performance.now() + usualMs + patienceMs;
-      return JSON.stringify(withClusterId(pending, exchange.options));
+      // A long poll that outlasts its call would have to be cancelled.
+      const leftMs = Math.max(Math.ceil(pending.deadlineMs - performance.now()), 1);
+      const limit = isLongPoll(request) && "timeoutMs" in request && { timeoutMs: Math.min(request.timeoutMs, leftMs) };
+      return JSON.stringify({ ...withClusterId(pending, exchange.options), ...limit });
     };
     delivery.dueMs = beganMs + patienceMs;
     delivery.tried.push(endpoint);
@@ -124,9 +123,10 @@ export class HttpLink implements Link {
     delivery.arrivesUntilMs = 0;
     pending.isPosted = delivery.open.size > 0;
     if ("via" in result) this.#laneOf(node).answered();
-    else if (hasLeft && result.kind !== "lost") this.#countCopies(pending, -1);
     if (!this.#deliveries.has(pending)) return;
     if ("kind" in result) {
+      // A proxy may have repeated the request, so only a refusal that every repetition gets rules this copy out.
+      if (isAboutRequest(result)) this.#countCopies(pending, -1);
       const isFinal = isAboutRequest(result) ||
         (result.kind === "unauthorized" && delivery.tried.length >= Math.max(endpoints.urls.length, MIN_TOKEN_TRIES));
       if (isFinal) pending.finish({ ...this.#refusal(pending, result), requestId: request.requestId, node });

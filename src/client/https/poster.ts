@@ -1,5 +1,5 @@
 // Sends one request to `/rpc`, and says what its answer or failure means.
-import { HttpConnection } from "../../net/http_connection.ts";
+import { HttpConnection, NOT_HTTP } from "../../net/http_connection.ts";
 import { isNamed, osCode } from "../../platform/errors.ts";
 import { platform } from "../../platform/platform.ts";
 import { type RelayReply, relayReply } from "../../wire/relay.ts";
@@ -9,6 +9,8 @@ const MAX_IDLE_MS = 30_000;
 
 export interface Post {
   readonly url: string;
+  /** From the last `RelayReply`. */
+  readonly rights: string | undefined;
   /** `null` for whichever node receives it. */
   readonly node: string | null;
   /** Called just before the request leaves. Returns its body; `null` if it is no longer needed. */
@@ -20,12 +22,12 @@ export interface Post {
 }
 
 export interface Failure {
-  /** Only a request that is `lost` may have reached a node. The last three are faults of the request, not of the address. */
-  readonly kind: "lost" | "unreachable" | "misconfigured" | "unauthorized" | "denied" | "too_large" | "invalid";
+  /** The last three are faults of the request, not of the address. */
+  readonly kind: "cancelled" | "lost" | "misconfigured" | "unauthorized" | "denied" | "too_large" | "invalid";
   readonly reason: string;
 }
 
-const CANCELLED: Failure = { kind: "invalid", reason: "the request was cancelled" };
+const CANCELLED: Failure = { kind: "cancelled", reason: "the request was cancelled" };
 
 /** Keeps connections open for reuse. It never follows a redirect, which would hand the token to another address. */
 export class Poster {
@@ -33,8 +35,8 @@ export class Poster {
   readonly #idle = new Map<string, HttpConnection[]>();
 
   async post(post: Post, token: string | undefined, ca: string | undefined): Promise<RelayReply | Failure> {
-    const { url, node, signal, progressed = () => {} } = post;
-    const target = new URL(`${url}/rpc${node === null ? "" : `?node=${encodeURIComponent(node)}`}`);
+    const { url, rights, node, signal, progressed = () => {} } = post;
+    const target = new URL(`${url}/rpc?${new URLSearchParams({ ...(node && { node }), ...(rights && { rights }) })}`);
     const headers = ["content-type: application/json", ...token ? [`authorization: Bearer ${token}`] : []];
     const idle = this.#idle.get(url) ?? [];
     this.#idle.set(url, idle);
@@ -49,7 +51,7 @@ export class Poster {
       return body === null ? CANCELLED : interpret(url, ...await connection.post(target, headers, body, progressed));
     } catch (error) {
       cancel();
-      return failureOf(url, signal.aborted ? new Error("it takes too long") : error as Error, connection !== undefined);
+      return failureOf(url, signal.aborted ? new Error("it takes too long") : error as Error);
     } finally {
       signal.removeEventListener("abort", cancel);
       if (connection?.isClosed === false) idle.push(connection);
@@ -91,14 +93,14 @@ function interpret(url: string, status: number, body: string): RelayReply | Fail
     return failure("misconfigured", "it has no /rpc; use the --http address of a node with release 0.5 or later");
   }
   if (status >= 300 && status < 400) return failure("misconfigured", "redirects are not followed; use the final URL");
-  return status === 200 ? failure("lost", "that is not the answer of a node; check the URL") : failure("lost");
+  return status === 200 ? failure("misconfigured", "that is not a node; check the URL") : failure("lost");
 }
 
-function failureOf(url: string, error: Error, wasConnected: boolean): Failure {
+function failureOf(url: string, error: Error): Failure {
   const code = osCode(error) ?? "";
   const text = error.message.trim() || code;
   const reason = `${url} does not answer (${text})`;
-  if (wasConnected) return { kind: "lost", reason };
+  if (text === NOT_HTTP) return { kind: "misconfigured", reason: `${reason}: check the port, and try https` };
   if (isNamed(error, "NotCapable")) return { kind: "misconfigured", reason: `Deno does not allow this: ${text}` };
   if (/CERT_|certificate\b/.test(code + text)) {
     const advice = "check its names and dates, and name its issuer with caFile or --ca-file";
@@ -107,5 +109,6 @@ function failureOf(url: string, error: Error, wasConnected: boolean): Failure {
   if (/WRONG_VERSION_NUMBER|InvalidContentType/.test(code + text)) {
     return { kind: "misconfigured", reason: `${url} does not speak TLS: check the port, and the node's --http-cert` };
   }
-  return { kind: "unreachable", reason };
+  const mayNeedTls = url.startsWith("http:") && /closed/.test(text);
+  return { kind: "lost", reason: mayNeedTls ? `${reason}: if it has TLS, use https` : reason };
 }
