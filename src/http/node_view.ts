@@ -18,6 +18,7 @@ export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers"
   readonly state: View<Node["state"], "clusterId" | "version" | "rules" | "members" | "machine" | "store">;
   readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
+  readonly heartbeats: View<Node["heartbeats"], "of">;
   readonly out: View<Node["out"], "hasVoted">;
   readonly settings: View<Node["settings"], "syncIntervalMs">;
   readonly stateChecksums: View<Node["stateChecksums"], "outvotedAt">;

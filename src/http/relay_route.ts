@@ -56,7 +56,7 @@ export async function relayRoute(
     rights,
     master: node.leaseStatus().master,
   };
-  // A TCP load balancer would keep sending the connection's polls to this node.
+  // A TCP load balancer would keep sending the connection's requests to this node.
   return json(200, reply, response === null && !node.health.isInTouch ? { connection: "close" } : {});
 }
 
@@ -73,7 +73,11 @@ async function forward(
     member && !signal.aborted
       ? client.relay(member, request, timeoutMs, signal)
       : sleep(timeoutMs, null, { signal }).catch(() => null);
-  if (!isLongPoll(request) || !("timeoutMs" in request)) return await ask(request, MAX_WAIT_MS, disconnected);
+  if (!isLongPoll(request) || !("timeoutMs" in request)) {
+    // Behind a load balancer, the client's retry may reach a node that is not cut off.
+    const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
+    return isOutOfReach ? null : await ask(request, MAX_WAIT_MS, disconnected);
+  }
   const end = new AbortController();
   disconnected.addEventListener("abort", () => end.abort());
   const release = polls.admit(() => end.abort());

@@ -17,6 +17,7 @@ function setUp() {
   const node = {
     ...{ name: "A", health: { isInTouch: true }, leaseStatus: () => ({ master: null }) },
     state: { members: { names: ["A"], find() {} } },
+    heartbeats: { of: () => null },
     answer: null as object | null,
     holds: [] as number[],
   };
@@ -72,7 +73,7 @@ Deno.test("/rpc measures the latency of reads and writes, but not of polls and r
   assertEquals(measured, ["read", "write"]);
 });
 
-Deno.test("/rpc treats a former member as silent, and gives up a silent connection while it is cut off", async () => {
+Deno.test("/rpc treats a former member as silent, and sends clients elsewhere while it is cut off", async () => {
   const { node, post } = setUp();
   for (const isInTouch of [true, false]) {
     node.health.isInTouch = isInTouch;
@@ -80,4 +81,7 @@ Deno.test("/rpc treats a former member as silent, and gives up a silent connecti
     assertEquals([(await reply.json()).response, node.holds], [null, []]);
     assertEquals(reply.headers.get("connection"), isInTouch ? null : "close");
   }
+  node.state.members.find = () => ({ name: "B" });
+  node.answer = { result: "value" };
+  assertEquals((await (await post(GET, { target: "B" })).json()).response, null);
 });
