@@ -121,7 +121,6 @@ export class LongPolls {
   /** Counts a poll that waits elsewhere, and calls `end` at shutdown. Returns how to stop that; `null` if there is no room. */
   admit(end: () => void): (() => void) | null {
     if (this.#pending.size >= MAX_LONG_POLLS) return null;
-    if (this.stopping.aborted) end();
     this.#pending.add(end);
     return () => void this.#pending.delete(end);
   }

@@ -1,5 +1,4 @@
 // Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches them all.
-import { setTimeout as sleep } from "node:timers/promises";
 import { isLongPoll, workOf } from "../client/retry_timing.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import { addText } from "../state/store/digest.ts";
@@ -61,7 +60,7 @@ export async function relayRoute(
 }
 
 async function forward(
-  { client, polls, name, node }: StoreOptions,
+  { client, polls, name, node, stopping }: StoreOptions,
   target: string,
   request: ClientRequest,
   disconnected: AbortSignal,
@@ -70,14 +69,13 @@ async function forward(
   const member = target === name ? { name, address: "" } : node.state.members.find(target);
   // Clients go on asking a removed member. To them it is a node that is down, not a fault of this one.
   const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
-    member && !signal.aborted
-      ? client.relay(member, request, timeoutMs, signal)
-      : sleep(timeoutMs, null, { signal }).catch(() => null);
+    member ? client.relay(member, request, timeoutMs, signal) : silence(timeoutMs, signal);
   if (!isLongPoll(request) || !("timeoutMs" in request)) {
     // Behind a load balancer, the client's retry may reach a node that is not cut off.
     const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
     return isOutOfReach ? null : await ask(request, MAX_WAIT_MS, disconnected);
   }
+  if (stopping.aborted) return null;
   const end = new AbortController();
   disconnected.addEventListener("abort", () => end.abort());
   const release = polls.admit(() => end.abort());
@@ -88,4 +86,11 @@ async function forward(
   // The target does not hear of a disconnect, and keeps the poll until its timeout.
   const timeoutMs = Math.min(request.timeoutMs, HOLD_MS);
   return await ask({ ...request, timeoutMs }, timeoutMs || HOLD_MS, end.signal).finally(release);
+}
+
+function silence(timeoutMs: number, signal: AbortSignal): Promise<null> {
+  const { promise, resolve } = Promise.withResolvers<null>();
+  const timer = setTimeout(resolve, timeoutMs, null);
+  signal.addEventListener("abort", () => resolve(null));
+  return promise.finally(() => clearTimeout(timer));
 }
