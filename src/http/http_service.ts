@@ -179,9 +179,10 @@ export class HttpService {
     };
     const handler: Deno.ServeHandler = (request, info) => this.#handle(request, info, onlyProbes);
     try {
-      return certificate && !onlyProbes
-        ? new HttpsListener(options, certificate, handler, warn)
-        : new HttpListener(options, handler, warn);
+      if (certificate === undefined || onlyProbes) return new HttpListener(options, handler, warn);
+      return certificate.isFixed
+        ? new HttpListener({ ...options, cert: certificate.cert, key: certificate.key }, handler, warn)
+        : new HttpsListener(options, certificate, handler, warn);
     } catch (error) {
       if (error instanceof Deno.errors.NotCapable) throw error;
       const advice = `Give ${onlyProbes ? "--metrics" : "--http"} another address or a free port`;

@@ -3,20 +3,29 @@
 import type { SecureContext } from "node:tls";
 import type { ByteStream } from "../platform/platform.ts";
 
+const HTTP2_PREFACE = "PRI * HTTP/2.0";
+
 /** Loads `node:tls` only now, so that plain HTTP spends no memory on it. */
 export function secureContext(cert: string, key: string): SecureContext {
   return globalThis.process.getBuiltinModule("node:tls").createSecureContext({ cert, key });
 }
 
+export interface Requests {
+  /** Whether an HTTP/1 client may send that many more bytes. HTTP/2 has its own flow control. */
+  allows(bytes: number): boolean;
+  /** Called when the client has no more to send. */
+  end(): void;
+}
+
 /**
- * Connects an HTTPS client to a plain HTTP server. Calls `endRequests` when the client has no more to send. Settles when
- * the server's last byte has been sent, because a response may follow a failed upload.
+ * Connects an HTTPS client to a plain HTTP server. Settles when the server's last byte has been sent, because a response
+ * may follow a failed upload.
  */
 export async function terminateTls(
   client: ByteStream,
   server: ByteStream,
   secureContext: SecureContext,
-  endRequests: () => void,
+  requests: Requests,
 ): Promise<void> {
   const [{ Duplex }, { TLSSocket }] = [
     globalThis.process.getBuiltinModule("node:stream"),
@@ -31,8 +40,16 @@ export async function terminateTls(
     },
   });
   const plain = new TLSSocket(encrypted, { isServer: true, secureContext, ALPNProtocols: ["h2", "http/1.1"] });
-  const end = () => void toServer.then(endRequests);
-  plain.on("data", (bytes: Uint8Array) => toServer = server.write(bytes).catch(() => {}));
+  const end = () => void toServer.then(requests.end);
+  // Like the server, go by the first bytes rather than by ALPN.
+  let start = "";
+  let isAllowed = true;
+  plain.on("data", (bytes: Uint8Array) => {
+    start += String.fromCharCode(...bytes.subarray(0, HTTP2_PREFACE.length - start.length));
+    isAllowed &&= start === HTTP2_PREFACE || requests.allows(bytes.length);
+    if (isAllowed) toServer = server.write(bytes).catch(() => {});
+    else end();
+  });
   plain.on("end", end).on("error", end).on("close", end);
   // Outside a `tls.Server`, a damaged record after the handshake raises only this event.
   plain.on("_tlsError", () => plain.destroy());

@@ -1,3 +1,4 @@
+import { createPrivateKey } from "node:crypto";
 import { liveStream, parseAttach } from "../../src/cli/lab/live.ts";
 import { expiryWarning } from "../../src/cli/serve/certificate.ts";
 import { Credentials } from "../../src/cli/serve/credentials.ts";
@@ -196,6 +197,36 @@ systemTest("an unusable new certificate leaves the old one in force, with one wa
   assertLogsOnce("expires within 5 days", next, 1);
   files.write({ ...first, key: next.key });
   assertThrows(() => new Credentials(files.flags, log), ConfigurationError, "Name the matching key");
+});
+
+systemTest("every layout of PEM files that Deno.serve accepts is served", async () => {
+  const [{ cert, key }, other] = [authority.issue(), authority.issue()];
+  const layouts = [
+    other.cert.replace(/^(?=.)/gm, "# ") + key + cert,
+    (cert + key).replace(/^(?=[^-])/gm, "  "),
+    (cert + key).replaceAll("\n", "\r"),
+    createPrivateKey(other.key).export({ type: "sec1", format: "pem" }) + key + cert,
+  ];
+  for (const text of layouts) {
+    using files = filesOf({ cert: text, key: text });
+    const { certificate } = new Credentials(files.flags, { warn() {}, reloaded() {} });
+    const listener = new HttpsListener({ hostname, onListen() {} }, certificate!, () => new Response(), () => {});
+    assertEquals(await servedCertificate(listener.addr.port, authority.cert).finally(() => listener.close()), cert);
+  }
+});
+
+systemTest("a fixed certificate stays in use, and its renewal asks for a restart", () => {
+  const first = authority.issue();
+  using files = filesOf(first);
+  let log = "";
+  const node = new Credentials({ ...files.flags, "http-fixed-cert": true }, {
+    warn: (text) => log += text,
+    reloaded() {},
+  });
+  files.write(authority.issue());
+  for (let i = 0; i < 3; i++) node.poll();
+  assertEquals([node.certificate!.cert, node.certificate!.isFixed], [first.cert, true]);
+  assertStringIncludes(log, "Restart the node");
 });
 
 Deno.test("a certificate is reported in the last tenth of its life, but at most 30 days ahead", () => {

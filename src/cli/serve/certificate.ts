@@ -20,19 +20,23 @@ export function certificateFormat(
   certPath: string,
   keyPath: string,
   host: string,
+  isFixed: boolean,
   wallMs: () => number,
 ): CredentialFormat<DatedCertificate> {
   const refuse = (why: string): never => {
     throw new ConfigurationError(`Cannot use the certificate ${certPath} with the key ${keyPath}: ${why}.`);
   };
-  const validate = (cert: string, key: string): DatedCertificate => {
+  const hostname = internalHost(host);
+  const whyFixed = isFixed ? "--http-fixed-cert is set" : hostname === undefined ? "--allow-net lacks 127.0.0.1" : null;
+  const validate = (cert: string, keys: string): DatedCertificate => {
     try {
+      // Of several keys, `node:tls` would take the first. This is the order of `Deno.serve`.
+      const key = ["RSA ", "", "EC "].map((type) => firstBlock(keys, `${type}PRIVATE KEY`)).find(Boolean) ?? keys;
       // This checks the whole chain and the key, before a handshake can fail on them.
-      Deno.listenTls({ hostname: internalHost(host), port: 0, cert, key }).close();
-      secureContext(cert, key);
-      // The file may begin with the key, or with text.
-      const leaf = new X509Certificate(cert.slice(cert.indexOf("-----BEGIN CERTIFICATE-----")));
-      return { cert, key, fromMs: leaf.validFromDate.getTime(), untilMs: leaf.validToDate.getTime() };
+      if (hostname !== undefined) Deno.listenTls({ hostname, port: 0, cert, key }).close();
+      if (whyFixed === null) secureContext(cert, key);
+      const { validFromDate, validToDate } = new X509Certificate(firstBlock(cert, "CERTIFICATE") ?? cert);
+      return { cert, key, isFixed: whyFixed !== null, fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() };
     } catch (error) {
       if (isNamed(error, "NotCapable")) throw error;
       return refuse(
@@ -54,10 +58,18 @@ export function certificateFormat(
       if (current === null) return next;
       if (wallMs() > next.untilMs) refuse(`it expired at ${timeText(next.untilMs)}. Renew it`);
       if (wallMs() < next.fromMs) refuse(`it is not valid before ${timeText(next.fromMs)}, and will be used from then`);
+      if (whyFixed !== null) refuse(`${whyFixed}. Restart the node to use it`);
       return next;
     },
     describe: ({ untilMs }) => `it expires at ${timeText(untilMs)}`,
   };
+}
+
+/** Returns a PEM block in its strict form. `Deno.serve` also accepts indentation, any line ending, and text around it. */
+function firstBlock(pem: string, label: string): string | undefined {
+  const body = new RegExp(`^-----BEGIN ${label}-----([^-]*)-----END ${label}-----`, "m").exec(pem)?.[1];
+  return body &&
+    `-----BEGIN ${label}-----\n${body.replace(/\s/g, "").replace(/.{1,64}/g, "$&\n")}-----END ${label}-----\n`;
 }
 
 /** Describes a certificate that is invalid or soon will be; otherwise `null`. The text changes daily until it expires. */

@@ -9,13 +9,11 @@ import { hashOf, parseTokens, readTokensText } from "../token/token_file.ts";
 import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";
 import { CredentialFile, type CredentialFormat, type ReloadLog } from "./credential_file.ts";
 import { parseHttpAddress } from "./http_address.ts";
+import type { HttpFlags } from "./http_options.ts";
 
-type CredentialFlags = {
-  readonly [Flag in "http" | `http-${"token" | "tokens" | "cert" | "key"}`]?: string | undefined;
-};
 type TokensByHash = ReadonlyMap<string, Token>;
 
-const RENEW = "replace the files of --http-cert and --http-key, which the node then reloads";
+const RENEW = "replace the files of --http-cert and --http-key";
 
 /** The tokens and the certificate that the flags of `paxos serve` name, kept up to date. */
 export class Credentials {
@@ -28,7 +26,7 @@ export class Credentials {
 
   /** Throws a `ConfigurationError` if a file is unusable. */
   constructor(
-    given: CredentialFlags,
+    given: Partial<HttpFlags>,
     private readonly log: ReloadLog,
     private readonly clocks: Clocks = SYSTEM_CLOCKS,
   ) {
@@ -46,7 +44,8 @@ export class Credentials {
     };
     this.tokens?.onChange(() => this.#fingerprint = null);
     if (cert === undefined || key === undefined) return;
-    const format = certificateFormat(cert, key, parseHttpAddress(http).host, () => clocks.wallMs());
+    const isFixed = given["http-fixed-cert"] === true;
+    const format = certificateFormat(cert, key, parseHttpAddress(http).host, isFixed, () => clocks.wallMs());
     const file = this.#certificateFile = new CredentialFile(format, log, now);
     const certificate = this.certificate = { ...file.content };
     file.listeners.push(() => Object.assign(certificate, file.content));
@@ -63,7 +62,7 @@ export class Credentials {
   report(name: string): NonNullable<StatusResult["credentials"]> {
     const warnings = [...this.#tokenFiles, this.#certificateFile].filter((file) => file?.problem).map((file) => ({
       text: `node ${name} keeps its previous ${file!.format.name}, because it cannot use the new file`,
-      next: "correct the file as the node's log says, before the node restarts",
+      next: "do what the node's log says; it cannot start with a broken file",
     }));
     if (this.#expiry !== null) warnings.push({ text: `node ${name} ${this.#expiry}`, next: RENEW });
     return {

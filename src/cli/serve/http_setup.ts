@@ -1,37 +1,19 @@
-// The HTTP flags of `paxos serve`, and the service that they describe.
+// Sets up the HTTP service that the flags of `paxos serve` describe.
 import type { ClusterConfiguration } from "../../config/configuration.ts";
 import { EventFeed } from "../../http/event_feed.ts";
 import { logLine } from "../../http/event_json.ts";
 import type { HttpService } from "../../http/http_service.ts";
-import { UsageError } from "../../platform/errors.ts";
 import { SYSTEM_TIMERS } from "../../platform/timers.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import type { NodeLog } from "../../server/log.ts";
 import type { Server } from "../../server/server.ts";
-import type { Given } from "../shared/arguments.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { auditLog } from "./audit_log.ts";
 import { parseHttpAddress } from "./http_address.ts";
+import { checkCombination, type HttpFlags } from "./http_options.ts";
 
 const CREDENTIALS_POLL_MS = 500;
 const NO_CREDENTIALS = { tokens: null, certificateExpiresMs: null, warnings: [] };
-
-export const HTTP_OPTIONS = {
-  "http ADDRESS":
-    "also serve values, status, metrics and events over HTTP on PORT, or on HOST:PORT (default host: 127.0.0.1)",
-  "http-write": "with a secret, HTTP is read-only; let every program on this host write anyway",
-  "http-token FILE": "require the bearer token in this file to read or write values over HTTP",
-  "http-tokens FILE": "require one of the named tokens in this file, which `paxos token` writes",
-  "http-cert FILE": "serve HTTPS with this certificate; with a token, other hosts can then use the values",
-  "http-key FILE": "the private key of the certificate",
-  "http-host NAMES": "other host names under which clients reach the service, separated by commas",
-  "http-audit":
-    "log each HTTP write and refusal with its token, keys and revision; implies --quiet, so no value is logged",
-  "http-relative-links": "send relative links, for a proxy that adds a path and sends no X-Forwarded-Prefix",
-  "metrics ADDRESS": "serve only /metrics and the health checks on PORT or HOST:PORT, without TLS or a token",
-} as const;
-
-type HttpFlags = Given<{ options: typeof HTTP_OPTIONS }> & { readonly verbose: boolean };
 
 export interface HttpSetup {
   /** The port of `--http`. */
@@ -108,18 +90,6 @@ export async function prepareHttp(
       audit?.close();
     },
   };
-}
-
-function checkCombination(given: HttpFlags): void {
-  for (const flag of ["token", "tokens", "cert", "key", "host", "audit", "relative-links"] as const) {
-    if (given[`http-${flag}`] && given.http === undefined) throw new UsageError(`--http-${flag} needs --http ADDRESS`);
-  }
-  if ((given["http-cert"] === undefined) !== (given["http-key"] === undefined)) {
-    throw new UsageError("--http-cert and --http-key go together: name the certificate and its private key");
-  }
-  if (given["http-audit"] && given.verbose) {
-    throw new UsageError("--verbose would put values into the log of --http-audit: leave one out");
-  }
 }
 
 function tee(first: NodeLog, second: NodeLog): NodeLog {

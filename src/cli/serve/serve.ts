@@ -8,7 +8,8 @@ import { type Command, command, CONFIG, type Description, EXIT } from "../shared
 import type { Terminal } from "../shared/terminal.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { singleNode } from "./development.ts";
-import { HTTP_OPTIONS, prepareHttp } from "./http_setup.ts";
+import { HTTP_OPTIONS } from "./http_options.ts";
+import { prepareHttp } from "./http_setup.ts";
 import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
 import { onStopSignal } from "../shared/signals.ts";
