@@ -76,6 +76,11 @@ export async function terminateTls(
     }
   } finally {
     if (plain.bytesWritten > 0) await written((done) => plain.end(done));
+    if (plain.writableFinished && !plain.destroyed) {
+      // Deno 2.9.0 sends the closing alert only with the next input. Without it, clients report a truncated response.
+      encrypted.emit("data", new Uint8Array());
+      await nextTurn();
+    }
     await toClient;
     plain.destroy();
   }
