@@ -60,7 +60,7 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
   assertEquals(healthy, { healthy: true, findings: [] });
   const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
-  const credentials = { certificateExpiresMs: 1, warnings: [{ text: "", next: "" }] };
+  const credentials = { tokens: "none", certificateExpiresMs: 1, warnings: [{ text: "", next: "" }] };
   const withSecrets = statusToJson(
     "A",
     { ...(await (await servers.client()).status("A"))!, secrets, credentials },
@@ -169,7 +169,9 @@ systemTest("commands.md lists every environment variable that elect and watch se
 });
 
 systemTest("json.md lists the log-only events and the common fields of log lines", () => {
-  const code = ["cli/serve/serve", "cli/serve/node_log", "http/event_feed"].map((file) => read(`src/${file}.ts`).text);
+  const code = ["cli/serve/serve", "cli/serve/http_setup", "cli/serve/node_log", "http/event_feed"].map((file) =>
+    read(`src/${file}.ts`).text
+  );
   const calls = [
     ...code.join().matchAll(/(?:write\(|#publish\(|logLine\([\w.]+, )"(\w+)", (?:\(\) => \()?\{ (\w[^}]*) \}/g),
   ];
