@@ -36,6 +36,7 @@ systemTest("serve applies its HTTP flags, and the node that was left without tok
   for (const command of ["status", "doctor"]) {
     const { printed } = await paxos([command, "--config", cluster.configFile]);
     assertEquals(`${printed}`.match(/node \w(?= serves HTTP without tokens)/g), ["node C"]);
+    assertEquals(`${printed}`.includes("nothing is wrong"), false);
   }
   const refused = await paxos(["serve", "A", "--config", cluster.configFile, "--http=0", "--http-audit", "--verbose"]);
   assertMatch(`${refused.code} ${refused.noted}`, /^2 .*would put values/s);

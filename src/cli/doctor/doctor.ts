@@ -114,7 +114,8 @@ export const doctor: Command = command({
       const add = asTyped(commandLine("serve NODE --join", options));
       print(`two members tolerate no failure: add a third to the configuration, and start it with: ${add}`);
     }
-    if (isHealthy && blockedHere.length === 0) print("nothing is wrong, as far as can be seen from here", colour.green);
+    const needsAttention = blockedHere.length > 0 || notices.some(({ kind }) => kind === "credentials");
+    if (isHealthy && !needsAttention) print("nothing is wrong, as far as can be seen from here", colour.green);
     return isHealthy ? EXIT.done : EXIT.no;
   }));
 

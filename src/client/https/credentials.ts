@@ -21,6 +21,12 @@ export async function credentialsOf({ token, tokenFile, caFile }: HttpAccess): P
   if (token !== undefined && (tokenFile !== undefined || typeof token !== "string" || !TOKEN.test(token.trim()))) {
     throw new ConfigurationError("Cannot use the token: give either tokenFile, or token as one line of ASCII text.");
   }
+  // The error for a missing file would print the token.
+  if (/(^|[\\/])paxos_[0-9a-f]{64}$/.test(tokenFile ?? "")) {
+    throw new ConfigurationError(
+      "Cannot use the token file: its name is a token. Put that into a file, and name the file.",
+    );
+  }
   return {
     token: tokenFile === undefined
       ? () => token?.trim()

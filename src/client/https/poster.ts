@@ -84,13 +84,18 @@ function interpret(url: string, status: number, body: string): RelayReply | Fail
     kind,
     reason: `${url} answers with status ${status}${text && `: ${text}`}`,
   });
-  if (status === 401) return failure("unauthorized", "the token is missing, wrong or removed; see paxos token list");
+  if (status === 401) {
+    return failure("unauthorized", "the token is missing, wrong or removed, or that node's token file is outdated");
+  }
   if (status === 403 && line.startsWith("Permission denied")) return { kind: "denied", reason: line };
   if (status === 403) return failure("misconfigured");
   if (status === 400) return failure("invalid");
   if (status === 413) return failure("too_large", line || "raise the proxy's limit on request bodies to 2 MiB");
   if (status === 404 || status === 405) {
-    return failure("misconfigured", "it has no /rpc; use the --http address of a node with release 0.5 or later");
+    return failure(
+      "misconfigured",
+      "it has no /rpc; check that the path leads to the --http address of a node with release 0.5 or later",
+    );
   }
   if (status >= 300 && status < 400) return failure("misconfigured", "redirects are not followed; use the final URL");
   return status === 200 ? failure("misconfigured", "that is not a node; check the URL") : failure("lost");

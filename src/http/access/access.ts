@@ -187,7 +187,8 @@ export class Access {
     const why = this.#isOpaque
       ? "with a custom state machine, a token needs the right on every key"
       : describeRights(this.authenticate());
-    this.forbid(`${right} ${describeTarget(target)}`, why, { op: right, ...target });
+    const advice = key === "" && !this.#isOpaque ? `, so name such a ${prefix ? "prefix" : "key"}` : "";
+    this.forbid(`${right} ${describeTarget(target)}`, why + advice, { op: right, ...target });
   }
 
   #requireKeys(steps: readonly Step[]): void {

@@ -29,6 +29,7 @@ export function mayUseLease(token: Token, use: LeaseUse, lease: KeyLease, keys: 
 
 export function describeTarget({ key, prefix }: Target): string {
   if (key === (prefix ? "" : ALL_VALUES)) return "every key";
+  if (key === "") return "the empty key, which is the default";
   return `the ${prefix ? "prefix" : "key"} ${JSON.stringify(key.slice(0, 200))}`;
 }
 
