@@ -73,7 +73,11 @@ async function forward(
   if (!isLongPoll(request) || !("timeoutMs" in request)) {
     // Behind a load balancer, the client's retry may reach a node that is not cut off.
     const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
-    return isOutOfReach ? null : await ask(request, MAX_WAIT_MS, disconnected);
+    // The audit log needs the outcome of a write whose client has left. Waiting for a dead peer would hold its memory.
+    const outlasts = request.operation === "propose" && target === name;
+    return isOutOfReach
+      ? null
+      : await ask(request, MAX_WAIT_MS, outlasts ? new AbortController().signal : disconnected);
   }
   if (stopping.aborted) return null;
   const end = new AbortController();

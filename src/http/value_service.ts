@@ -234,7 +234,9 @@ export class ValueService {
         const reason = current.value === null
           ? "there is no value"
           : `the value is that of instance ${current.instanceNumber}`;
-        return { outcome: "not_chosen", reason, cause: "condition", node: current.node };
+        const failed = { outcome: "not_chosen", reason, cause: "condition", node: current.node } as const;
+        // Nothing is sent, but the attempt is logged.
+        return await access.write([{ op: "check", key }], () => Promise.resolve(failed));
       }
       const outcome = await send(condition, current.revision);
       const hasChanged = outcome.outcome === "not_chosen" && outcome.cause === "condition" &&

@@ -85,3 +85,12 @@ Deno.test("/rpc treats a former member as silent, and sends clients elsewhere wh
   node.answer = { result: "value" };
   assertEquals((await (await post(GET, { target: "B" })).json()).response, null);
 });
+
+Deno.test("/rpc awaits the outcome of its own node's write after the client has left", async () => {
+  const { store, post, leave } = setUp();
+  store.client.relay = (_member, _request, _timeoutMs, signal) => {
+    leave();
+    return Promise.resolve(signal.aborted ? null : { result: "proposed", outcome: "chosen" } as never);
+  };
+  assertEquals((await (await post(WRITE)).json()).response?.outcome, "chosen");
+});
