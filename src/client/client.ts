@@ -25,6 +25,7 @@ import { writeTimeoutMs } from "./large_writes.ts";
 import { readQuota, setQuota } from "./quota.ts";
 import { RollCall } from "./roll_call.ts";
 import { Router } from "./router.ts";
+import type { Member } from "../state/members.ts";
 import { watchEvents } from "./watching.ts";
 import { advanceInstance, proposeUpdate, removeMember } from "./writes.ts";
 
@@ -210,8 +211,13 @@ export class PaxosClient extends ComposedCalls {
    *
    * @internal
    */
-  relay(...args: Parameters<Router["relay"]>): Promise<ClientResponse | null> {
-    return this.#router.relay(...args);
+  relay(
+    member: Pick<Member, "name" | "address">,
+    request: Question,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<ClientResponse | null> {
+    return this.#router.relay(member, request, timeoutMs, signal);
   }
 
   /** The nodes known so far. */
