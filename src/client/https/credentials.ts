@@ -4,6 +4,7 @@ import { isLoopback, literal } from "../../net/addresses.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { absolutePath } from "../../platform/runtime.ts";
 import { platform } from "../../platform/platform.ts";
+import { PolledFile } from "../../security/polled_file.ts";
 
 /** Returns a text that was read within this time, or else the last valid one. */
 type Source = (maxAgeMs: number) => string | undefined;
@@ -45,17 +46,11 @@ async function reloading(given: string, what: string, pattern: RegExp, content: 
     if (pattern.test(text)) return text;
     throw new ConfigurationError(`Cannot use ${what} ${path}: it is empty or has another format. ${advice}.`);
   };
-  let [text, readAtMs] = [read(), performance.now()];
+  // Opening a pipe again would block.
+  const file: PolledFile<string> = new PolledFile(read(), () => platform.statSync(path).isFile ? read() : file.content);
   return (maxAgeMs) => {
-    if (performance.now() - readAtMs < maxAgeMs) return text;
-    readAtMs = performance.now();
-    try {
-      // Opening a pipe again would block.
-      if (platform.statSync(path).isFile) text = read();
-    } catch {
-      // The file may be half written.
-    }
-    return text;
+    file.reload(maxAgeMs);
+    return file.content;
   };
 }
 

@@ -27,7 +27,7 @@ interface Delivery {
   tried: Endpoint[];
   /** When the open requests count as stalled. */
   dueMs: number;
-  /** Until when an answer counts as arriving. */
+  /** When a partly received response counts as stalled, unless more of it arrives. */
   arrivesUntilMs: number;
 }
 
