@@ -22,6 +22,7 @@ const INHERITED: ReadonlySet<unknown> = new Set([
 export function parseCommands(
   { value, key, expect, expectInstance }: Command,
   names: readonly string[],
+  refusesInherited = true,
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
   if (value === null) throw new Error(`this machine deletes nothing: ${usageHint("command", names)}`);
   if (key || expect !== undefined || expectInstance !== undefined) {
@@ -29,31 +30,39 @@ export function parseCommands(
   }
   const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
-  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names));
+  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names, refusesInherited));
   return { calls, isList };
 }
 
 /** Returns the query that a key contains. Throws if it does not exist. */
-export function parseQuery(key: string, names: readonly string[]): Call {
-  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names);
+export function parseQuery(key: string, names: readonly string[], refusesInherited = true): Call {
+  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names, refusesInherited);
 }
 
-function validateCall(kind: string, call: unknown, text: string, names: readonly string[]): Call {
+function validateCall(
+  kind: string,
+  call: unknown,
+  text: string,
+  names: readonly string[],
+  refusesInherited: boolean,
+): Call {
   if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
-    checkArgument(call[1], 0);
+    checkArgument(call[1], 0, refusesInherited);
     return call as unknown as Call;
   }
   const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
   throw new Error(`${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`);
 }
 
-function checkArgument(part: unknown, depth: number): void {
-  if (INHERITED.has(part)) throw new Error(`every object of JavaScript has a "${part}": use another name`);
+function checkArgument(part: unknown, depth: number, refusesInherited: boolean): void {
+  if (refusesInherited && INHERITED.has(part)) {
+    throw new Error(`every object of JavaScript has a "${part}": use another name`);
+  }
   if (typeof part !== "object" || part === null) return;
   if (depth >= MAX_DEPTH) throw new Error(`the argument is nested more than ${MAX_DEPTH} levels deep`);
   for (const [key, value] of Object.entries(part)) {
-    checkArgument(key, depth + 1);
-    checkArgument(value, depth + 1);
+    checkArgument(key, depth + 1, refusesInherited);
+    checkArgument(value, depth + 1, refusesInherited);
   }
 }
 

@@ -1,6 +1,17 @@
 // The types that `defineMachine` infers from a definition.
-import type { Edition } from "./versions.ts";
 import type { StateMachine } from "../state/state_machine.ts";
+
+/** The name and the versions of a machine. */
+export interface Edition {
+  /** The machine's name, which must be the same on all nodes. */
+  readonly name: string;
+  /** Defaults to 1. Increment it whenever a command is added or changes its behaviour. */
+  readonly version?: number;
+  /** The previous version's class, which the cluster runs until all members support this version. */
+  readonly previous?: new () => StateMachine;
+  /** Migrates the previous version's state. By default the state is kept as is. */
+  upgrade?(old: never): unknown;
+}
 
 /** The deterministic context of a command, identical on every node. */
 export interface Moment {
@@ -17,7 +28,7 @@ export interface Moment {
 
 /**
  * Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. A command is also
- * refused if it is `async`, exceeds a limit, or gets an argument with a property such as `constructor`.
+ * refused if it is `async` or exceeds a limit. With `initial`, so is an argument that names a property such as `constructor`.
  */
 export type Commands<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment) => unknown>
@@ -68,10 +79,16 @@ export interface Machine<State, Calls extends Commands<State>, Asks extends Quer
   ask<Name extends Names<Asks>>(name: Name, ...argument: Arguments<Asks[Name]>): Answer<Asks[Name]>;
 }
 
+/** The clock of a machine without a cluster. It starts at 0, and moves only when it is set. */
+export interface SettableTime {
+  /** Sets the `now` of later commands and queries, in Unix milliseconds. */
+  setTime(now: number): void;
+}
+
 /** The class returned by `defineMachine`. */
 export interface MachineClass<State, Calls extends Commands<State>, Asks extends Queries<State>> {
   /** Creates a machine in its initial state. */
-  new (): Machine<State, Calls, Asks>;
+  new (): Machine<State, Calls, Asks> & SettableTime;
   /** The definition passed to `defineMachine`. */
   readonly definition: Definition<State, Calls, Asks>;
 }

@@ -1,21 +1,22 @@
 /**
- * Replicated programs in a few lines. A machine has a state, commands that change it, and queries that read it. Every node runs the same
+ * Replicated programs in a few lines. A machine has collections, commands that change them, and queries that read them. Every node runs the same
  * commands in the same order, so all have the same state.
  *
  * ```ts
- * import { defineMachine } from "@paxos/paxos/machine";
+ * import { collection, defineMachine } from "@paxos/paxos/machine";
  *
  * const Stock = defineMachine({
  *   name: "stock",
- *   initial: {} as Record<string, number>,
+ *   collections: { stock: collection<string, number>() },
  *   commands: {
- *     add(stock, { item, count }: { item: string; count: number }) {
- *       const left = (stock[item] ?? 0) + count;
+ *     add({ stock }, { item, count }: { item: string; count: number }) {
+ *       const left = (stock.get(item) ?? 0) + count;
  *       if (!(left >= 0)) throw new Error(`not enough of ${item}`);
- *       return stock[item] = left;
+ *       stock.set(item, left);
+ *       return left;
  *     },
  *   },
- *   queries: { left: (stock, item: string) => stock[item] ?? 0 },
+ *   queries: { left: ({ stock }, item: string) => stock.get(item) ?? 0 },
  * });
  *
  * // Without a cluster, as in a test:
@@ -29,22 +30,14 @@
  * @module
  */
 import { PLACE, type StateMachine } from "../state/state_machine.ts";
-import type { Answer, Arguments, Commands, Definition, Machine, MachineClass, Names, Queries } from "./definition.ts";
+import type { Commands, Definition, Edition, MachineClass, Queries } from "./definition.ts";
 import { FunctionMachine, type Functions } from "./functions.ts";
-import { type Edition, Versions } from "./versions.ts";
+import type * as keyed from "./keyed/definition.ts";
+import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
+import { Versions } from "./versions.ts";
 
-export type {
-  Answer,
-  Arguments,
-  Commands,
-  Definition,
-  Machine,
-  MachineClass,
-  Moment,
-  Names,
-  Queries,
-} from "./definition.ts";
-export type { Edition } from "./versions.ts";
+export type * from "./definition.ts";
+export type * from "./keyed/definition.ts";
 export type { Applied, Command, StateMachine } from "../state/state_machine.ts";
 
 /** Gives a name and versions to a custom `StateMachine` class. */
@@ -53,48 +46,76 @@ export interface ClassDefinition extends Edition {
   readonly class: new () => StateMachine;
 }
 
-/** Creates a replicated state machine class from commands and queries. */
+/** Declares a collection with these types of keys and values. */
+export function collection<K extends keyed.Key, Value>(): { readonly type?: keyed.Collection<K, Value> } {
+  return {};
+}
+
+/** Creates a state machine whose state is a single object of up to 300 kB. It replaces the key-value store. */
 export function defineMachine<
   State extends object,
   Calls extends Commands<State>,
   Asks extends Queries<State>,
 >(definition: Definition<State, Calls, Asks>): MachineClass<State, Calls, Asks>;
+/** Creates a state machine whose state is collections in the key-value store. */
+export function defineMachine<
+  S extends keyed.Schema,
+  Calls extends Commands<keyed.Collections<S>>,
+  Asks extends Queries<keyed.ReadonlyCollections<S>>,
+>(definition: keyed.KeyedDefinition<S, Calls, Asks>): keyed.KeyedMachineClass<S, Calls, Asks>;
 /** Wraps a custom `StateMachine` class with a name and versions. */
 export function defineMachine(definition: ClassDefinition): new () => StateMachine;
-export function defineMachine<State extends object, Calls extends Commands<State>, Asks extends Queries<State>>(
-  definition: Definition<State, Calls, Asks> | ClassDefinition,
-): MachineClass<State, Calls, Asks> | (new () => StateMachine) {
+export function defineMachine(
+  definition: Edition & Functions | KeyedFunctions | ClassDefinition,
+): new () => StateMachine {
   if ("class" in definition) {
     const { class: Custom } = definition;
     return class extends Versions {
       constructor() {
-        super(definition, new Custom());
+        super(definition as Edition, new Custom());
       }
     };
   }
-  const functions: Functions = definition;
-  return class extends Versions implements Machine<State, Calls, Asks> {
+  const functions = "initial" in definition ? definition : withOwnUpgrade(definition);
+  return class extends Versions {
     static readonly definition = definition;
     readonly definition = definition;
 
     constructor() {
-      super(definition, new FunctionMachine(functions));
+      super(
+        functions as Edition,
+        "initial" in functions ? new FunctionMachine(functions) : new KeyedMachine(functions),
+      );
     }
 
-    do<Name extends Names<Calls>>(name: Name, ...argument: Arguments<Calls[Name]>): Answer<Calls[Name]> {
-      const before = JSON.stringify(this.save());
+    do(...call: unknown[]): unknown {
+      // A keyed machine undoes a command by itself.
+      const before = "initial" in functions ? JSON.stringify(this.save()) : null;
       const { instanceNumber } = this[PLACE];
       this[PLACE] = { ...this[PLACE], instanceNumber: instanceNumber + 1 };
       try {
-        return JSON.parse(this.apply({ value: JSON.stringify([name, ...argument]) }, instanceNumber).result ?? "null");
+        const { applied, result = "null" } = this.apply({ value: JSON.stringify(call) }, instanceNumber);
+        if (!applied) throw new Error(result);
+        return JSON.parse(result);
       } catch (error) {
-        this.restore(JSON.parse(before));
+        if (before !== null) this.restore(JSON.parse(before));
         throw error;
       }
     }
 
-    ask<Name extends Names<Asks>>(name: Name, ...argument: Arguments<Asks[Name]>): Answer<Asks[Name]> {
-      return JSON.parse(this.read(JSON.stringify([name, ...argument])) ?? "null");
+    ask(...call: unknown[]): unknown {
+      return JSON.parse(this.read(JSON.stringify(call)) ?? "null");
+    }
+
+    setTime(now: number): void {
+      if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
+      this[PLACE] = { ...this[PLACE], now };
     }
   };
+}
+
+/** A definition that spreads the previous one must not repeat its migration. */
+function withOwnUpgrade(definition: KeyedFunctions): KeyedFunctions {
+  const { upgrade, ...rest } = definition;
+  return upgrade === Object(definition.previous).definition?.upgrade ? rest : definition;
 }

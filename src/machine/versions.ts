@@ -9,18 +9,9 @@ import {
   type VersionedMachine,
   VERSIONS,
 } from "../state/state_machine.ts";
-
-/** The name and the versions of a machine. */
-export interface Edition {
-  /** The machine's name, which must be the same on all nodes. */
-  readonly name: string;
-  /** Defaults to 1. Increment it whenever a command is added or changes its behaviour. */
-  readonly version?: number;
-  /** The previous version's class, which the cluster runs until all members support this version. */
-  readonly previous?: new () => StateMachine;
-  /** Migrates the previous version's state. By default the state is kept as is. */
-  upgrade?(old: never): unknown;
-}
+import { PROGRAM, type Program, programOf } from "../state/keyed/program.ts";
+import type { Edition } from "./definition.ts";
+import { KeyedMachine } from "./keyed/keyed_machine.ts";
 
 /** Delegates to the active version of a machine: the newest, until the node selects another. */
 export class Versions implements VersionedMachine, PlacedMachine {
@@ -43,12 +34,20 @@ export class Versions implements VersionedMachine, PlacedMachine {
     if (before !== null && older.newest !== version - 1) {
       throw new Error(`version ${version} of ${name} needs version ${version - 1} as previous, not ${older.newest}`);
     }
+    const [wasKeyed, isKeyed] = [programOf(before) !== null, own instanceof KeyedMachine];
+    if (wasKeyed && !isKeyed) {
+      throw new Error(`version ${version} of ${name} needs collections, as the previous one has`);
+    }
+    if (before !== null && isKeyed && !wasKeyed && upgrade === undefined) {
+      throw new Error(`version ${version} of ${name} needs upgrade(collections, old) to copy the previous state`);
+    }
     this.#previous = before;
     let current = version;
     this[VERSIONS] = {
       name,
       oldest: before === null ? version : older.oldest,
       newest: version,
+      ...(isKeyed && { keyedFrom: before?.[VERSIONS]?.keyedFrom ?? version }),
       get current() {
         return current < version ? older.current : version;
       },
@@ -56,10 +55,11 @@ export class Versions implements VersionedMachine, PlacedMachine {
         current = next;
         if (next < version) older.current = next;
       },
-      upgrade() {
+      upgrade: () => {
         if (older.current < version - 1) return older.upgrade();
         const old = JSON.parse(JSON.stringify(before!.save())) as never;
-        own.restore(JSON.parse(JSON.stringify(upgrade === undefined ? old : upgrade(old))));
+        if (own instanceof KeyedMachine) own.upgradeFrom(old, wasKeyed, this.#place);
+        else own.restore(JSON.parse(JSON.stringify(upgrade === undefined ? old : upgrade(old))));
         current = version;
       },
     };
@@ -73,6 +73,10 @@ export class Versions implements VersionedMachine, PlacedMachine {
     this.#place = place;
     const active: Partial<PlacedMachine> = this.#active;
     if (PLACE in active) active[PLACE] = place;
+  }
+
+  get [PROGRAM](): Program | null {
+    return programOf(this.#active);
   }
 
   apply(command: Command, instanceNumber: number): Applied {

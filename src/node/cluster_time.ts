@@ -12,10 +12,11 @@ export class ClusterTime {
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** Timestamps an entry that has updates. Cluster time advances only while a quorum of clocks is known. */
+  /** Timestamps an entry that has updates or a migration of collections. Cluster time advances only while a quorum of clocks is known. */
   addTo(entry: Entry | null): Entry | null {
     const { runner, rules, now: last } = this.node.state;
-    if (entry?.updates === undefined || !runner.wantsTime || !rules.tellsTime) return entry;
+    const runsCode = entry?.updates !== undefined || runner.isKeyed(entry?.machineVersion ?? 0);
+    if (!runsCode || !runner.wantsTime || !rules.tellsTime) return entry;
     const now = this.#median();
     return now === null || now <= last ? entry : { ...entry, now };
   }

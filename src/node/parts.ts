@@ -73,7 +73,9 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this,
   );
   /** Updates and membership changes waiting to be chosen. */
-  readonly proposals: PendingUpdates = new PendingUpdates(this.#node.options.createMachine === undefined);
+  readonly proposals: PendingUpdates = new PendingUpdates(
+    this.#node.options.createMachine === undefined || this.#node.state.runner.isKeyed(),
+  );
   /** Answers clients. */
   readonly clients: Service = NO_SERVICE;
   /**

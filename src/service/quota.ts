@@ -29,7 +29,7 @@ export function whyNoQuota(node: ChainView): string | null {
 
 function firstQuotaObstacle(node: ChainView): string | null {
   const { machine, runner, rules, version } = node.state;
-  if (storeOf(machine) === null || runner.identity !== USUAL_MACHINE) {
+  if (storeOf(machine) === null || (runner.identity !== USUAL_MACHINE && runner.program === null)) {
     return "a quota needs the built-in store, and this cluster runs a custom state machine: " +
       "keep large data in another cluster";
   }

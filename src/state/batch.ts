@@ -1,4 +1,5 @@
 import type { Update } from "./entry.ts";
+import { isLong, LONG_RESULT } from "./keyed/long_results.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
@@ -36,7 +37,9 @@ export class Batch {
     private readonly revisionAt: (position: number) => number,
   ) {
     // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
-    this.#updates = storeRunner === null ? updates : updates.slice(0, POSITIONS - 1);
+    if (storeRunner !== null) this.#updates = updates.slice(0, POSITIONS - 1);
+    // Those for a keyed machine also wait until a new cluster has chosen a protocol version with the store.
+    else this.#updates = state.runner.program === null ? updates : [];
   }
 
   /** `before` is the state before the updates, if it is at hand. */
@@ -78,7 +81,11 @@ export class Batch {
     const outcome = keeps && storeRunner instanceof SubclassWriter
       ? storeRunner.applyAndKeep(update, place, revision)
       : storeRunner.apply(update, place, revision);
-    return sessions.record(update, instanceNumber, outcome, revision);
+    const { applied, result } = outcome;
+    if (!applied || !isLong(result) || this.state.runner.program === null) {
+      return sessions.record(update, instanceNumber, outcome, revision);
+    }
+    return { ...sessions.record(update, instanceNumber, { applied, result: LONG_RESULT }, revision), result };
   }
 
   #runCommand(command: Update, place: CommandPlace, keeps: boolean): Applied {

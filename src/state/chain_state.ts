@@ -3,6 +3,8 @@ import type { KeyChange } from "./store/changes.ts";
 import { Contents } from "./store/contents.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Update } from "./entry.ts";
+import { CommandWriter } from "./keyed/command_writer.ts";
+import { isQuery } from "./keyed/program.ts";
 import { LeaseClock } from "./store/lease_clock.ts";
 import type { Listing, Selection } from "./store/listing.ts";
 import { MachineRunner } from "./machine_runner.ts";
@@ -19,9 +21,12 @@ import { isCustomized, Values } from "./values.ts";
 
 export type { Snapshot };
 
+/** @internal */
+export const DEFERS_UPGRADE: unique symbol = Symbol("defers upgrade");
+
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
-  /** The state machine. */
+  /** The state machine, or the `Values` that holds the collections of a keyed one. */
   readonly machine: StateMachine;
   /** Removes duplicate updates. */
   readonly sessions: Sessions;
@@ -41,7 +46,7 @@ export class ChainState {
    * @internal
    */
   readonly leaseClock: LeaseClock = new LeaseClock();
-  #storeRunner: StoreRunner | null;
+  #storeRunner: StoreRunner | null = null;
   #hasCustomValues: boolean;
   #announced: readonly KeyChange[] | null = null;
   #saved: Snapshot | null = null;
@@ -57,8 +62,30 @@ export class ChainState {
     this.machine = machine instanceof Sessions ? machine.machine : machine;
     this.sessions = machine instanceof Sessions ? machine.attachTo(this) : new Sessions(this, maxSessions);
     this.runner = new MachineRunner(this.machine);
-    this.#storeRunner = storeRunnerFor(this, null);
+    this.#adoptVersion();
     this.#hasCustomValues = this.#isCustomized;
+  }
+
+  /** Call this when the machine's active version may have changed. */
+  #adoptVersion(): void {
+    const { machine, program } = this.runner;
+    this.#storeRunner = storeRunnerFor(this, this.#storeRunner);
+    (this as Draft<ChainState>).machine = machine;
+    if (program !== null) program.readAtNode = (key) => this.read(key);
+  }
+
+  get #commands(): CommandWriter | null {
+    return this.#storeRunner instanceof CommandWriter ? this.#storeRunner : null;
+  }
+
+  /**
+   * Whether the machine's next version is keyed, and must wait for the store or for the end of a restore.
+   *
+   * @internal
+   */
+  get [DEFERS_UPGRADE](): boolean {
+    return this.runner.isKeyed(this.runner.version + 1) &&
+      (!this.rules.hasTransactions || !!this.#commands?.isRestoring);
   }
 
   /** The protocol version under which the next entry is applied. */
@@ -134,10 +161,15 @@ export class ChainState {
     for (const change of members) this.members.apply(change, instanceNumber);
     // Proposers estimate the time independently, and cluster time must not go backwards.
     this.now = Math.max(now, this.now);
-    const results = this.applyUpdates(updates, instanceNumber, before);
+    const upgrades = machineVersion === this.runner.version + 1 && !this[DEFERS_UPGRADE];
+    // The changes of an instance must fit in a message, so updates and expiries stay pending during a migration.
+    const migrates = upgrades && this.runner.isKeyed(machineVersion);
+    if (this.#commands !== null) this.#commands.shortage = entry.shortage;
+    const results = this.applyUpdates(migrates ? [] : updates, instanceNumber, before);
+    if (migrates) this.#migrate(instanceNumber);
     // Expiry comes last, so that a renewal in the same entry defeats it.
     const { store } = this;
-    if (store !== null && entry.expired !== undefined) {
+    if (store !== null && entry.expired !== undefined && !migrates) {
       this.#storeRunner!.expire(entry.expired, instanceNumber, this.now);
     }
     if (store !== null && entry.leaseClockMs !== undefined && this.rules.hasLeaseClock) {
@@ -150,8 +182,16 @@ export class ChainState {
     this.#setQuota(results.findLast(isNewQuota)?.update.quota ?? this.#quota ?? entry.quota);
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
-    if (machineVersion === this.runner.version + 1) this.runner.upgrade(this.rules);
+    if (upgrades && !migrates) this.runner.upgrade(this.rules);
     return results;
+  }
+
+  #migrate(instanceNumber: number): void {
+    this.runner.upgrade(this.rules, (old) => {
+      this.#adoptVersion();
+      this.#commands!.upgrade(old, { instanceNumber, now: this.now });
+    });
+    this.#adoptVersion();
   }
 
   /**
@@ -177,7 +217,8 @@ export class ChainState {
   read(key: string, instanceNumber = 0): string | null {
     // An earlier query may have mutated the state on this node only.
     this.runner.begin(this.rules);
-    return this.runner.read(key, { instanceNumber, position: 0, now: this.now });
+    const place = { instanceNumber, position: 0, now: this.now };
+    return this.#commands !== null && isQuery(key) ? this.#commands.query(key, place) : this.runner.read(key, place);
   }
 
   /**
@@ -231,6 +272,10 @@ export class ChainState {
 
   /** Restores what `save` returned. */
   restore(snapshot: Snapshot): void {
+    if (this.runner.isKeyed()) {
+      this.runner.select(snapshot.runs?.version ?? this.runner.version);
+      this.#adoptVersion();
+    }
     const store = this.#storeRunner?.store;
     if (snapshot.digest !== undefined) this.#restoreHead(snapshot, store!);
     else {

@@ -14,6 +14,12 @@ export interface Update extends Command {
   readonly steps?: readonly Step[];
   /** With no steps: the store's quota from the next instance on, in bytes. Since protocol version 4. */
   readonly quota?: number;
+  /**
+   * Lets the steps write the keys of a keyed machine.
+   *
+   * @internal
+   */
+  readonly restores?: boolean;
 }
 
 /** A lease holder. It includes the storage ID, because a replacement under the same name knows nothing of the lease. */
@@ -34,6 +40,12 @@ export interface Entry {
   readonly lease?: Holder;
   /** Sessions that were not used after this instance may be dropped. */
   readonly idleUpTo?: number;
+  /**
+   * Says that no quorum has room. A keyed machine's command then fails with `result` if it adds keys, or grows them beyond `maxBytes`.
+   *
+   * @internal
+   */
+  readonly shortage?: { readonly result: string; readonly maxBytes: number };
   /** The updates of clients. */
   readonly updates?: readonly Update[];
   /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */

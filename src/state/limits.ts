@@ -1,6 +1,6 @@
 // Size limits. An entry must fit in one message, which in protocol version 1 is one datagram. So must a snapshot, unless the store has a quota.
 //
-// A store has no quota under protocol versions 1 to 3 (releases 0.1 to 0.3), nor does a custom state machine. Their whole state is saved
+// A store has no quota under protocol versions 1 to 3 (releases 0.1 to 0.3), nor does a machine that saves its own state. Their whole state is saved
 // and sent at once, so the small limits still apply to them.
 import type { Step } from "./store/steps.ts";
 
@@ -70,6 +70,15 @@ export const MAX_PREFIX_DELETIONS = 128;
 
 /** Room beyond the quota or `MAX_STATE_BYTES` for keys with a lease, so that a full store does not block locks. */
 export const LEASED_RESERVE_BYTES = 20_000;
+
+/** The part of that room for the commands of a keyed machine that add no key. */
+export const COMMAND_RESERVE_BYTES: number = LEASED_RESERVE_BYTES / 2;
+
+/** Maximum weight of what one command or query of a keyed machine reads and writes. It bounds the node's pause. */
+export const MAX_CALL_WEIGHT = 10_000_000;
+
+/** Maximum size of the result of such a command. */
+export const MAX_KEYED_RESULT_BYTES = 100_000;
 
 /** Maximum size of all key leases as JSON, unless the store has a quota. They do not count towards `MAX_STATE_BYTES`. */
 export const MAX_LEASE_BYTES = 150_000;

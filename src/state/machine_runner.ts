@@ -1,3 +1,4 @@
+import { type Program, programOf } from "./keyed/program.ts";
 import { utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
 import type { Rules } from "./rules.ts";
@@ -32,6 +33,9 @@ type Call = readonly [command: Command, place: CommandPlace];
  * `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without it.
  */
 export class MachineRunner {
+  /** What holds the state of the active version: a plain `Values` if that has a `program`. */
+  machine!: StateMachine;
+  program: Program | null = null;
   /** What the log should say about the machine in the last entry, besides its mistakes. */
   warnings: readonly string[] = [];
   /** The state after the last entry, as JSON. */
@@ -45,17 +49,33 @@ export class MachineRunner {
   /** Whether the machine ever returned a promise, in which case it may mutate its state at any time. */
   #isAsync = false;
   /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
-  readonly #isBuiltIn: boolean;
+  #isBuiltIn!: boolean;
+  readonly #given: StateMachine;
+  /** The store that all keyed versions share. */
+  #keyedValues: Values | undefined;
   readonly #versions: VersionedMachine[typeof VERSIONS] | null;
   #errors: string[] = [];
   #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
 
-  constructor(readonly machine: StateMachine) {
-    this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
-    this.#versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
+  constructor(machine: StateMachine) {
+    this.#given = machine;
+    const versions = this.#versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
     // All nodes start at the oldest version, and upgrade only through the chain.
-    if (this.#versions !== null) this.#versions.current = this.#versions.oldest;
-    this.#checkpoint = JSON.stringify(machine.save());
+    this.select(versions?.oldest ?? 1);
+    this.#checkpoint = JSON.stringify(this.machine.save());
+  }
+
+  /** Activates a version without migrating to it. */
+  select(version: number): void {
+    if (this.#versions !== null) this.#versions.current = version;
+    this.program = programOf(this.#given);
+    const machine = this.program === null ? this.#given : this.#keyedValues ??= new Values();
+    if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
+    this.machine = machine;
+  }
+
+  isKeyed(version: number = this.#versions?.newest ?? 1): boolean {
+    return version >= (this.#versions?.keyedFrom ?? Infinity);
   }
 
   /** Discards changes made outside of commands. Call it before each entry or read. */
@@ -78,10 +98,16 @@ export class MachineRunner {
       if (checked === null) throw new Error(REFUSALS.noResult.text());
       return checked;
     } catch (error) {
-      const description = describeBuiltInError(error);
-      if (description !== null) this.#errors.push(description);
+      this.refusalFor(error);
       throw error;
     }
+  }
+
+  /** Returns the result of a command that has thrown, and notes a programming mistake for the log. */
+  refusalFor(error: unknown): string {
+    const description = describeBuiltInError(error);
+    if (description !== null) this.#errors.push(description);
+    return refusalOf(error);
   }
 
   /** Applies a command, and undoes it if the machine throws or returns an invalid result. */
@@ -188,14 +214,19 @@ export class MachineRunner {
     return namesMachine && name !== USUAL_MACHINE.name ? { name, version } : undefined;
   }
 
-  /** Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. */
-  upgrade(rules: Rules): void {
+  /** Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. A keyed one needs `migrate`. */
+  upgrade(rules: Rules, migrate?: (old: unknown) => void): void {
     const versions = this.#versions;
     if (versions === null) return;
     this.begin(rules);
     const { current } = versions;
     let reason: string | null;
     try {
+      if (migrate !== undefined) {
+        const old = this.program === null ? this.save(rules) : undefined;
+        this.select(current + 1);
+        return migrate(old);
+      }
       versions.upgrade();
       reason = this.keep(rules);
     } catch (error) {
@@ -204,8 +235,8 @@ export class MachineRunner {
     if (reason === null) return;
     this.#failedUpgrade = { from: current, text: `cannot be upgraded to version ${current + 1}: ${reason}` };
     this.#errors.push(`it ${this.#failedUpgrade.text}`);
-    versions.current = current;
-    this.drop();
+    this.select(current);
+    if (migrate === undefined) this.drop();
   }
 
   /** Why the upgrade from the active version failed; `null` if it has not failed. */
@@ -215,7 +246,7 @@ export class MachineRunner {
 
   /** Restores what `save` returned, for this version of the machine. */
   restore(state: unknown, version: number = this.version): void {
-    if (this.#versions !== null) this.#versions.current = version;
+    this.select(version);
     this.#checkpoint = JSON.stringify(state);
     this.#values = null;
     this.#calls = [];
@@ -230,7 +261,7 @@ export class MachineRunner {
   }
 
   get wantsTime(): boolean {
-    return PLACE in this.machine;
+    return PLACE in this.#given;
   }
 
   #call(command: Command, place: CommandPlace): Applied {
@@ -239,7 +270,7 @@ export class MachineRunner {
   }
 
   #setPlace(place: CommandPlace): void {
-    if (this.wantsTime) (this.machine as PlacedMachine)[PLACE] = place;
+    if (this.wantsTime) (this.#given as PlacedMachine)[PLACE] = place;
   }
 
   #restore(): void {

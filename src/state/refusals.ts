@@ -64,6 +64,24 @@ export const REFUSALS = {
     pattern: /^(there is no value|instance \d+ decided the value), not instance \d+$/,
   },
   sessionsFull: { cause: "busy", text: () => NO_ROOM, pattern: /^too many clients$/ },
+  resultsFull: {
+    cause: "busy",
+    text: () => "too many long results are kept for retries: try again in a minute, and reuse clients",
+    pattern: /^too many long results are kept for retries/,
+  },
+  callTooLarge: {
+    cause: "too_large",
+    text: (limit: number) => `the call touches more than ${limit} bytes of items: limit its scans, or split it`,
+    pattern: /^the call touches more than \d+ bytes of items/,
+  },
+  machineKey: {
+    cause: "refused",
+    text: (key: string) => `the key ${quote(key)} belongs to the state machine: change it with a command`,
+  },
+  restoring: {
+    cause: "refused",
+    text: () => "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
+  },
   reservedKey: { cause: "refused", text: (key: string) => `no value can be called ${quote(key)}` },
   noTransactions: { cause: "refused", text: () => "this state machine has no transactions" },
   noReason: { cause: "refused", text: () => "the state machine has refused it" },

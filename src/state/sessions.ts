@@ -1,5 +1,6 @@
 import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
 import type { Update } from "./entry.ts";
+import { keptResult, LONG_RESULT } from "./keyed/long_results.ts";
 import { RENEWAL_RESERVE } from "./limits.ts";
 import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
@@ -83,6 +84,10 @@ export class Sessions extends DeprecatedSessionMembers {
     const [, , , appliedAt, applied, result] = known;
     const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
     if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
+    if (applied && result === LONG_RESULT && this.state.runner.program !== null) {
+      const kept = keptResult(this.state.store!, id);
+      return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
+    }
     return result === undefined ? cached : { ...cached, result };
   }
 

@@ -110,6 +110,8 @@ export interface VersionedMachine extends StateMachine {
   readonly [VERSIONS]: MachineIdentity & {
     /** The active version, as decided by the chain. */
     current: number;
+    /** The first version that keeps its state in the store. All later ones do too. */
+    readonly keyedFrom?: number;
     /** Migrates the state to the next version and activates that version. */
     upgrade(): void;
   };

@@ -18,7 +18,7 @@ import {
   variant,
   whole,
 } from "./shapes.ts";
-import { cursor, digest, leaseId, quota, revision, slice, steps, storeState } from "./store_shapes.ts";
+import { cursor, digest, quota, revision, slice, steps, storedId, storeState } from "./store_shapes.ts";
 
 /** An object whose unknown keys are preserved, because every node must forward replicated data unchanged. */
 const replicatedRecord = (required: Keys, optional?: Keys): Shape => record(required, optional, "keep");
@@ -47,7 +47,8 @@ const entry = replicatedRecord({}, {
   idleUpTo: whole(),
   skipTo: whole(0, MAX_SKIP_TO),
   updates: listOf(update("keep")),
-  expired: listOf(tuple([leaseId, revision])),
+  expired: listOf(tuple([storedId, revision])),
+  shortage: replicatedRecord({ result: text(300), maxBytes: whole() }),
   leaseClockMs: whole(),
   quota,
   version: whole(1),
@@ -83,8 +84,8 @@ const snapshot = replicatedRecord(
   },
 );
 const wholeOrHead: Shape = (json) => {
-  const { digest, quota, clusterId, runs } = Object(json);
-  const isValid = digest === undefined || (quota !== undefined && clusterId !== undefined && runs === undefined);
+  const { digest, quota, clusterId } = Object(json);
+  const isValid = digest === undefined || (quota !== undefined && clusterId !== undefined);
   return snapshot(json) ?? (isValid ? null : ".digest needs the built-in store, a quota and a cluster ID");
 };
 const progress = openRecord({

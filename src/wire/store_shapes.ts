@@ -1,4 +1,5 @@
 // Schemas of transactions and of the records of the built-in store.
+import { RESULT_MARK } from "../state/keyed/long_results.ts";
 import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import type { Step } from "../state/store/steps.ts";
 import { flag, listOf, oneOf, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
@@ -18,6 +19,8 @@ function attributeShapes(names: typeof ATTRIBUTE_NAMES): Record<string, Shape> {
 }
 
 export const leaseId: Shape = attribute("lease");
+/** The ID of a lease, or of a result that is kept like one. */
+export const storedId: Shape = (json) => typeof json === "string" && json[0] === RESULT_MARK ? null : leaseId(json);
 export const flags: Shape = attribute("flags");
 const content = attributeShapes(CONTENT_NAMES);
 const conditions = { ifRevision: revision, ifValue: text(), ifExists: flag, ifLease: leaseId };
@@ -74,9 +77,12 @@ const leaseFields = { id: leaseId, createRevision: revision, revision };
 const leaseDetails = { remainingMs: whole(), keyCount: whole(), keys: listOf(key) };
 export const detailedLease: Shape = record(leaseFields, { ...leaseOptions, ...leaseDetails }, "remove");
 
+const endedFields = { delayedKeys: listOf(key), result: text() };
+const storedLease = record({ ...leaseFields, id: storedId }, { ...leaseOptions, ...endedFields }, "keep");
+
 export const storeState: Shape = record(
   {
-    leases: listOf(record(leaseFields, leaseOptions, "keep")),
+    leases: listOf(storedLease),
     leasesRevision: revision,
     deletions: listOf(tuple([key, revision])),
     floor: revision,
@@ -89,11 +95,10 @@ export const quota: Shape = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
 export const digest: Shape = record({ sum: whole(), keys: whole(), bytes: whole() }, {}, "remove");
 export const cursor: Shape = (json) => typeof json === "string" && /^([kl]|$)/.test(json) ? null : " must be a cursor";
 
-const storedLease = record(leaseFields, { ...leaseOptions, delayedKeys: listOf(key) }, "keep");
 const tombstone = tuple([key, () => null, whole(), whole()]);
 export const keyChange: Shape = (json) => (Array.isArray(json) && json[1] === null ? tombstone : row)(json);
 const change: Shape = (json) =>
-  (Array.isArray(json) ? keyChange : typeof json === "string" ? leaseId : storedLease)(json);
+  (Array.isArray(json) ? keyChange : typeof json === "string" ? storedId : storedLease)(json);
 
 export const slice: Shape = record(
   { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },

@@ -20,7 +20,8 @@ const MAX_KNOWN = 256;
 
 /** Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell. */
 export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
-  return options.logsChanges === true && runner.identity === USUAL_MACHINE && !runner.hasOwnState;
+  return options.logsChanges === true &&
+    (runner.isKeyed() || (runner.identity === USUAL_MACHINE && !runner.hasOwnState));
 }
 
 /**

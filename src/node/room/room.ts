@@ -1,10 +1,12 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Entry, Update } from "../../state/entry.ts";
+import { isCommand } from "../../state/keyed/program.ts";
+import { COMMAND_RESERVE_BYTES } from "../../state/limits.ts";
 import { updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { Growth } from "./growth.ts";
-import { type Lack, standInFor } from "./stand_in.ts";
+import { type Lack, resultFor, standInFor } from "./stand_in.ts";
 
 /**
  * The key of a node's `Room`.
@@ -49,6 +51,8 @@ export class Room {
   #own: Report | null = null;
   /** The weight from which the reserve counts. A short member that the quorum did not need may be far past its ceiling. */
   #reserveFrom = Infinity;
+  /** The size up to which commands may grow existing keys during a shortage. */
+  #commandLimit = Infinity;
   /** Forwarding recognizes an update by its identity. */
   readonly #standIns = new WeakMap<Update, Update>();
 
@@ -69,7 +73,7 @@ export class Room {
     const { resource, spareWeight, entryBytes } = options.measureRoom();
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
     this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
-    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = Infinity;
+    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = this.#commandLimit = Infinity;
     if (before === null) return;
     const hasMoved = Math.abs(weight - before.weight) >= REPORT_STEP * sizes.segment;
     const hasCrossed = ceiling > weight !== before.ceiling > before.weight;
@@ -103,9 +107,9 @@ export class Room {
     return roomy >= members.quorumSize ? [] : lacks;
   }
 
-  /** Replaces the updates that do not fit with stand-ins. */
+  /** Replaces the updates that do not fit with stand-ins. Only running a command shows its growth, so the entry states a limit for it. */
   screen(entry: Entry | null): Entry | null {
-    const { state: { contents }, proposals } = this.node;
+    const { state: { contents, runner }, proposals } = this.node;
     if (entry?.updates === undefined) return entry;
     const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * proposals.bytes, proposals.bytes);
     if (near.length === 0) return entry;
@@ -113,9 +117,9 @@ export class Room {
     const growths = [...scales].map((isMemory) => new Growth(contents!, isMemory));
     let [added, saved] = [0, 0];
     const updates = entry.updates.map((update) => {
-      const { weight, wholeWeight, addsKeys } = growths.map((growth) => growth.of(update)).sort((a, b) =>
-        b.weight - a.weight
-      )[0]!;
+      const { weight, wholeWeight, addsKeys } = runner.program !== null && isCommand(update)
+        ? { weight: 0, wholeWeight: 0, addsKeys: false }
+        : growths.map((growth) => growth.of(update)).sort((a, b) => b.weight - a.weight)[0]!;
       const bytes = largeBytes(update);
       const lacks = this.lacksFor(weight > 0 ? added + weight : 0, bytes > 0 ? saved + bytes : 0);
       const isSmall = bytes === 0 && wholeWeight <= SMALL_WEIGHT && !addsKeys;
@@ -125,7 +129,10 @@ export class Room {
       saved += bytes;
       return update;
     });
-    return { ...entry, updates };
+    const lacks = runner.program === null ? [] : this.lacksFor(1);
+    if (lacks.length === 0) return { ...entry, updates };
+    this.#commandLimit = Math.min(this.#commandLimit, contents!.rows.bytes + COMMAND_RESERVE_BYTES);
+    return { ...entry, updates, shortage: { result: resultFor(lacks), maxBytes: this.#commandLimit } };
   }
 
   #fitsReserve(growth: number): boolean {

@@ -1,6 +1,7 @@
 // A node cannot simply answer "not chosen", because another node may be proposing the same update. So it proposes a stand-in: a
 // transaction with the update's session tag that fails on every replica. The session keeps the result of whichever is chosen first.
 import type { Update } from "../../state/entry.ts";
+import { REFUSALS, STEP_FAILURES } from "../../state/refusals.ts";
 
 /** A member that lacks a resource. */
 export interface Lack {
@@ -13,10 +14,20 @@ const MAX_KEY_LENGTH = 60;
 const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|\\.)*")/;
 
 /** The key carries the reason into the session, for as many members as fit. */
-export function standInFor({ session }: Update, lacks: readonly Lack[]): Update {
+function keyFor(lacks: readonly Lack[]): string {
   const [first, ...others] = lacks.map(({ name, resource }) => `,${resource} ${name}`);
   let key = `\0short${first}`.slice(0, MAX_KEY_LENGTH);
   for (const other of others) if (key.length + other.length <= MAX_KEY_LENGTH) key += other;
+  return key;
+}
+
+/** Returns the result that a stand-in would have. */
+export function resultFor(lacks: readonly Lack[]): string {
+  return REFUSALS.step.text(0, STEP_FAILURES.missing(keyFor(lacks)));
+}
+
+export function standInFor({ session }: Update, lacks: readonly Lack[]): Update {
+  const key = keyFor(lacks);
   // No key has two leases.
   return { value: null, session, steps: [{ op: "check", key, ifLease: "a" }, { op: "check", key, ifLease: "b" }] };
 }

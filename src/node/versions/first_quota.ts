@@ -25,9 +25,10 @@ export class FirstQuota {
 
   /** A quota sorts the keys, and a subclass of `Values` may rely on their order or scan them all. Its operator must ask for one. */
   addTo(entry: Entry | null): Entry | null {
-    const { quota: chosen, version, machine } = this.node.state;
+    const { quota: chosen, version, machine, runner } = this.node.state;
     if (entry === null || chosen !== undefined) return entry;
     const quota = rulesOf(entry.version ?? version).defaultQuota;
-    return quota === 0 || isCustomized(machine) || this.lacking.length > 0 ? entry : { ...entry, quota };
+    const mustAsk = isCustomized(machine) && !runner.isKeyed();
+    return quota === 0 || mustAsk || this.lacking.length > 0 ? entry : { ...entry, quota };
   }
 }

@@ -1,4 +1,4 @@
-import type { Snapshot } from "../../state/chain_state.ts";
+import { DEFERS_UPGRADE, type Snapshot } from "../../state/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
@@ -87,12 +87,19 @@ export class MachineVersions {
   }
 
   /** Returns why this node cannot use a state; `null` if it can. */
-  refusalOf({ version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, machine }: Snapshot): string | null {
+  refusalOf(snapshot: Snapshot): string | null {
+    const { version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, machine, quota } = snapshot;
     if (!rulesOf(version).namesMachine) return null;
-    const { identity, hasOwnState } = this.node.state.runner;
-    const otherFormat =
-      "the cluster runs a subclass of Values that saves another format: start all with its --node file";
-    return this.#refusal(identity, runs) ?? (hasOwnState || isRows(machine) ? null : otherFormat);
+    const { runner } = this.node.state;
+    const refusal = this.#refusal(runner.identity, runs);
+    if (refusal !== null) return refusal;
+    if (runs.name === USUAL_MACHINE.name) {
+      if (runner.hasOwnState || isRows(machine)) return null;
+      return "the cluster runs a subclass of Values that saves another format: start all with its --node file";
+    }
+    if (runner.isKeyed(runs.version) ? isRows(machine) : quota === undefined) return null;
+    return `version ${runs.version} of ${describe(runs.name)} has collections only in the cluster or only in this ` +
+      "node's file: start it with the file of the other nodes, and make the change in a new version";
   }
 
   #valuesRefusal(peer: string, isCustom = false): string | null {
@@ -133,7 +140,7 @@ export class MachineVersions {
   get #isDue(): boolean {
     const { version, runner } = this.node.state;
     return rulesOf(version).namesMachine && this.#current < runner.identity.newest &&
-      runner.upgradeFailure === null && this.lacking.length === 0;
+      runner.upgradeFailure === null && !this.node.state[DEFERS_UPGRADE] && this.lacking.length === 0;
   }
 }
 

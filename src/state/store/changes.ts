@@ -7,6 +7,8 @@ import type { KeyLease, Row, Tombstone } from "./steps.ts";
 export interface StoredLease extends KeyLease {
   /** The keys that cannot be acquired. Present only after the lease has ended; `revision` is then that of its end. */
   readonly delayedKeys?: readonly string[];
+  /** The long result of a command, which is kept like an ended lease. */
+  readonly result?: string;
 }
 
 export type { Tombstone };

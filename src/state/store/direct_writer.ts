@@ -1,10 +1,10 @@
-import type { Entry, Update } from "../entry.ts";
+import type { Entry } from "../entry.ts";
 import type { Applied, Command, CommandPlace } from "../state_machine.ts";
 import { commandRefusal } from "./conditions.ts";
 import type { Listing, Selection } from "./listing.ts";
 import { type KeyAttributes, POSITIONS, revisionAt, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
-import { APPLIED, applyExpiry, applyUpdate } from "./transactions.ts";
+import { APPLIED, applyExpiry, applyUpdate, type Write } from "./transactions.ts";
 import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
 
 /** Runs the store of a plain `Values`, without calling the state machine. */
@@ -13,7 +13,7 @@ export class DirectWriter implements StoreRunner, Writer {
 
   constructor(readonly store: Store, readonly limits: StoreLimits) {}
 
-  apply(update: Update, _place: CommandPlace, revision: number): Applied {
+  apply(update: Write, _place: CommandPlace, revision: number): Applied {
     this.revision = revision;
     const outcome = applyUpdate(this, update);
     // `applyUpdate` would turn the error into a refusal. A subclass is exempt, because it can modify rows in place.

@@ -1,3 +1,5 @@
+import { CommandWriter } from "../keyed/command_writer.ts";
+import { headerOf } from "../keyed/program.ts";
 import type { MachineRunner } from "../machine_runner.ts";
 import { backendOf, isPlain } from "../values.ts";
 import { DirectWriter } from "./direct_writer.ts";
@@ -13,7 +15,12 @@ export function storeRunnerFor(
   current: StoreRunner | null,
 ): StoreRunner | null {
   if (current instanceof SubclassWriter) return current;
-  const { runner, runner: { machine } } = state;
+  const { runner, runner: { machine, program } } = state;
+  if (program !== null) {
+    if (current instanceof CommandWriter && current.program === program) return current;
+    const header = headerOf({ name: runner.identity.name, version: runner.version });
+    return new CommandWriter(backendOf(machine)!.store, state, program, header, (error) => runner.refusalFor(error));
+  }
   if (isPlain(machine)) return current ?? new DirectWriter(backendOf(machine)!.store, state);
   const backend = backendOf(machine);
   return backend && new SubclassWriter(backend, runner, state);

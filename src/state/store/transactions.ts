@@ -10,7 +10,9 @@ import type { Provisional, Store } from "./store.ts";
 import { type FailedStep, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import { attributesOf, isUnchanged, pickContent } from "./row.ts";
 import { unmetCondition } from "./conditions.ts";
-import type { Writer } from "./writer.ts";
+import type { StoreSize, Writer } from "./writer.ts";
+
+export type Write = Omit<Update, "session">;
 
 export const APPLIED: Applied = { applied: true };
 
@@ -29,7 +31,7 @@ const FREE_ROLLBACK_KEYS = 16;
 const TOMBSTONE_BYTES = 30;
 
 /** Commits a plain write or a transaction, and returns its result. If that fails, rolls it back and returns the reason. */
-export function applyUpdate(writer: Writer, update: Update): Applied | string {
+export function applyUpdate(writer: Writer, update: Write): Applied | string {
   const { store } = writer;
   const before = { rowBytes: store.rows.bytes, leaseBytes: store.leases.bytes, keys: store.rows.size };
   const { steps, key = "" } = update;
@@ -42,7 +44,7 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
   store.endEmptyLeases();
   if (typeof outcome === "string") return rollBack(store, update, outcome);
   const provisional = store.provisional(writer.revision);
-  const reason = excess(writer, update, before, provisional);
+  const reason = excess(writer, update, before, provisional) ?? writer.objection?.(before) ?? null;
   if (reason !== null) return rollBack(store, update, reason);
   // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
   if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
@@ -52,7 +54,7 @@ export function applyUpdate(writer: Writer, update: Update): Applied | string {
   return outcome;
 }
 
-function rollBack(store: Store, { steps }: Update, reason: string): string {
+function rollBack(store: Store, { steps }: Write, reason: string): string {
   const count = store.rows.replaced.size + store.leases.replaced.size;
   if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
   // A short transaction can delete large values, which are measured and hashed again when they return.
@@ -62,17 +64,13 @@ function rollBack(store: Store, { steps }: Update, reason: string): string {
 }
 
 /** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
-function excess(
-  { store, limits: { rules, quota } }: Writer,
-  { steps }: Update,
-  before: { readonly rowBytes: number; readonly leaseBytes: number; readonly keys: number },
-  { changes, weight }: Provisional,
-): string | null {
+function excess(writer: Writer, { steps }: Write, before: StoreSize, { changes, weight }: Provisional): string | null {
+  const { store, limits: { rules, quota } } = writer;
   const { rows, leases } = store;
   const maxBytes = quota ?? rules.maxStateBytes;
   const maxLeaseBytes = maxLeaseBytesOf(quota);
   const hasLease = steps?.some(usesLease) ?? false;
-  const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : 0);
+  const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
   if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
     return REFUSALS.valuesFull.text(store.bytes, maxBytes);
   }

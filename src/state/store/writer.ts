@@ -25,6 +25,13 @@ export interface StoreRunner {
   takeWarnings?(): readonly string[];
 }
 
+/** The size of the store before an update. */
+export interface StoreSize {
+  readonly rowBytes: number;
+  readonly leaseBytes: number;
+  readonly keys: number;
+}
+
 /** The store as the steps of one update see it. */
 export interface Writer {
   readonly store: Store;
@@ -39,4 +46,8 @@ export interface Writer {
   /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
   write(command: Command, attributes?: KeyAttributes): Applied;
   endLease(lease: StoredLease): void;
+  /** Returns how far the provisional changes may exceed the quota. */
+  reserveBytes?(before: StoreSize): number;
+  /** Returns why they must not be committed although they are within the store's limits, or `null`. */
+  objection?(before: StoreSize): string | null;
 }

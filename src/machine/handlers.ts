@@ -1,0 +1,58 @@
+import { utf8Bytes } from "../state/limits.ts";
+import type { Command, CommandPlace } from "../state/state_machine.ts";
+import { parseCommands, parseQuery } from "./calls.ts";
+import type { Moment } from "./definition.ts";
+import { Random } from "./random.ts";
+
+type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment) => unknown>>;
+
+/** Calls the commands and queries of a definition. Results are JSON. */
+export class Handlers {
+  readonly #commands: Table;
+  readonly #queries: Table;
+
+  /** `isObject` says that the state is one object, which arguments are likely to index. */
+  constructor(
+    { commands, queries = {} }: { readonly commands: object; readonly queries?: object },
+    private readonly maxResultBytes: number,
+    private readonly isObject: boolean,
+  ) {
+    this.#commands = commands as Table;
+    this.#queries = queries as Table;
+  }
+
+  /** Runs the command, or the list of commands, that the value contains. */
+  command(state: unknown, command: Command, place: CommandPlace): string | undefined {
+    const { calls, isList } = parseCommands(command, Object.keys(this.#commands), this.isObject);
+    const moment = momentAt(place);
+    const results = calls.map(([name, argument]) => synchronous(name, this.#commands[name]!(state, argument, moment)));
+    const text: string | undefined = JSON.stringify(isList ? results : results[0]);
+    const bytes = utf8Bytes(text ?? "");
+    if (bytes <= this.maxResultBytes) return text;
+    throw new Error(
+      `the result takes ${bytes} bytes, and ${this.maxResultBytes} is the limit: use a query for the rest`,
+    );
+  }
+
+  /** Runs the query that the key contains. */
+  query(state: unknown, key: string, place: CommandPlace): string | null {
+    const [name, argument] = parseQuery(key, Object.keys(this.#queries), this.isObject);
+    return JSON.stringify(synchronous(name, this.#queries[name]!(state, argument, momentAt(place)), "query")) ?? null;
+  }
+}
+
+/** Returns the result of a function, unless it is a promise. */
+export function synchronous(name: string, result: unknown, kind = "command"): unknown {
+  if (!(result instanceof Promise)) return result;
+  result.catch(() => {});
+  throw new Error(`${name} must not be async: a ${kind} cannot wait`);
+}
+
+export function momentAt({ instanceNumber, position, now }: CommandPlace): Moment {
+  let random: Random | null = null;
+  return {
+    id: `${instanceNumber}.${position}`,
+    now,
+    random: () => (random ??= new Random(instanceNumber, position + 1)).unit(),
+  };
+}

@@ -1,0 +1,65 @@
+import type { Keys } from "../../state/keyed/program.ts";
+import { isBefore } from "../../state/store/key_order.ts";
+import type { Collection, Key, Range } from "./definition.ts";
+import { decodeKey, encodeKey, encodeSuccessor } from "./key_encoding.ts";
+
+/** Leaves room to wrap the deepest argument. */
+const MAX_DEPTH = 128;
+
+/** Stores JSON under the keys with a prefix. */
+export class StoredCollection implements Collection<Key, unknown> {
+  readonly #keys: Keys;
+  readonly #prefix: string;
+
+  constructor(keys: Keys, prefix: string) {
+    this.#keys = keys;
+    this.#prefix = prefix;
+  }
+
+  get(key: Key): unknown {
+    const text = this.#keys.get(this.#prefix + encodeKey(key));
+    return text === null ? undefined : JSON.parse(text);
+  }
+
+  set(key: Key, value: unknown): void {
+    checkJson(value, 0);
+    this.#keys.set(this.#prefix + encodeKey(key), JSON.stringify(value));
+  }
+
+  delete(key: Key): boolean {
+    const stored = this.#prefix + encodeKey(key);
+    const existed = this.#keys.get(stored) !== null;
+    if (existed) this.#keys.set(stored, null);
+    return existed;
+  }
+
+  scan(
+    { prefix = "", from = "", after, before, limit = Infinity, ...rest }: Range<Key> = {},
+  ): [Key, unknown][] {
+    for (const name in rest) throw new Error(`scan has no option ${name}: use prefix, from, after, before or limit`);
+    if (!(limit >= 0 && Math.floor(limit) === limit)) {
+      throw new Error(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
+    }
+    const bound = (key: unknown): string => this.#prefix + encodeKey(key, true);
+    const [common, end] = [bound(prefix), before === undefined ? null : bound(before)];
+    const start = [common, bound(from), after === undefined ? "" : this.#prefix + encodeSuccessor(after)]
+      .reduce((latest, key) => isBefore(latest, key) ? key : latest);
+    return this.#keys.scan(start, (key) => key.startsWith(common) && (end === null || isBefore(key, end)), limit)
+      .map(([key, text]) => [decodeKey(key.slice(this.#prefix.length)), JSON.parse(text)]);
+  }
+}
+
+/** Refuses what JSON would silently alter, such as `NaN` or a `Map`. A property that is `undefined` counts as absent. */
+function checkJson(value: unknown, depth: number): void {
+  if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
+  if (depth >= MAX_DEPTH) throw new Error(`the value is nested more than ${MAX_DEPTH} levels deep: flatten it`);
+  const prototype = typeof value === "object" ? Object.getPrototypeOf(value) : undefined;
+  if (Array.isArray(value)) {
+    for (const part of value) checkJson(part, depth + 1);
+  } else if (prototype === Object.prototype || prototype === null) {
+    for (const part of Object.values(value!)) if (part !== undefined) checkJson(part, depth + 1);
+  } else {
+    const kind = value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
+    throw new Error(`a collection cannot store ${kind}: use only plain JSON`);
+  }
+}

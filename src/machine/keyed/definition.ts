@@ -1,0 +1,74 @@
+// The types of a keyed machine.
+import type { Commands, Edition, Machine, Moment, Queries, SettableTime } from "../definition.ts";
+
+/** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
+export type Key = string | number | readonly (string | number)[];
+
+/** A key, or the first parts of one that is a list. */
+export type KeyStart<K extends Key> = K extends readonly unknown[] ? Readonly<Partial<K>>
+  : K extends string ? string
+  : number;
+
+/** Selects items. A bound with only the first parts of a list stands for all keys that start with them. */
+export interface Range<K extends Key> {
+  /** Only keys that start with this text, or with these parts. */
+  readonly prefix?: KeyStart<K> | undefined;
+  /** Only this key and later ones. */
+  readonly from?: KeyStart<K> | undefined;
+  /** Only later keys. */
+  readonly after?: KeyStart<K> | undefined;
+  /** Only earlier keys. */
+  readonly before?: KeyStart<K> | undefined;
+  /** The maximum number of items. A call that touches more than 10 MB is refused, so give one unless the range is small. */
+  readonly limit?: number | undefined;
+}
+
+/** A value of a collection. It is a copy, so a change takes effect only through `set`. */
+export type Stored<Value> = unknown extends Value ? Value : Readonly<Value>;
+
+/** An ordered map in the store. */
+export interface Collection<K extends Key, Value> {
+  /** Returns the value; `undefined` if there is none. */
+  get(key: K): Stored<Value> | undefined;
+  /** Returns the items of a range in key order. */
+  scan(range?: Range<K>): [key: K, value: Stored<Value>][];
+  /** Stores a value. Throws unless it is JSON. */
+  set(key: K, value: Stored<Value>): void;
+  /** Deletes an item, and returns whether it existed. */
+  delete(key: K): boolean;
+}
+
+/** The declarations of a machine's collections, by name. `type` exists only for the compiler. */
+export type Schema = Readonly<Record<string, { readonly type?: object }>>;
+
+/** What a command gets. */
+export type Collections<S extends Schema> = { readonly [Name in keyof S]: NonNullable<S[Name]["type"]> };
+
+/** What a query gets. */
+export type ReadonlyCollections<S extends Schema> = {
+  readonly [Name in keyof S]: Omit<Collections<S>[Name], "set" | "delete">;
+};
+
+/** A state machine whose state is in the store. Values, arguments and results must be JSON. */
+export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edition, "upgrade"> {
+  /** The collections, each declared with `collection`. They start empty. */
+  readonly collections: S;
+  /** The functions that change the collections. One that throws changes nothing. */
+  readonly commands: Calls;
+  /** The functions that read them. */
+  readonly queries?: Asks;
+  /** Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`. */
+  upgrade?(collections: Collections<S>, old: never, moment: Moment): void;
+  /** Throws if the state violates an invariant. `paxos sim` calls it after each command. */
+  check?(collections: ReadonlyCollections<S>): void;
+  /** Generates a random command for `paxos sim`, such as `["add", 5]`. */
+  sample?(random: () => number, collections: ReadonlyCollections<S>): readonly [name: string, argument?: unknown];
+}
+
+/** The class that `defineMachine` returns for collections. */
+export interface KeyedMachineClass<S extends Schema, Calls extends Commands<never>, Asks extends Queries<never>> {
+  /** Creates a machine with an empty store of its own. */
+  new (): Machine<never, Calls, Asks> & SettableTime;
+  /** The definition passed to `defineMachine`. */
+  readonly definition: KeyedDefinition<S, Calls, Asks>;
+}

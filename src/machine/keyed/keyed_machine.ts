@@ -1,0 +1,88 @@
+import { CommandWriter } from "../../state/keyed/command_writer.ts";
+import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } from "../../state/keyed/program.ts";
+import { Workspace } from "../../state/keyed/workspace.ts";
+import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../state/limits.ts";
+import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
+import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../../state/state_machine.ts";
+import { Contents } from "../../state/store/contents.ts";
+import { revisionAt, type Row } from "../../state/store/steps.ts";
+import { Store } from "../../state/store/store.ts";
+import { Handlers, momentAt, synchronous } from "../handlers.ts";
+import { StoredCollection } from "./collection.ts";
+import type { KeyedDefinition, Schema } from "./definition.ts";
+
+export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
+
+function createProgram(definition: KeyedFunctions): Program {
+  if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
+  const prefixes = Object.keys(definition.collections).map((name) => {
+    // The rights of tokens use the two reserved names.
+    if (/^(?!(commands|queries)$)[a-zA-Z][\w-]*$/.test(name)) return [name, `${MACHINE_PREFIX}${name}/`] as const;
+    throw new Error(
+      `a collection cannot be called ${JSON.stringify(name)}: ` +
+        'use a letter followed by letters, digits, - or _, but not "commands" or "queries"',
+    );
+  });
+  const open = (keys: Keys): Record<string, StoredCollection> => {
+    const collections: Record<string, StoredCollection> = {};
+    for (const [name, prefix] of prefixes) collections[name] = new StoredCollection(keys, prefix);
+    return collections;
+  };
+  const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
+  return {
+    command: (keys, command, place) => handlers.command(open(keys), command, place),
+    query: (keys, key, place) => handlers.query(open(keys), key, place),
+    upgrade(keys, old, place) {
+      synchronous("upgrade", definition.upgrade?.(open(keys), old as never, momentAt(place)));
+    },
+    inspect(saved) {
+      const { rows } = new Contents();
+      rows.load(saved);
+      return open(new Workspace(rows, false, Infinity));
+    },
+  };
+}
+
+/** Runs a keyed machine on a store of its own, as in a unit test. A node takes only the program, and uses the replicated store. */
+export class KeyedMachine implements PlacedMachine {
+  [PLACE]: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
+  readonly [PROGRAM]: Program;
+  readonly #store = new Store();
+  readonly #writer: CommandWriter;
+
+  constructor(definition: KeyedFunctions) {
+    const { name, version = 1 } = definition;
+    const limits = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
+    this.#store.sort();
+    this[PROGRAM] = createProgram(definition);
+    this.#writer = new CommandWriter(this.#store, limits, this[PROGRAM], headerOf({ name, version }), (error) => {
+      throw error;
+    });
+  }
+
+  apply(command: Command, instanceNumber: number): Applied {
+    if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
+    this.#store.beginEntry();
+    const revision = revisionAt(instanceNumber, this[PLACE].position);
+    return this.#writer.apply({ ...command, session: [0, "", 0] }, this[PLACE], revision);
+  }
+
+  read(key: string): string | null {
+    if (this[PROGRAM].readAtNode) return this[PROGRAM].readAtNode(key);
+    return isQuery(key) ? this.#writer.query(key, this[PLACE]) : this.#writer.row(key)?.[1] ?? null;
+  }
+
+  save(): readonly Row[] {
+    return this.#store.rows.list;
+  }
+
+  restore(rows: unknown): void {
+    this.#store.rows.load(rows as readonly Row[]);
+  }
+
+  /** Takes over what the previous version has saved. */
+  upgradeFrom(saved: unknown, wasKeyed: boolean, place: CommandPlace): void {
+    this.restore(wasKeyed ? saved : []);
+    this.#writer.upgrade(wasKeyed ? undefined : saved, place);
+  }
+}

@@ -1,0 +1,101 @@
+import type { Entry, Update } from "../entry.ts";
+import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT } from "../limits.ts";
+import { REFUSALS } from "../refusals.ts";
+import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import { DirectWriter } from "../store/direct_writer.ts";
+import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
+import type { Store } from "../store/store.ts";
+import type { StoreLimits, StoreSize } from "../store/writer.ts";
+import { isLong, keepResult } from "./long_results.ts";
+import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
+import { Workspace } from "./workspace.ts";
+
+/** Reading is this much cheaper than a change, when it comes to filling an instance. */
+const READS_PER_CHANGE = 10;
+
+/** Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the machine's keys. */
+export class CommandWriter extends DirectWriter {
+  /** What the current entry says about the members' disks and memory. */
+  shortage: Entry["shortage"];
+  #origin: "client" | "restore" | "command" | "upgrade" = "client";
+
+  /** `refusalFor` turns what a command throws into its result. */
+  constructor(
+    store: Store,
+    limits: StoreLimits,
+    readonly program: Program,
+    private readonly header: string,
+    private readonly refusalFor: (error: unknown) => string,
+  ) {
+    super(store, limits);
+  }
+
+  get isRestoring(): boolean {
+    return (this.row(MACHINE_PREFIX)?.[1] ?? this.header) !== this.header;
+  }
+
+  override apply(update: Update, place: CommandPlace, revision: number): Applied {
+    this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
+    if (this.#origin !== "command") return super.apply(update, place, revision);
+    if (this.isRestoring) return { applied: false, result: REFUSALS.restoring.text() };
+    const { store } = this;
+    const keys = new Workspace(store.rows, true);
+    let result: string | undefined;
+    try {
+      result = this.program.command(keys, update, place);
+    } catch (error) {
+      // The stack overflows at a different depth on each node, and all must find the instance equally full.
+      if (error instanceof RangeError) keys.weight = MAX_CALL_WEIGHT;
+      return { applied: false, result: this.refusalFor(error) };
+    } finally {
+      store.wastedWeight += keys.weight / READS_PER_CHANGE;
+    }
+    if (isLong(result) && !keepResult(store, update.session[1], result, revision, this.limits.quota)) {
+      store.rollBack();
+      return { applied: false, result: REFUSALS.resultsFull.text() };
+    }
+    const outcome = this.#commit(keys.steps, place, revision);
+    return outcome.applied && result !== undefined ? { applied: true, result } : outcome;
+  }
+
+  /** Runs the program's `upgrade` as the only change of an instance. Throws, and changes nothing, if that fails. */
+  upgrade(old: unknown, { instanceNumber, now }: Omit<CommandPlace, "position">): void {
+    this.#origin = "upgrade";
+    this.store.beginEntry();
+    const keys = new Workspace(this.store.rows, true);
+    const place = { instanceNumber, position: POSITIONS - 1, now };
+    this.program.upgrade(keys, old, place);
+    const { applied, result } = this.#commit(keys.steps, place, revisionAt(instanceNumber, place.position));
+    if (!applied) throw new Error(result);
+  }
+
+  query(key: string, place: CommandPlace): string | null {
+    if (this.isRestoring) throw new Error(REFUSALS.restoring.text());
+    return this.program.query(new Workspace(this.store.rows, false), key, place);
+  }
+
+  #commit(steps: Step[], place: CommandPlace, revision: number): Applied {
+    const header = this.row(MACHINE_PREFIX)?.[1];
+    if (header === undefined ? steps.some(({ op }) => op === "set") : header !== this.header) {
+      steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
+    }
+    return super.apply({ value: null, steps }, place, revision);
+  }
+
+  override refusal(command: Command): string | null {
+    const isGuarded = this.#origin === "client" && command.key?.startsWith(MACHINE_PREFIX);
+    return isGuarded ? REFUSALS.machineKey.text(command.key!) : super.refusal(command);
+  }
+
+  /** Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that frees it. */
+  reserveBytes(before: StoreSize): number {
+    if (this.#origin === "upgrade") return Infinity;
+    return this.#origin === "command" && this.store.rows.size <= before.keys ? COMMAND_RESERVE_BYTES : 0;
+  }
+
+  objection(before: StoreSize): string | null {
+    const { shortage, store: { rows } } = this;
+    if (shortage === undefined || this.#origin !== "command" || rows.bytes <= before.rowBytes) return null;
+    return rows.size > before.keys || rows.bytes > shortage.maxBytes ? shortage.result : null;
+  }
+}

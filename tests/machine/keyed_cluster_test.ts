@@ -1,0 +1,180 @@
+// Keyed machines beside the store, on virtual time.
+import { collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
+import type { ProposedResult } from "../../src/protocol/requests.ts";
+import type { Update } from "../../src/state/entry.ts";
+import type { Step } from "../../src/state/store/steps.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+import Queue from "./examples/queue.ts";
+
+const NAMES = ["A", "B", "C"];
+
+const Notes = defineMachine({
+  name: "notes",
+  collections: { notes: collection<string, string>() },
+  commands: {
+    append({ notes }, [key, text]: [string, string]) {
+      notes.set(key, (notes.get(key) ?? "") + text);
+    },
+    drop: ({ notes }, key: string) => notes.delete(key),
+    long: (_, length: number, { id }) => id.padEnd(length),
+  },
+  queries: { get: ({ notes }, key: string) => notes.get(key) },
+});
+const Marked = defineMachine({
+  ...Notes.definition,
+  version: 2,
+  previous: Notes,
+  upgrade: ({ notes }) => notes.set("a", `${notes.get("a")}!`),
+});
+
+function start(Machine: new () => StateMachine, ceiling?: number) {
+  const cluster = new VirtualCluster({ founded: false, wallMs: () => 1.8e12 });
+  const restart = (names: string[], Next = Machine) => {
+    for (const name of names) {
+      const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
+      const measureRoom = () => ({ resource: "disk", spareWeight: ceiling! - weight() } as const);
+      cluster.crash(name);
+      cluster.start(name, { createMachine: () => new Next(), ...(ceiling && { measureRoom }) });
+    }
+    cluster.run(5000);
+  };
+  restart(NAMES);
+  const propose = (value: string | null, more: Partial<Update> = {}, name = "A") => {
+    const answers = cluster.propose(name, value, more);
+    cluster.runUntil(() => answers.length > 0);
+    return answers[0] as ProposedResult;
+  };
+  const run = (...call: unknown[]) => propose(JSON.stringify(call));
+  const everywhere = (...call: unknown[]) => {
+    cluster.run(2000);
+    const answers = new Set(cluster.nodes.map(({ state }) => state.read(JSON.stringify(call))));
+    assertEquals(answers.size, 1);
+    return JSON.parse([...answers][0] ?? "null");
+  };
+  const versions = () => cluster.nodes.map(({ state }) => state.runner.version);
+  return { cluster, restart, propose, run, everywhere, versions };
+}
+
+Deno.test("plain writes work beside a keyed machine, but not on its keys", () => {
+  const { cluster, propose, run, everywhere } = start(Notes);
+  assertEquals(cluster.node("A").state.quota, 256e6);
+  run("append", ["a", "x"]);
+  assertEquals(propose("1", { key: "other" }).outcome, "chosen");
+  const key = "_machine/notes/a";
+  const steps: Step[] = [{ op: "set", key, value: "1" }, { op: "delete", key }, {
+    op: "delete",
+    key: "",
+    prefix: true,
+  }];
+  for (const more of [{ key }, { key: "_machine/" }, ...steps.map((step) => ({ steps: [step] }))]) {
+    assertStringIncludes(propose(null, more).text!, "belongs to the state machine");
+  }
+  assertEquals(propose(null, { steps: [{ op: "check", key, ifValue: '"x"' }] }).outcome, "chosen");
+  assertEquals([everywhere("get", "a"), cluster.node("B").state.read("other")], ["x", "1"]);
+});
+
+Deno.test("a retry gets the whole long result from a restarted or wiped node, and is unknown once that has expired", () => {
+  const { cluster, propose, restart } = start(Notes);
+  const session = [cluster.node("A").instanceNumber, "a b", 1] as const;
+  const send = (name: string) => propose('["long",40000]', { session }, name);
+  const { text } = send("A");
+  assertEquals(text!.length, 40_002);
+  restart(NAMES);
+  cluster.wipe("C");
+  restart(["C"]);
+  assertEquals(NAMES.map((name) => send(name).text), [text, text, text]);
+  cluster.run(100_000);
+  assertEquals([send("B").outcome, cluster.node("B").state.store!.leases.size], ["unknown", 0]);
+});
+
+Deno.test("long results fill neither the session table nor the room for leases", () => {
+  const { cluster, propose, run } = start(Notes);
+  let count = 0;
+  while (count < 1000 && run("long", 50_000).outcome === "chosen") count++;
+  assert(count > 590 && count < 600, `${count}`);
+  assertEquals(run(["append", ["a", "x"]], ["long", 50_000]).cause, "busy");
+  assertEquals(cluster.node("A").state.read('["get","a"]'), null);
+  assertEquals(propose(null, { steps: [{ op: "grant", lease: "lock" }] }).outcome, "chosen");
+});
+
+for (const limit of ["quota", "disk"]) {
+  const startSmall = (Machine: new () => StateMachine) => {
+    const started = start(Machine, limit === "disk" ? 20_000 : undefined);
+    if (limit === "quota") started.propose(null, { steps: [], quota: 20_000 });
+    return started;
+  };
+
+  Deno.test(`a queue that has filled the ${limit} can be drained`, () => {
+    const { run, everywhere } = startSmall(Queue);
+    let added = 0;
+    while (added < 200 && run("add", ["x".repeat(200)]).outcome === "chosen") added++;
+    assertEquals(run("add", ["x".repeat(200)]).cause, "no_room");
+    const taken = JSON.parse(run("take", { count: 200, timeoutMs: 1000 }).text!);
+    run("finish", taken.map(({ receipt }: { receipt: unknown }) => receipt));
+    assertEquals(everywhere("totals"), { added, finished: added, failed: 0 });
+    assertEquals(run("add", ["x"]).outcome, "chosen");
+  });
+
+  Deno.test(`with a full ${limit}, existing items can grow only a little`, () => {
+    const { run } = startSmall(Notes);
+    for (let key = 0; key < 25; key++) run("append", [`${key}`, "x".repeat(1000)]);
+    const causes = Array.from({ length: 5 }, () => run("append", ["0", "x".repeat(3000)]).cause);
+    assertEquals(causes, [undefined, undefined, undefined, "no_room", "no_room"]);
+    assertEquals(run("drop", "1").text, "true");
+  });
+}
+
+Deno.test("a migration runs once, when all members have it, and survives restarts and a lost disk", () => {
+  const { cluster, restart, run, everywhere, versions } = start(Notes);
+  run("append", ["a", "x"]);
+  restart(["A", "B"], Marked);
+  assertEquals([versions(), everywhere("get", "a")], [[1, 1, 1], "x"]);
+  restart(["C"], Marked);
+  cluster.wipe("B");
+  restart(NAMES, defineMachine({ ...Marked.definition, version: 3, previous: Marked }));
+  cluster.run(20_000);
+  assertEquals([versions(), everywhere("get", "a")], [[3, 3, 3], "x!"]);
+  assertEquals(cluster.node("B").state.read("_machine/"), '{"name":"notes","version":3}');
+});
+
+Deno.test("a migration that is too large leaves the old version running", () => {
+  const { cluster, restart, run, everywhere, versions } = start(Notes);
+  const Large = defineMachine({
+    ...Marked.definition,
+    upgrade: ({ notes }) => NAMES.forEach((key) => notes.set(key, "x".repeat(1e6))),
+  });
+  restart(NAMES, Large);
+  run("append", ["A", "y"]);
+  assertEquals([versions(), everywhere("get", "A")], [[1, 1, 1], "y"]);
+  assertStringIncludes(cluster.node("A").state.runner.upgradeFailure!, "changes more than");
+});
+
+Deno.test("a full single-object machine moves into collections, and gets a quota", () => {
+  const Small = defineMachine({
+    name: "notes",
+    initial: [] as string[],
+    commands: { fill: (list) => list.push(...Array(5000).fill("x".repeat(56))) },
+  });
+  const Moved = defineMachine({
+    ...Notes.definition,
+    version: 2,
+    previous: Small,
+    upgrade: ({ notes }, old: string[]) => old.forEach((text, at) => notes.set(`${at}`, text)),
+  });
+  const { cluster, restart, run, everywhere } = start(Small);
+  assertEquals([run("fill").outcome, run("fill").cause], ["chosen", "no_room"]);
+  for (const name of NAMES) restart([name], Moved);
+  assertEquals(run("append", ["new", "y"]).outcome, "chosen");
+  cluster.wipe("C");
+  restart(NAMES, Moved);
+  assertEquals([everywhere("get", "4999").length, everywhere("get", "new")], [56, "y"]);
+  assertEquals(cluster.nodes.map(({ state }) => state.quota), [256e6, 256e6, 256e6]);
+});
+
+Deno.test("a node refuses a state whose form differs from that of its file", () => {
+  const Single = defineMachine({ name: "notes", initial: {}, commands: {} });
+  const [keyed, single] = [Notes, Single].map((Machine) => start(Machine).cluster.node("A"));
+  assertStringIncludes(keyed!.machines.refusalOf(single!.state.head())!, "has collections only");
+  assertStringIncludes(single!.machines.refusalOf(keyed!.state.head())!, "has collections only");
+});
