@@ -62,7 +62,7 @@ export class Chain extends Components {
   override nextEntry(): Entry | null {
     const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes));
     const entry = this.idleSessions.addTo(this.instanceSkip.replace(this[ROOM].screen(pending)));
-    return this.time.addTo(this.machines.addTo(this.identity.addTo(this.firstQuota.addTo(this.upgrade.addTo(entry)))));
+    return this.time.addTo(this.identity.addTo(this.firstQuota.addTo(this.machines.addTo(this.upgrade.addTo(entry)))));
   }
 
   /** A read may wait for the decision too. */

@@ -31,7 +31,7 @@ function firstQuotaObstacle(node: ChainView): string | null {
   const { machine, runner, rules, version } = node.state;
   if (storeOf(machine) === null || (runner.identity !== USUAL_MACHINE && runner.program === null)) {
     return "a quota needs the built-in store, and this cluster runs a custom state machine: " +
-      "keep large data in another cluster";
+      "move its state into collections, or keep large data in another cluster";
   }
   if (runner.hasOwnState) {
     return "the cluster's subclass of Values overrides save or restore, so every commit saves all keys: " +

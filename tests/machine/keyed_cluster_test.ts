@@ -4,6 +4,7 @@ import type { ProposedResult } from "../../src/protocol/requests.ts";
 import type { Update } from "../../src/state/entry.ts";
 import type { Step } from "../../src/state/store/steps.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import Queue from "./examples/queue.ts";
 
@@ -41,7 +42,9 @@ function start(Machine: new () => StateMachine, ceiling?: number) {
   };
   restart(NAMES);
   const propose = (value: string | null, more: Partial<Update> = {}, name = "A") => {
-    const answers = cluster.propose(name, value, more);
+    const answers: unknown[] = [];
+    cluster.answered = (response) => answers.push(response);
+    cluster.propose(name, value, more);
     cluster.runUntil(() => answers.length > 0);
     return answers[0] as ProposedResult;
   };
@@ -88,7 +91,7 @@ Deno.test("a retry gets the whole long result from a restarted or wiped node, an
   assertEquals([send("B").outcome, cluster.node("B").state.store!.leases.size], ["unknown", 0]);
 });
 
-Deno.test("long results fill neither the session table nor the room for leases", () => {
+longTest("long results fill neither the session table nor the room for leases", () => {
   const { cluster, propose, run } = start(Notes);
   let count = 0;
   while (count < 1000 && run("long", 50_000).outcome === "chosen") count++;

@@ -28,7 +28,7 @@ export class FirstQuota {
     const { quota: chosen, version, machine, runner } = this.node.state;
     if (entry === null || chosen !== undefined) return entry;
     const quota = rulesOf(entry.version ?? version).defaultQuota;
-    const mustAsk = isCustomized(machine) && !runner.isKeyed();
+    const mustAsk = isCustomized(machine) && !runner.isKeyed(entry.machineVersion ?? 0);
     return quota === 0 || mustAsk || this.lacking.length > 0 ? entry : { ...entry, quota };
   }
 }
