@@ -4,8 +4,11 @@ import { createHash } from "node:crypto";
 import { pickContent } from "../state/store/row.ts";
 import type { Item, Origin } from "./item.ts";
 
-export function checksumOf({ cluster, cluster_id, instance, quota, prefix }: Origin, items: Iterable<Item>): string {
-  const hash = createHash("sha256").update(JSON.stringify([cluster, cluster_id, instance, quota, prefix]));
+export function checksumOf(origin: Origin, items: Iterable<Item>): string {
+  const { cluster, cluster_id, instance, quota, prefix, backup_machine = "" } = origin;
+  const hash = createHash("sha256").update(
+    JSON.stringify([cluster, cluster_id, instance, quota, prefix]) + backup_machine,
+  );
   for (const item of items) hash.update(JSON.stringify([item.key, item.value, pickContent(item)]));
   return `sha256:${hash.digest("hex")}`;
 }

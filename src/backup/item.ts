@@ -21,6 +21,8 @@ export interface Origin {
   readonly quota?: number;
   /** The items are only the keys that begin with this. */
   readonly prefix?: string;
+  /** The name of the keyed machine whose keys are among the items. In other clusters, the same keys are ordinary ones. */
+  readonly backup_machine?: string;
   /** Covers the other fields and the items. Applications' JSON, which an import must tell apart, may have a plain `checksum`. */
   readonly backup_checksum?: string;
 }

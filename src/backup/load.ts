@@ -2,6 +2,7 @@
 import type { KvStep, PaxosClient, ProposeOutcome } from "../client/client.ts";
 import { MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { stepBytes } from "./item.ts";
+import type { MachineRestore } from "./machine_restore.ts";
 import { type Change, type Plan, type PlanOptions, reconsider, WRITES } from "./plan.ts";
 
 export type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "outcome" | "reason">;
@@ -39,6 +40,7 @@ export class Loader {
     private readonly client: PaxosClient,
     { overwrite, deletePrefix: _, ...call }: PlanOptions,
     private readonly listener: LoadListener,
+    private readonly machine?: MachineRestore,
   ) {
     [this.#overwrite, this.#call] = [overwrite, call];
   }
@@ -54,7 +56,8 @@ export class Loader {
         return { outcome: "unknown", reason: "the cluster was recovered or re-created meanwhile" };
       }
     }
-    return null;
+    const opened = await this.machine?.open();
+    return opened === undefined || opened.outcome === "chosen" ? null : opened;
   }
 
   async #writeTogether(changes: readonly Change[]): Promise<Unwritten | null> {
@@ -62,7 +65,7 @@ export class Loader {
     for (let attempt = 1; changes.length > 0; attempt++) {
       const isGuarded = attempt <= GUARDED_ATTEMPTS;
       const steps = changes.map((change) => stepOf(change, isGuarded || (change[0] === "create" && !this.#overwrite)));
-      const outcome = await client.kv.txn(steps, this.#call);
+      const outcome = await (this.machine ?? client.kv).txn(steps, this.#call);
       if (outcome.outcome === "chosen") break;
       if (outcome.outcome === "unknown" || attempt === MAX_ATTEMPTS) return outcome;
       if (!isGuarded && outcome.cause !== "condition") return outcome;

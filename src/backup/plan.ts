@@ -13,8 +13,19 @@ import {
 } from "../state/limits.ts";
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
+import { firstOfMachine } from "./machine_header.ts";
+import type { MachineRestore } from "./machine_restore.ts";
+import { MACHINE_PREFIX } from "../state/keyed/program.ts";
 import { Spool } from "./spool.ts";
-import { KeyLookup, lookUp, ReadError, readPage, type StoredItem, type StorePage, usageOf } from "./store_contents.ts";
+import {
+  describeStore,
+  KeyLookup,
+  lookUp,
+  ReadError,
+  readPage,
+  type StoredItem,
+  type StorePage,
+} from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../state/store/row.ts";
 import { REFUSALS } from "../state/refusals.ts";
 
@@ -44,6 +55,8 @@ export class Plan implements Disposable {
   bytes = 0;
   /** Why the cluster cannot take the items; `null` if it can. */
   problem: string | null = null;
+  /** The number of a keyed machine's keys that are not deleted, because the source has no state of the machine. */
+  spared = 0;
   /** One for each item of the source, in their order. */
   readonly #actions: Action[] = [];
   readonly #revisions: number[] = [];
@@ -100,13 +113,24 @@ export async function planWrites(
   source: Items,
   { overwrite, deletePrefix, ...options }: PlanOptions,
   onProgress?: OnProgress,
+  restore?: MachineRestore,
 ): Promise<Plan> {
-  const { first, lookup } = await lookUp(client, source.items(), options, deletePrefix).catch((error) => {
+  let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix).catch((error) => {
     const failure = error instanceof ReadError ? error.failure : null;
     if (failure?.outcome !== "refused" || failure.cause !== "refused" || failure.denied) throw error;
     return { first: UNLISTED, lookup: new KeyLookup(client, options, UNLISTED) };
   });
-  const usage = await usageOf(client, first, options);
+  let { usage, machine } = await describeStore(client, first, options);
+  const header = machine && firstOfMachine(source);
+  if (machine && header && restore) {
+    restore.check(machine, header);
+    await restore.close();
+    // Commands or an upgrade may have run since the first read.
+    ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
+    ({ usage, machine = machine } = await describeStore(client, first, options));
+    restore.check(machine, header);
+  }
+  const ofMachine = new Set<Action>();
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let [bytes, done] = [before.bytes, 0];
   using owned = new DisposableStack();
@@ -114,7 +138,9 @@ export async function planWrites(
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
-    const action = actionFor(item, old, overwrite);
+    const isHeader = item.key === header?.key;
+    const action = isHeader ? "same" : actionFor(item, old, overwrite);
+    if (!isHeader && item.key.startsWith(MACHINE_PREFIX)) ofMachine.add(action);
     plan.add([action, item, old?.revision]);
     if (!WRITES.includes(action)) continue;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
@@ -125,6 +151,10 @@ export async function planWrites(
       "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";
   } else if (deletePrefix !== undefined) {
     for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
+      if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
+        plan.spared++;
+        continue;
+      }
       const action = actionForMissing(old);
       plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
       if (action === "delete") bytes -= sizeOf(old);
@@ -134,6 +164,12 @@ export async function planWrites(
   const keys = before.keys + plan.counts.create - plan.counts.delete;
   if (keys > Math.max(MAX_KEYS, before.keys)) {
     plan.problem = `${REFUSALS.tooManyKeys.text(keys, MAX_KEYS)}: ${REMOVE_KEYS}`;
+  }
+  if (header && !(overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix))) {
+    // The machine must be empty or equal, or hold what an unfinished restore has written of these items.
+    const fits = ofMachine.isSubsetOf(new Set(["same", "create"])) && (ofMachine.size < 2 || restore?.isPartial);
+    const others = missingFrom(source, client, { ...options, prefix: MACHINE_PREFIX });
+    if (!fits || !(await others.next()).done) plan.problem = NO_MERGE;
   }
   owned.move();
   return plan;
@@ -186,6 +222,8 @@ async function* missingFrom(
   }
 }
 
+const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
+  `use paxos restore with --overwrite --delete. With --prefix ${MACHINE_PREFIX}, that leaves other keys alone`;
 const REMOVE_KEYS = "remove keys from the file or the cluster";
 
 function tooFull(bytes: number, quota: number | undefined): string {

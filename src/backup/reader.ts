@@ -22,7 +22,7 @@ interface Field {
 }
 
 const SECTIONS = ["values", "binary", ...TEXT_ATTRIBUTES] as const;
-const TEXT_FIELDS = ["cluster", "cluster_id", "prefix", "backup_checksum"] as const;
+const TEXT_FIELDS = ["cluster", "cluster_id", "prefix", "backup_machine", "backup_checksum"] as const;
 export const FIELDS: readonly string[] = [...TEXT_FIELDS, "instance", "quota", "value", ...SECTIONS];
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;

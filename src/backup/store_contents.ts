@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import type { CallOptions, GetOutcome, PaxosClient } from "../client/client.ts";
 import type { KvEntry } from "../client/kv/types.ts";
-import type { StoreUsage } from "../protocol/status_reports.ts";
+import type { StatusResult } from "../protocol/requests.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import type { Item } from "./item.ts";
@@ -79,13 +79,13 @@ async function readTexts(client: PaxosClient, prefix: string, options: PageOptio
   return { items, more: false, instance, node: named.node, hasTransactions: false };
 }
 
-/** Returns the size and limits of the store from which a page came; `undefined` if its release has no transactions. */
-export async function usageOf(
+/** Returns the size and limits of the store from which a page came, and its keyed machine; nothing if it has no transactions. */
+export async function describeStore(
   client: PaxosClient,
   { node, hasTransactions }: StorePage,
   options: CallOptions,
-): Promise<StoreUsage | undefined> {
-  if (!hasTransactions) return undefined;
+): Promise<Pick<StatusResult, "usage" | "machine">> {
+  if (!hasTransactions) return {};
   // If the node has stopped or paused, a read outlasts that and finds one that answers.
   const status = await client.status(node, options) ??
     await client.status(
@@ -93,7 +93,7 @@ export async function usageOf(
       options,
     );
   if (status === null) throw new ReadError({ outcome: "unknown", reason: `node ${node} has stopped answering` });
-  return status.usage;
+  return status;
 }
 
 /** Begins to look up these items. A token that may not read every key lists only the prefix that they share with `prefix`. */

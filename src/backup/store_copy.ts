@@ -7,11 +7,13 @@ import { entryOf } from "../client/kv/encoding.ts";
 import { DEFAULT_TIMEOUT_MS } from "../client/options.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { DEFAULT_QUOTA_BYTES } from "../state/limits.ts";
+import { headerOf, MACHINE_PREFIX } from "../state/keyed/program.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import { namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
 import { Spool } from "./spool.ts";
 import {
+  describeStore,
   itemOf,
   orThrow,
   type PageOptions,
@@ -19,7 +21,6 @@ import {
   readPage,
   type StoredItem,
   type StorePage,
-  usageOf,
 } from "./store_contents.ts";
 import { pickContent } from "../state/store/row.ts";
 
@@ -91,7 +92,10 @@ class Copier {
     let page = await read();
     const { clusterId } = client;
     const cursor = new ChangeCursor(client, { key: prefix, prefix: true }, revisionAt(page.instance) - 1);
-    const usage = await usageOf(client, page, options);
+    const { usage, machine } = await describeStore(client, page, options);
+    const hasMachine = machine !== undefined && MACHINE_PREFIX.startsWith(prefix);
+    // A machine that has written nothing has no header yet. A stored one replaces this.
+    if (hasMachine) this.#add(MACHINE_PREFIX, { key: MACHINE_PREFIX, value: headerOf(machine) });
     const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
     for (let keys = 0, previous = page;; page = await read(previous.items.at(-1)!.key)) {
@@ -113,6 +117,7 @@ class Copier {
         ...(clusterId && { cluster_id: clusterId }),
         instance: page.instance,
         ...(prefix !== "" ? { prefix } : quota !== DEFAULT_QUOTA_BYTES && { quota }),
+        ...(hasMachine && { backup_machine: machine.name }),
       },
       node: page.node,
       size: this.#size,

@@ -16,6 +16,7 @@ import { NEWEST_VERSION } from "../state/rules.ts";
 import { revisionAt, type Row } from "../state/store/steps.ts";
 import type { Survivor } from "../storage/recovery.ts";
 import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "./machine_header.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../state/store/row.ts";
 import { REFUSALS } from "../state/refusals.ts";
 
@@ -26,6 +27,15 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   const refuse = (problem: string | null | undefined) => {
     if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
   };
+  const header = firstOfMachine(backup);
+  refuse(headerProblem(backup.origin, header));
+  const runs = machineOf(header);
+  const machine = runs !== null && backup.origin.backup_machine !== undefined && { runs };
+  if (runs !== null && !machine) {
+    warn(
+      `warning: the new cluster runs no state machine, unless you add "backup_machine": "${runs.name}" to the backup`,
+    );
+  }
   const segments = () => segmentsOf(backup.items(), writtenAt);
   let [sum, keys, bytes, longestKey, next] = [0, 0, 0, 0, 0];
   for (const { page } of segments()) {
@@ -48,7 +58,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
     const steps = Array.from(backup.items(), (item) => ({ op: "set", ...item } as const));
     const [result] = state.apply({ updates: [{ value: null, steps, session: [0, "recovery", 1] }] }, writtenAt);
     if (!result!.applied) refuse(result!.result);
-    return { instanceNumber, snapshot: state.save() };
+    return { instanceNumber, snapshot: { ...state.save(), ...machine } };
   }
   const quota = quotaFor(bytes, oldQuota);
   if (quota !== (oldQuota ?? DEFAULT_QUOTA_BYTES)) {
@@ -57,7 +67,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
     );
   }
   state.apply({ version: NEWEST_VERSION, quota }, 0);
-  const snapshot = { ...state.head(), digest: { sum, keys, bytes } };
+  const snapshot = { ...state.head(), ...machine, digest: { sum, keys, bytes } };
   return { instanceNumber, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
 }
 

@@ -20,6 +20,8 @@ export const restore: Command = command({
     "Sets the values in FILE (`-` for standard input): a backup, an export of paxos, Consul or etcd, or a flat JSON object. " +
     "It checks them all first. Up to 2 MB are one transaction, and more are written in batches. It leaves equal values, " +
     "elections and locks alone. You can repeat it after an interruption.",
+    "A state machine's keys, under _machine/, are restored as a whole, and it refuses commands until that is finished. " +
+    "If it has other items, replacing them needs both --overwrite and --delete.",
     LOAD_EXIT_CODES,
   ],
   examples: {

@@ -1,5 +1,6 @@
 import { exportFormat, readAs } from "../backup/import/formats.ts";
 import { type Backup, quotaFor } from "../backup/item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "../backup/machine_header.ts";
 import { sizeOf } from "../backup/plan.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../state/limits.ts";
@@ -48,6 +49,8 @@ export const verify: Command = command({
   print(`holds: ${counted(backup.count, "value")}, ${bytes} bytes in a store`);
   const part = prefix ? `the prefix ${prefix}` : "the whole store";
   print(`from: ${peer ?? `${part} of cluster ${cluster} at instance ${instance}`}`);
+  const machine = backup.origin.backup_machine && machineOf(firstOfMachine(backup));
+  if (machine) print(`state machine: version ${machine.version} of ${machine.name}`);
   if (bytes > DEFAULT_QUOTA_BYTES) print(`needs: more than the default quota, such as ${quotaFor(bytes) / 1e6} MB`);
   print("checked: the syntax to the end of the file, every key and value, and the limits of any store");
   print(
@@ -65,6 +68,7 @@ function measure(backup: Backup): number {
     problem ??= itemTooLarge(item);
   }
   if (bytes > MAX_QUOTA_BYTES) problem ??= REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES);
+  problem ??= headerProblem(backup.origin, firstOfMachine(backup));
   if (problem !== null) throw new ConfigurationError(`No cluster can restore all of ${backup.source}: ${problem}.`);
   return bytes;
 }

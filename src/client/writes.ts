@@ -15,6 +15,9 @@ import { MAX_OUTSTANDING } from "./sessions.ts";
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
 
+/** The option that lets a transaction write a keyed machine's items. It is a symbol, because it is not part of the API. */
+export const RESTORES: unique symbol = Symbol("restores");
+
 /** Proposes one update in a session, so that it is applied only once however often it is sent. */
 export async function proposeUpdate(
   router: Router,
@@ -33,6 +36,7 @@ export async function proposeUpdate(
     ...(expect !== undefined && { expect }),
     ...(expectInstance !== undefined && { expectInstance }),
     ...(steps && { steps }),
+    ...(RESTORES in options && { restores: true as const }),
     ...(quota !== undefined && { quota }),
   };
   const bytes = jsonBytes(command);

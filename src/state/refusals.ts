@@ -78,6 +78,10 @@ export const REFUSALS = {
     cause: "refused",
     text: (key: string) => `the key ${quote(key)} belongs to the state machine: change it with a command`,
   },
+  machinePrefix: {
+    cause: "refused",
+    text: (own: string) => `the prefix includes the state machine's keys in ${own}: delete narrower prefixes`,
+  },
   restoring: {
     cause: "refused",
     text: () => "a restore of the state machine is unfinished: wait for it, or run paxos restore again",

@@ -33,7 +33,7 @@ const transaction = record({
   value: (json) => json === null ? null : " must be null",
   session: anything,
   steps: anything,
-}, { quota: anything });
+}, { quota: anything, restores: anything });
 const plainOrTransaction: Shape = (json) =>
   plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 

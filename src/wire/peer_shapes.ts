@@ -31,7 +31,7 @@ export const proposalId: Shape = openRecord({ number: whole(), node: name });
 export function update(unknownKeys: UnknownKeys): Shape {
   return record(
     { value: orNull(text()), session: tuple([whole(), text(16), whole()]) },
-    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole(), steps, quota },
+    { key: text(MAX_KEY_UNITS), expect: orNull(text()), expectInstance: whole(), steps, quota, restores: flag },
     unknownKeys,
   );
 }

@@ -12,6 +12,7 @@ import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
 import { Loader, needsBatches } from "../../backup/load.ts";
 import type { Deletion, DeletionOptions } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
+import { MachineRestore } from "../../backup/machine_restore.ts";
 import { planWrites, WRITES } from "../../backup/plan.ts";
 import { ReadError } from "../../backup/store_contents.ts";
 import { TaskProgress } from "./task_progress.ts";
@@ -30,8 +31,7 @@ export const LOAD_EXIT_CODES =
 export interface Load extends Wording {
   readonly source: Items;
   readonly deletion: Deletion | null;
-  /** The cluster that this one replaces, if any. */
-  readonly origin?: Origin;
+  readonly origin: Origin;
   /** Printed if the cluster has every item afterwards. */
   readonly success?: string;
 }
@@ -58,14 +58,19 @@ export class LoadCommand implements ReadOptions, Disposable {
   }
 
   /** Compares, writes and reports. Returns the exit code. */
-  run({ source, origin = {}, success, deletion, ...wording }: Load): Promise<number> {
+  run({ source, origin, success, deletion, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     return withClient(terminal, this.given, async (client) => {
+      await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn);
+      const refuse = (reason: string): number => report.stopped({ outcome: "refused", reason }, false);
       try {
-        using plan = await planWrites(client, source, options, onProgress);
-        if (plan.problem !== null) return report.stopped({ outcome: "refused", reason: plan.problem }, false);
+        using plan = await planWrites(client, source, options, onProgress, machine);
+        if (plan.problem !== null) return refuse(plan.problem);
+        if (origin.backup_machine && !plan.hasTransactions) {
+          return refuse(`it needs a cluster that runs the keyed machine ${origin.backup_machine}: see paxos status`);
+        }
         deletion?.review(plan);
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
@@ -73,8 +78,19 @@ export class LoadCommand implements ReadOptions, Disposable {
           for (const change of plan.select(...WRITES)) report.settled(change);
         } else {
           this.#progress.clear();
-          const old = { instance: origin.instance, clusterId: origin.cluster_id };
-          await advancePastBackup(client, old, terminal, options.timeoutMs);
+          // An import replaces no cluster, but a machine's items may hold the IDs of its commands.
+          const instance = machine.isClosed
+            ? origin.instance ?? 0
+            : wording.verb === "restored"
+            ? origin.instance
+            : undefined;
+          const isPast = await advancePastBackup(
+            client,
+            { instance, clusterId: origin.cluster_id },
+            terminal,
+            options.timeoutMs,
+          );
+          if (machine.isClosed && !isPast) return refuse("the IDs of the state machine's commands could repeat");
           if (needsBatches(plan)) {
             warn(
               `${writes} values are too much for one transaction, so clients will see them arrive in batches. ` +
@@ -89,13 +105,14 @@ export class LoadCommand implements ReadOptions, Disposable {
               report.settled(change);
               onProgress("writing", report.changes, writes);
             },
-          }).run(plan, stop.signal);
+          }, machine.isClosed ? machine : undefined).run(plan, stop.signal);
           if (failure !== null) return report.stopped(failure, true);
         }
         for (const change of plan.select("conflict", "held")) report.settled(change);
         if (expiring > 0) warn(`--delete keeps expiring keys, because backups omit them: ${counted(expiring, "key")}`);
+        if (plan.spared > 0) warn(`--delete keeps the state machine's keys, because ${wording.subject} has none`);
         const isComplete = report.code === EXIT.done && report.kept === 0 && !isDryRun;
-        report.kept += expiring;
+        report.kept += expiring + plan.spared;
         report.summarize();
         if (isComplete && success !== undefined) this.#print(success);
         return report.code;

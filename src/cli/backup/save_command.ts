@@ -4,6 +4,7 @@ import type { PaxosClient } from "../../client/client.ts";
 import { osReason, ReportedError } from "../../platform/errors.ts";
 import { checksumOf } from "../../backup/checksum.ts";
 import type { Item } from "../../backup/item.ts";
+import { firstOfMachine, headerProblem } from "../../backup/machine_header.ts";
 import { writeFile } from "./output.ts";
 import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
 import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
@@ -92,6 +93,8 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       return error instanceof ReadError && "denied" in error.failure ? EXIT.no : EXIT.unknown;
     }
     using copy = found;
+    const problem = copy.origin.backup_machine && headerProblem(copy.origin, firstOfMachine(copy));
+    if (problem) throw new ReportedError(`Nothing was saved: ${problem}. Wait for the restore, or repeat it.`);
     if (prefix !== "" && copy.size === 0) note(`warning: no key begins with ${prefix}`);
     try {
       return await write(copy, cluster);

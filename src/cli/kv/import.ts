@@ -67,7 +67,7 @@ export const kvImport: Command = command({
   if (given.delete && isUnexpectedlyEmpty && contents.count === 0) {
     throw new UsageError(`${contents.source} has no keys, so --delete would remove all: use paxos kv del --prefix`);
   }
-  return await load.run({ subject: contents.source, verb: "imported", source, deletion });
+  return await load.run({ subject: contents.source, verb: "imported", source, origin: contents.origin, deletion });
 });
 
 async function read(

@@ -4,30 +4,32 @@ import { escapeForTerminal } from "./escape.ts";
 import { answersOf, askNodes } from "../diagnosis/reports.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat. */
+/** Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat and returns false. */
 export async function advancePastBackup(
   client: PaxosClient,
   { instance, clusterId }: { readonly instance?: number | undefined; readonly clusterId?: string | undefined },
   terminal: Terminal,
   timeoutMs: number,
-): Promise<void> {
+): Promise<boolean> {
   // A plain JSON object is an import: it does not replace a cluster.
-  if (instance === undefined) return;
+  if (instance === undefined) return true;
   if (clusterId !== undefined) {
     const reports = await askNodes(client, { timeoutMs: Math.min(timeoutMs, 1000), reach: false });
     const ids = answersOf(reports).map((answer) => "clusterId" in answer ? answer.clusterId : null);
-    if (ids.length > 0 && ids.every((id) => id === clusterId)) return;
+    if (ids.length > 0 && ids.every((id) => id === clusterId)) return true;
   }
   const nowMs = Date.now();
   const target = instanceAfterRecovery(instance, nowMs);
   const outcome = await client.advance(target, { timeoutMs });
   if (outcome.outcome === "chosen") {
-    return warnIfAheadOfClock(target, nowMs, 'raise "instance" in the backup to the highest token', terminal);
+    warnIfAheadOfClock(target, nowMs, 'raise "instance" in the backup to the highest token', terminal);
+    return true;
   }
   terminal.note(escapeForTerminal(
     `warning: fencing tokens and ETags may repeat those of the old cluster, because the instance number was not moved forward: ` +
       `${outcome.reason}. Repeat the restore when that is fixed, before clients return`,
   ));
+  return false;
 }
 
 /** Only the clock orders the clusters that are rebuilt from different copies, or twice from one. */

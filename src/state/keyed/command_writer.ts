@@ -82,6 +82,13 @@ export class CommandWriter extends DirectWriter {
     return super.apply({ value: null, steps }, place, revision);
   }
 
+  /** Refuses a prefix before its size is known. A client that hears "too large" would delete the first keys in batches. */
+  override keys(prefix: string): Iterable<string> {
+    const isGuarded = this.#origin === "client" && MACHINE_PREFIX.startsWith(prefix) && this.row(MACHINE_PREFIX);
+    if (isGuarded) throw new Error(REFUSALS.machinePrefix.text(MACHINE_PREFIX));
+    return super.keys(prefix);
+  }
+
   override refusal(command: Command): string | null {
     const isGuarded = this.#origin === "client" && command.key?.startsWith(MACHINE_PREFIX);
     return isGuarded ? REFUSALS.machineKey.text(command.key!) : super.refusal(command);

@@ -1,0 +1,31 @@
+// The header of a keyed machine's items names the machine, unless a restore has closed it.
+import { headerOf, MACHINE_PREFIX } from "../state/keyed/program.ts";
+import type { RunningMachine } from "../state/state_machine.ts";
+import type { Backup, Item, Items } from "./item.ts";
+
+/** Returns the first item under the machine's prefix. That is the header, if there is one. */
+export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
+  return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
+}
+
+/** Returns the machine that a header names; `null` for any other item. */
+export function machineOf(item: Item | undefined): RunningMachine | null {
+  if (item?.key !== MACHINE_PREFIX) return null;
+  try {
+    const { name, version } = JSON.parse(item.value);
+    const isValid = typeof name === "string" && Number.isSafeInteger(version) && version > 0;
+    return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Returns why a copy has no usable state of its machine, if so. Earlier releases save no `backup_machine`. */
+export function headerProblem({ backup_machine: name }: Backup["origin"], first: Item | undefined): string | null {
+  if (first?.key === MACHINE_PREFIX && /^(comparing|restoring) [\da-f]{8} +$/.test(first.value)) {
+    return "the state machine's keys were read during an unfinished restore";
+  }
+  return name === undefined || machineOf(first)?.name === name
+    ? null
+    : `the key ${MACHINE_PREFIX} does not name ${name}`;
+}

@@ -1,0 +1,201 @@
+import { collection, defineMachine, type StateMachine } from "@paxos/paxos/machine";
+import { MachineRestore } from "../../src/backup/machine_restore.ts";
+import { planWrites } from "../../src/backup/plan.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
+
+const collections = { ids: collection<string, string>() };
+const First = defineMachine({
+  name: "log",
+  collections,
+  commands: {
+    add({ ids }, key: string, { id }) {
+      ids.set(key, id);
+    },
+    remove({ ids }, key: string) {
+      ids.delete(key);
+    },
+  },
+});
+const Second = defineMachine({
+  name: "log",
+  version: 2,
+  previous: First,
+  collections,
+  commands: {},
+  upgrade({ ids }) {
+    ids.set("upgraded", "yes");
+  },
+});
+
+const RUNS = { name: "log", version: 1 };
+const HEADER = { key: "_machine/", value: JSON.stringify(RUNS) };
+const REPLACE = ["--overwrite", "--delete"];
+
+/** Starts a cluster, or recovers one from a backup. */
+async function start(Machine?: new () => StateMachine, from?: string) {
+  const servers = new Servers();
+  const { directory, cluster, nodes } = servers;
+  const config = `${directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, join: true }));
+  async function run(code: number, args: string[], input = ""): Promise<string> {
+    const all = args[0] === "verify" ? args : [...args, "--config", config];
+    const found = await paxos(all, new FakeTerminal(new TextEncoder().encode(input)));
+    const text = [...found.printed, ...found.noted].join("\n");
+    assertEquals(found.code, code, text);
+    return text;
+  }
+  const options = { ...(Machine && { createMachine: () => new Machine() }) };
+  async function recover(...args: string[]): Promise<void> {
+    await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
+    await run(0, ["recover", "A", "--state-dir", directory, ...args]);
+    for (const name of "ABC") await servers.start(name, { ...options, join: true });
+  }
+  if (from === undefined) await Promise.all([..."ABC"].map((name) => servers.start(name, options)));
+  else {
+    Deno.writeTextFileSync(`${directory}/from.json`, from);
+    await recover("--from", `${directory}/from.json`);
+  }
+  await servers.until(
+    "all have upgraded",
+    () =>
+      servers.running.values().every(({ node: { state: { quota, runner } } }) =>
+        quota && runner.version === runner.identity.newest
+      ),
+  );
+  const client = await servers.client();
+  const backup = () => run(0, ["backup", "-"]);
+  return {
+    ...{ client, run, backup, recover },
+    restore: (code: number, input: string, ...flags: string[]) => run(code, ["restore", "-", ...flags], input),
+    call: async (...call: string[]) => (await client.propose(JSON.stringify(call))).outcome,
+    values: async (): Promise<Record<string, string>> => JSON.parse(await backup()).values,
+    restorer: () => new MachineRestore(client, {}, false, () => {}),
+    [Symbol.asyncDispose]: () => servers[Symbol.asyncDispose](),
+  };
+}
+
+function fileOf(values: object, fields: object = {}): string {
+  return JSON.stringify({ cluster: "old", instance: 5000, ...fields, value: null, values });
+}
+
+const SAVED = { "_machine/": HEADER.value, "_machine/ids/a": '"4998.0"', "_machine/ids/b": '"4999.0"', plain: "1" };
+const BACKUP = fileOf(SAVED, { backup_machine: "log" });
+const instanceOf = (id: string | undefined): number => parseInt(JSON.parse(id!));
+
+systemTest("a keyed machine's items are loaded as a whole", async (t) => {
+  await using cluster = await start(First);
+  const { client, run, restore, call, values, backup, restorer } = cluster;
+  const empty = await backup();
+
+  await t.step("an import into an empty machine needs no option, and IDs do not repeat", async () => {
+    await run(0, ["kv", "import", "-"], BACKUP);
+    assertEquals(await values(), SAVED);
+    await call("add", "c");
+    assert(instanceOf((await values())["_machine/ids/c"]) > 5000);
+  });
+
+  await t.step("added, changed or removed items need both flags, and a refusal leaves the machine open", async () => {
+    for (const change of [["add", "c"], ["add", "a"], ["remove", "a"]]) {
+      assertEquals(await call(...change), "chosen");
+      const before = await values();
+      for (const flags of [[], ["--overwrite"], ["--delete"], ["--dry-run"]]) {
+        assertStringIncludes(await restore(1, BACKUP, ...flags), "--overwrite --delete");
+        assertEquals(await values(), before);
+      }
+      await restore(0, BACKUP, ...REPLACE, "--prefix", "_machine/");
+      assertEquals(await values(), SAVED);
+    }
+  });
+
+  await t.step("a part, another machine, another version and a dry run write nothing", async () => {
+    const revision = async () => Object(await client.kv.list("")).revision;
+    const before = await revision();
+    const named = (runs: object) => fileOf({ "_machine/": JSON.stringify({ ...RUNS, ...runs }), other: "1" });
+    assertStringIncludes(await restore(1, BACKUP, ...REPLACE, "--prefix", "_machine/ids/"), "only as a whole");
+    assertStringIncludes(await restore(1, named({ name: "bank" }), ...REPLACE), "version 1 of bank");
+    assertStringIncludes(await restore(1, named({ version: 2 }), ...REPLACE), "upgrade the machine first");
+    assertStringIncludes(await restore(0, empty, ...REPLACE, "--dry-run"), "would delete _machine/ids/a");
+    assertEquals(await revision(), before);
+  });
+
+  await t.step("--delete empties the machine for its own backup, but not for a plain cluster's", async () => {
+    assertStringIncludes(await restore(0, fileOf({ plain: "2" }), ...REPLACE), "keeps the state machine's keys");
+    assertEquals(await values(), { ...SAVED, plain: "2" });
+    await restore(0, empty, ...REPLACE);
+    assertEquals(await values(), { "_machine/": HEADER.value });
+  });
+
+  await t.step("an interrupted restore stays closed until it is repeated, and cannot write afterwards", async () => {
+    const first = restorer();
+    first.check(RUNS, HEADER);
+    await first.close();
+    await first.txn([{ op: "set", key: "_machine/ids/a", value: SAVED["_machine/ids/a"] }]);
+    await first[Symbol.asyncDispose]();
+    assertStringIncludes(await restore(1, empty), "refuses commands");
+    assertEquals(await call("add", "c"), "not_chosen");
+    assertStringIncludes(await run(1, ["backup", "-"]), "unfinished restore");
+    const torn = fileOf({ ...SAVED, "_machine/": Object(await client.get({ key: "_machine/" })).value });
+    assertStringIncludes(await run(2, ["verify", "-"], torn), "unfinished restore");
+    assertStringIncludes(await restore(1, torn, ...REPLACE), "unfinished restore");
+    await restore(0, BACKUP);
+    assertEquals((await first.txn([{ op: "delete", key: "_machine/ids/a" }])).outcome, "not_chosen");
+    assertEquals(await values(), SAVED);
+  });
+
+  await t.step("the plan sees the last command, and a refusal opens a machine that was only compared", async () => {
+    const killed = restorer();
+    const close = killed.close.bind(killed);
+    killed.close = () => call("add", "a").then(close);
+    const items = Object.entries(SAVED).map(([key, value]) => ({ key, value }));
+    using plan = await planWrites(client, { count: 4, items: () => items }, { overwrite: true }, undefined, killed);
+    assertEquals([plan.writes, await call("add", "c")], [1, "not_chosen"]);
+    await restore(1, BACKUP);
+    assertEquals(await call("add", "c"), "chosen");
+  });
+
+  await t.step("a prefix deletion that needs batches and includes the machine deletes nothing", async () => {
+    const keys = Array.from({ length: 5000 }, (_, index) => [`${index}`.padEnd(500, "x"), ""]);
+    await restore(0, JSON.stringify(Object.fromEntries(keys)));
+    assertStringIncludes(await run(1, ["kv", "del", "--all"]), "delete narrower prefixes");
+    assertEquals(Object.keys(await values()).length, 5005);
+  });
+
+  await t.step("a store above its quota can be closed and opened", async () => {
+    await client.setQuota(1000);
+    await restore(1, BACKUP);
+    assertEquals(await call("remove", "c"), "chosen");
+    await restore(0, BACKUP, ...REPLACE, "--prefix", "_machine/");
+  });
+});
+
+systemTest("recover continues a keyed machine from a backup and from state files, with rising IDs", async () => {
+  await using cluster = await start(First, BACKUP);
+  await cluster.call("add", "c");
+  const saved = await cluster.run(0, ["backup", "-", "--checksum"]);
+  assertStringIncludes(await cluster.run(0, ["verify", "-"], saved), "version 1 of log");
+  await cluster.run(1, ["verify", "-"], saved.replace('"backup_machine": "log",', ""));
+  await cluster.recover();
+  await cluster.run(0, ["propose", '["add","d"]']);
+  const values = await cluster.values();
+  const [b, c, d] = [..."bcd"].map((key) => instanceOf(values[`_machine/ids/${key}`]));
+  assert(b! < c! && c! < d!);
+});
+
+systemTest("an older version's backup is refused by restore, and upgraded after recover", async () => {
+  // With a quota, the state has segments.
+  await using cluster = await start(Second, fileOf(SAVED, { backup_machine: "log", quota: 1e6 }));
+  assertStringIncludes(await cluster.restore(1, BACKUP, ...REPLACE), "recover --from");
+  const upgraded = { "_machine/": '{"name":"log","version":2}', "_machine/ids/upgraded": '"yes"' };
+  assertEquals(await cluster.values(), { ...SAVED, ...upgraded });
+});
+
+systemTest("_machine/ is an ordinary prefix in a plain cluster, even with a valid header", async () => {
+  await using cluster = await start(undefined, fileOf(SAVED));
+  assertEquals(JSON.parse(await cluster.backup()).backup_machine, undefined);
+  await cluster.restore(0, fileOf({ "_machine/x": "1" }), "--delete", "--prefix", "_machine/");
+  assertEquals(await cluster.values(), { "_machine/x": "1", plain: "1" });
+  await cluster.run(0, ["kv", "del", "--all"]);
+});
