@@ -25,6 +25,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "takeovers": ["tests/torture/takeovers.ts", "Takeovers of wrapped commands between hosts with different TTLs"],
     "operator": ["tests/operator/operator.ts", "An erratic operator against real servers, in virtual time"],
     "upgrade": ["tests/torture/upgrade.ts", "A rolling upgrade and rollback under load"],
+    "queue": ["tests/torture/queue/run.ts", "A million jobs in the guide's queue, through kills and an upgrade"],
     "rotation": ["tests/torture/rotation.ts", "Rotate tokens and certificates under load, without a failed request"],
     "previous-tests": ["tests/promises/previous_tests.ts", "The previous release's own tests against this program"],
     "overload": ["tests/torture/overload.ts", "More load than the cluster can handle"],

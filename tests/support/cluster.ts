@@ -4,7 +4,7 @@ import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { dirname, join } from "../../src/platform/paths.ts";
 import { newSecret } from "../../src/security/secret.ts";
 import { statePath } from "../../src/storage/state_store.ts";
-import { PaxosProcess, runPaxos } from "./paxos_process.ts";
+import { PaxosProcess, type Program, runPaxos } from "./paxos_process.ts";
 import { HANG_MS, until } from "./until.ts";
 
 export interface ClusterOptions {
@@ -22,8 +22,8 @@ export interface ClusterOptions {
   readonly secret?: boolean;
   /** Receives every output line of every node, across restarts. */
   readonly printed?: (name: string, line: string) => void;
-  /** The URL of a program to run instead of `paxos`, with the same arguments. */
-  readonly program?: string | ((name: string) => string | undefined);
+  /** A program to run instead of `paxos`, with the same arguments. */
+  readonly program?: Program | ((name: string) => Program | undefined);
 }
 
 /** Addresses by node name. */
@@ -114,7 +114,7 @@ export class Cluster implements AsyncDisposable {
     await process.line(/listen/);
   }
 
-  #programOf(name: string): string | undefined {
+  #programOf(name: string): Program | undefined {
     const { program } = this.options;
     return typeof program === "function" ? program(name) : program;
   }

@@ -4,6 +4,9 @@ import { selfCommand } from "../../src/cli/shared/self.ts";
 /** Number of output lines kept for error messages. */
 const TAIL_LINES = 20;
 
+/** The URL of a program that uses the checkout's import map, or the arguments that make Deno run any other. */
+export type Program = string | readonly string[];
+
 /** A running `paxos` command, or a test program that takes the same arguments. */
 export class PaxosProcess {
   readonly pid: number;
@@ -15,12 +18,12 @@ export class PaxosProcess {
   readonly #tail: string[] = [];
   #input: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>> | null = null;
 
-  /** Starts `paxos`, or the program at the given URL. `printed` receives each line of stdout and stderr. */
+  /** Starts `paxos`, or the given program. `printed` receives each line of stdout and stderr. */
   constructor(
     paxosArgs: readonly string[],
     printed: (line: string) => void = () => {},
     env: Readonly<Record<string, string>> = {},
-    program?: string,
+    program?: Program,
   ) {
     const { command, args } = program === undefined ? selfCommand(paxosArgs) : programCommand(program, paxosArgs);
     const pipes = { stdin: program === undefined ? "null" : "piped", stdout: "piped", stderr: "piped" } as const;
@@ -80,7 +83,8 @@ export class PaxosProcess {
   }
 }
 
-function programCommand(program: string, args: readonly string[]): { command: string; args: readonly string[] } {
+function programCommand(program: Program, args: readonly string[]): { command: string; args: readonly string[] } {
+  if (typeof program !== "string") return { command: Deno.execPath(), args: [...program, ...args] };
   const map = import.meta.resolve("../../src/npm_import_map.json");
   const flags = ["run", "-A", "--quiet", "--no-check", "--unstable-net", `--import-map=${map}`];
   return { command: Deno.execPath(), args: [...flags, program, ...args] };
