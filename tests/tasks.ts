@@ -11,6 +11,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "workloads": ["tests/bench/workloads.ts", "Writes, locks, reads and failover, beside etcd or another commit"],
     "http": ["tests/bench/http.ts", "PUT and GET over HTTP, beside Consul or another commit"],
     "capacity": ["tests/bench/capacity.ts", "A million keys beside etcd: memory, writes, pauses, restarts and disk"],
+    "commands": ["tests/bench/commands.ts", "A state machine's transfers, beside etcd and plain puts (needs root)"],
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],
     "round-trips": ["tests/network/table.ts", "High-latency networks (needs root)"],

@@ -7,7 +7,7 @@ import type { Cluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { call, EtcdConnection, field } from "./etcd_connection.ts";
-import { leaderOf, startPaxos } from "./systems.ts";
+import { leaderOf, type PaxosOptions, startPaxos } from "./systems.ts";
 
 const TIMEOUT_MS = 5000;
 
@@ -160,7 +160,7 @@ export interface PaxosContestant extends Contestant {
 /** `program` is the URL of a program to run instead of `paxos`. `udp` is implied for protocol version 1. */
 export async function paxosContestant(
   flags: readonly string[],
-  { udp = false, ...options }: { readonly program?: string; readonly udp?: boolean } = {},
+  { udp = false, ...options }: Pick<PaxosOptions, "program" | "machine"> & { readonly udp?: boolean } = {},
 ): Promise<PaxosContestant> {
   const { cluster } = await startPaxos({ ...options, serveArgs: ["--quiet", ...flags] });
   const { names } = cluster;

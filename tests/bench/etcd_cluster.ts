@@ -38,6 +38,12 @@ export async function leaderOf(members: readonly Address[]): Promise<Address> {
   }, { intervalMs: 100 });
 }
 
+/** Returns a name such as "etcd 3.5.30". */
+export function etcdVersion(program: string): string {
+  const { stdout } = new Deno.Command(program, { args: ["--version"] }).outputSync();
+  return `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
+}
+
 export class EtcdCluster {
   private constructor(
     readonly directory: string,

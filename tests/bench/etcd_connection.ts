@@ -50,6 +50,21 @@ export function field(number: number, ...parts: readonly (string | Uint8Array)[]
   return concat(Uint8Array.from([number << 3 | 2, ...length]), bytes);
 }
 
+/** Returns the fields of a protobuf message that have this number. Integers stay encoded. */
+export function fieldsOf(message: Uint8Array, number: number): Uint8Array[] {
+  const found: Uint8Array[] = [];
+  for (let at = 0; at < message.length;) {
+    const tag = message[at++]!;
+    const start = at;
+    let integer = 0;
+    do integer += (message[at]! & 127) * 128 ** (at - start); while (message[at++]! >= 128);
+    const hasLength = (tag & 7) === 2;
+    if (tag >> 3 === number) found.push(hasLength ? message.subarray(at, at + integer) : message.subarray(start, at));
+    if (hasLength) at += integer;
+  }
+  return found;
+}
+
 function headersOf(method: string): Uint8Array {
   const headers = concat(
     // :method POST, :scheme http, :path, :authority, content-type, te.

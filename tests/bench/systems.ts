@@ -17,6 +17,8 @@ export interface PaxosOptions {
   readonly serveArgs: readonly string[];
   /** Number of 200-byte values to preload, in addition to the key being written. */
   readonly keys?: number;
+  /** The file of a state machine. Nothing is preloaded then, because the default key takes its commands. */
+  readonly machine?: string;
   readonly http?: boolean;
   readonly secret?: boolean;
   /** The URL of a program to run instead of `paxos`. */
@@ -32,7 +34,7 @@ export function option(name: string, fallback: string): string {
 }
 
 export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
-  const { serveArgs, keys = 0, http, secret = false } = options;
+  const { serveArgs, keys = 0, machine, http, secret = false } = options;
   const names = ["A", "B", "C"];
   const httpPorts = http ? freePorts(names.length) : [];
   const token = http && secret ? crypto.randomUUID() : undefined;
@@ -44,7 +46,7 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
     names,
     secret,
     ...options.program === undefined ? {} : { program: options.program },
-    serveArgs: (name) => [...serveArgs, ...http ? httpArgs(name) : []],
+    serveArgs: (name) => [...serveArgs, ...machine ? ["--node", machine] : [], ...http ? httpArgs(name) : []],
   });
   const stop = () => cluster[Symbol.asyncDispose]();
   try {
@@ -58,7 +60,7 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
         60_000,
       );
     }
-    await Promise.all(Array.from({ length: keys + 1 }, async (_, i) => {
+    await Promise.all(Array.from({ length: machine ? 0 : keys + 1 }, async (_, i) => {
       const result = await cluster.client.propose(VALUE, { key: i === 0 ? "" : `${i}`, timeoutMs: 60_000 });
       if (result.outcome !== "chosen") throw new Error(`Value ${i} could not be written: ${result.reason}`);
     }));

@@ -11,6 +11,7 @@ import { parseArgs } from "node:util";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { drawRatios } from "../pictures/ratios.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
+import { etcdVersion } from "./etcd_cluster.ts";
 import { Profile } from "./profile.ts";
 import { cpuMsOf } from "./systems.ts";
 import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
@@ -212,8 +213,7 @@ function reportEtcd(): void {
     const medians = figures.map(median);
     return { title, medians, ratios: medians.slice(0, 2).map((ours) => ours / medians[2]!) };
   });
-  const { stdout } = new Deno.Command(options.etcd, { args: ["--version"] }).outputSync();
-  const etcd = `etcd ${/[\d.]+/.exec(new TextDecoder().decode(stdout))}`;
+  const etcd = etcdVersion(options.etcd);
   const table = formatTable([
     ["Workload", etcd, "Default", "`--master`"],
     ...results.map(({ title, medians }) => [

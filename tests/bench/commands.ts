@@ -1,0 +1,168 @@
+// Measures a keyed machine's transfers in both modes, on the disk of TMPDIR: among ten accounts beside etcd, and among many
+// beside plain puts. It runs in a network that has only loopback, which needs root on Linux.
+//
+//   deno task bench commands [--keys 1000000] [--rounds 3] [--seconds 2] [--only hot|many] [--etcd PATH] [--write | --profile]
+//
+// `--write` puts the tables into the documents. `--profile` prints where the nodes spend their time, which slows them down.
+import { parseArgs } from "node:util";
+import { fromFileUrl } from "../../src/platform/paths.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
+import { assertEquals } from "../assert.ts";
+import { enterPrivateNetwork } from "../network/shaping.ts";
+import { until } from "../support/until.ts";
+import { EtcdBank, PaxosBank, RETRIES, type Round } from "./banks.ts";
+import { type PaxosContestant, paxosContestant } from "./contestants.ts";
+import { CLIENTS, DataSet } from "./data_set.ts";
+import { EtcdCluster, etcdVersion } from "./etcd_cluster.ts";
+import { EtcdConnection } from "./etcd_connection.ts";
+import { Profile } from "./profile.ts";
+import { cpuMsOf } from "./systems.ts";
+import { formatRatio, formatTable, median, rounded, type Table, writeTable } from "./table.ts";
+import { passHeapFlagToPrograms } from "./versions.ts";
+
+const MODES = [{ name: "Default", flags: [] }, { name: "`--master`", flags: ["--master"] }];
+const BANK = { machine: fromFileUrl(new URL("../machine/examples/bank.ts", import.meta.url)) };
+const HOT_ACCOUNTS = 10;
+const WARM_UPS = 2;
+/** The length of a balance. */
+const VALUE_BYTES = 10;
+
+function parseOptions() {
+  try {
+    const { values } = parseArgs({
+      args: Deno.args,
+      options: {
+        keys: { type: "string", default: "1000000" },
+        rounds: { type: "string", default: "3" },
+        seconds: { type: "string", default: "2" },
+        only: { type: "string" },
+        etcd: { type: "string", default: "etcd" },
+        write: { type: "boolean" },
+        profile: { type: "boolean" },
+      },
+    });
+    const number = (name: keyof typeof values, min: number, max: number) => {
+      const value = Number(values[name]);
+      if (Number.isInteger(value) && value >= min && value <= max) return value;
+      throw new Error(`--${name} takes a whole number from ${min} to ${max}`);
+    };
+    if (![undefined, "hot", "many"].includes(values.only)) throw new Error("--only takes hot or many");
+    if (values.write && values.profile) throw new Error("--write and --profile exclude each other");
+    const [keys, rounds] = [number("keys", 1000, 1_800_000), number("rounds", 1, 100)];
+    return { ...values, keys, rounds, roundMs: 1000 * number("seconds", 1, 3600) };
+  } catch (error) {
+    console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/commands.ts.`);
+    Deno.exit(2);
+  }
+}
+
+interface Workload {
+  readonly title: string;
+  readonly system: PaxosContestant | EtcdCluster;
+  run(ms: number): Promise<Round>;
+}
+
+interface Result {
+  readonly title: string;
+  readonly rate: number;
+  readonly cpuUs: number;
+}
+
+async function start(stack: AsyncDisposableStack, flags: string[], more: { machine?: string } = {}) {
+  const profiled = options.profile && { program: import.meta.resolve("./profiled_node.ts") };
+  const system = stack.use(await paxosContestant(flags, { ...more, ...profiled }));
+  await system.cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
+  return system;
+}
+
+/** A node that lags would work during the next workload's turn. */
+async function settle({ cluster }: PaxosContestant): Promise<void> {
+  for (const node of cluster.names) {
+    const read = () => cluster.client.kv.get("absent", { node });
+    await until(`node ${node} serves a read`, read, { holds: ({ outcome }) => outcome === "value" });
+  }
+}
+
+/** The workloads take turns, in an order that rotates. Returns their medians. */
+async function race(workloads: readonly Workload[]): Promise<Result[]> {
+  const all = workloads.map((workload) => ({ ...workload, rates: [] as number[], cpuUs: [] as number[] }));
+  for (let round = -WARM_UPS; round < options.rounds; round++) {
+    for (const turn of all.keys()) {
+      const { title, system, run, rates, cpuUs } = all.at((round + turn) % all.length)!;
+      const isEtcd = system instanceof EtcdCluster;
+      const pids = isEtcd ? system.children.map(({ pid }) => pid) : system.pids();
+      const profile = options.profile && !isEtcd && round === options.rounds - 1 ? new Profile() : undefined;
+      const cpuMs = await cpuMsOf(pids);
+      const { writes, ms } = await (profile?.record(pids, () => run(options.roundMs)) ?? run(options.roundMs));
+      if (profile) console.error(`${title}\n${profile}`);
+      if (!isEtcd) await settle(system);
+      if (round < 0) continue;
+      rates.push(1000 * writes / ms);
+      cpuUs.push(1000 * (await cpuMsOf(pids) - cpuMs) / writes);
+    }
+  }
+  return all.map(({ title, rates, cpuUs }) => ({ title, rate: median(rates), cpuUs: median(cpuUs) }));
+}
+
+async function hotAccounts(): Promise<Table> {
+  await using stack = new AsyncDisposableStack();
+  const etcd = stack.adopt(EtcdCluster.start(options.etcd), (cluster) => cluster.close());
+  const connection = stack.adopt(await EtcdConnection.open(await etcd.leader()), (opened) => opened.close());
+  const theirs = new EtcdBank(connection, HOT_ACCOUNTS);
+  const ours: PaxosBank[] = [];
+  for (const { flags } of MODES) ours.push(new PaxosBank(await start(stack, flags, BANK), HOT_ACCOUNTS));
+  for (const bank of [theirs, ...ours]) await bank.open();
+  const name = etcdVersion(options.etcd);
+  const results = await race([
+    ...RETRIES.map((how): Workload => ({ title: `${name}: ${how}`, system: etcd, run: (ms) => theirs.run(how, ms) })),
+    ...ours.map((bank, i): Workload => ({ title: MODES[i]!.name, system: bank.system, run: (ms) => bank.run(ms) })),
+  ]);
+  for (const bank of [theirs, ...ours]) await bank.audit();
+  const best = Math.max(...results.slice(0, RETRIES.length).map(({ rate }) => rate));
+  return [
+    ["System", "Transfers per second", "Ratio to etcd's best", "CPU µs"],
+    ...results.map(({ title, rate, cpuUs }) => [title, rounded(rate), `${formatRatio(rate / best)}×`, rounded(cpuUs)]),
+  ];
+}
+
+async function manyAccountsIn(flags: string[]): Promise<Result[]> {
+  await using stack = new AsyncDisposableStack();
+  const [plain, system] = [await start(stack, flags), await start(stack, flags, BANK)];
+  const bank = new PaxosBank(system, options.keys);
+  const alone = new DataSet(plain, options.keys, VALUE_BYTES);
+  // Puts cannot write accounts, and a second million would exceed the limit on keys.
+  const beside = new DataSet(system, Math.floor(options.keys / 10), VALUE_BYTES);
+  await Promise.all([bank.open().then(() => beside.load()), alone.load()]);
+  // Loading repeats a transaction that times out.
+  alone.failed = beside.failed = 0;
+  const results = await race([
+    { title: "transfer", system, run: (ms) => bank.run(ms) },
+    { title: "put, without a machine", system: plain, run: (ms) => alone.run("put", CLIENTS, ms) },
+    { title: "put, beside the machine", system, run: (ms) => beside.run("put", CLIENTS, ms) },
+  ]);
+  assertEquals(alone.failed + beside.failed, 0, "puts have failed");
+  await bank.audit();
+  return results;
+}
+
+async function manyAccounts(): Promise<Table> {
+  const rows = [["Mode", "Operation", "Per second", "Transfers per put", "CPU µs"]];
+  for (const { name, flags } of MODES) {
+    const results = await manyAccountsIn(flags);
+    for (const [i, { title, rate, cpuUs }] of results.entries()) {
+      rows.push([name, title, rounded(rate), i === 0 ? "" : (results[0]!.rate / rate).toFixed(2), rounded(cpuUs)]);
+    }
+  }
+  return rows;
+}
+
+function report(heading: string, table: Table): void {
+  console.log(`${formatTable(table)}\n`);
+  if (options.write) writeTable(heading, formatTable(table));
+}
+
+const options = parseOptions();
+await enterPrivateNetwork();
+if (options.profile) passHeapFlagToPrograms();
+if (options.only !== "many") report("### Ten hot accounts", await hotAccounts());
+if (options.only !== "hot") report("### A million accounts", await manyAccounts());
