@@ -9,6 +9,9 @@ import type { BestResponse, Verdict } from "./failover.ts";
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
 
+/** A query that throws on one node will throw on the others, so one that is down must not delay the refusal. */
+const THROWN_GRACE_MS = 200;
+
 /** Nodes before 0.4 refuse a long key as a malformed request. */
 const LONG_KEY = /^the datagram\S*\.key (must be a text of 0 to 200 |is invalid: .*, and 200 is the limit)/;
 const USE_SHORTER_KEY = "the key has more than 200 UTF-16 code units: use a shorter one, or upgrade all nodes";
@@ -67,7 +70,8 @@ export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcom
     ...(cause && { cause }),
     ...permanentCause(response),
   } as const;
-  return { kind: "refusal", value, isClusterWide: value.unsupported === true };
+  const grace = codeOf(response) === "refused" && { graceMs: THROWN_GRACE_MS };
+  return { kind: "refusal", value, isClusterWide: value.unsupported === true, ...grace };
 }
 
 export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {

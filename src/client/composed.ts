@@ -12,7 +12,7 @@ import {
 } from "./options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "./outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
-import { ALL_VALUES, keyError } from "../state/limits.ts";
+import { ALL_VALUES, keyError, queryTooLong } from "../state/limits.ts";
 
 const CLOSED = "the client is closed";
 
@@ -144,7 +144,10 @@ export abstract class ComposedCalls extends DeprecatedCalls {
         return outcome.outcome === "chosen" ? { ...outcome, answer: JSON.parse(outcome.result ?? "null") } : outcome;
       },
       ask: async (name: string, ...argument: readonly unknown[]) => {
-        const outcome = await this.get({ ...options, key: JSON.stringify([name, ...argument]) });
+        const key = JSON.stringify([name, ...argument]);
+        const reason = queryTooLong(key);
+        if (reason !== null) return { outcome: "refused", reason, cause: "refused" };
+        const outcome = await this.get({ ...options, key });
         return outcome.outcome === "value" ? { ...outcome, answer: JSON.parse(outcome.value ?? "null") } : outcome;
       },
     } as MachineClient<Machine>;

@@ -1,5 +1,5 @@
 import type { Connection } from "../net/connection.ts";
-import { isRead } from "./transmitter.ts";
+import { mayBeDuplicate } from "./transmitter.ts";
 import type { Pending } from "./link.ts";
 
 /** A line that has not grown for this long has stalled. It is also the time that TCP gets to reach its speed. */
@@ -41,10 +41,10 @@ export class Downloads {
     this.#active.delete(connection);
   }
 
-  /** Returns whether the answer to a read may be on its way, and has begun by this time. */
-  isArriving({ request, connection }: Pending, byMs = Infinity): boolean {
-    const download = connection === null ? undefined : this.#active.get(connection);
-    return download !== undefined && isRead(request) && download.beganMs <= byMs &&
+  /** Returns whether the answer to a read or a decided update may be on its way, and has begun by this time. */
+  isArriving(pending: Pending, byMs = Infinity): boolean {
+    const download = pending.connection === null ? undefined : this.#active.get(pending.connection);
+    return download !== undefined && !mayBeDuplicate(pending) && download.beganMs <= byMs &&
       performance.now() < download.untilMs;
   }
 

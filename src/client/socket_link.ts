@@ -5,11 +5,12 @@ import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../se
 import { fingerprintIn, PLAIN, type Protection } from "../security/message_security.ts";
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
+import { TCP_ID_SUFFIX } from "../wire/large_answers.ts";
 import { noTcp } from "./blocked_tcp.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Link, Pending } from "./link.ts";
-import { type SocketOptions, TCP_ID_SUFFIX, Transmitter } from "./transmitter.ts";
+import { type SocketOptions, Transmitter } from "./transmitter.ts";
 
 /** How long an authentication failure is reported as the reason for a node's silence. */
 const AUTH_FAILURE_MS = 3000;
@@ -131,9 +132,7 @@ export class SocketLink implements Link {
     if (sender !== null) this.#transmitter.negotiation?.heard(sender, protection);
     for (const response of decoded.responses) {
       if (sender !== null && this.#transmitter.negotiation?.refused(sender, response.requestId)) this.#resendTo(sender);
-      const pending = this.exchange.pending.get(
-        isConnected ? response.requestId.replace(TCP_ID_SUFFIX, "") : response.requestId,
-      );
+      const pending = this.exchange.pending.get(response.requestId.replace(TCP_ID_SUFFIX, ""));
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#authFailures.delete(pending.node);
       if (!this.exchange.accepts(pending, response)) {
@@ -142,13 +141,18 @@ export class SocketLink implements Link {
         if (isConnected && response.result !== "status") pending.resume?.();
         continue;
       }
-      if (response.result === "refused" && (response.cause ?? legacyCauseOf(response)) === "use_tcp") {
+      const cause = "cause" in response ? response.cause : response.result === "refused" && legacyCauseOf(response);
+      if (cause === "use_tcp") {
         if (this.exchange.downloads.isAnsweredElsewhere(pending)) continue;
         const reason = `the answer of node ${pending.node} is too large for UDP, and ${noTcp([from])}`;
-        this.#transmitter.switchToTcp(pending, () => pending.finish({ ...response, reason, cause: "use_tcp" }));
+        const why = "text" in response ? { text: `${response.text}: ${reason}` } : { reason, cause };
+        this.#transmitter.switchToTcp(pending, () => pending.finish({ ...response, ...why }));
         continue;
       }
-      this.#transmitter.answered(pending.node, bytes, from, isConnected);
+      // Sending later updates both ways at once would fetch their results twice.
+      if (response.result !== "proposed" || !pending.onNoTcp) {
+        this.#transmitter.answered(pending.node, bytes, from, isConnected);
+      }
       pending.finish(response);
     }
   }

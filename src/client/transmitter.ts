@@ -9,17 +9,13 @@ import { isNamed } from "../platform/errors.ts";
 import type { MessageSecurity } from "../security/message_security.ts";
 import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
+import { TCP_ID_SUFFIX } from "../wire/large_answers.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
 import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
 const MAX_UNANSWERED = 2;
-/**
- * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
- * datagram that cannot get through, so the TCP copy needs its own ID.
- */
-export const TCP_ID_SUFFIX = "~";
 /** Other requests keep their ID to avoid being queued twice. Every nth retry repeats them over TCP to fetch the result. */
 const TCP_RESEND_EVERY = 5;
 /** Every nth retry of a request that is stuck on its connection goes by datagram, even if IP must fragment it. */
@@ -40,8 +36,13 @@ export interface SocketOptions extends ExchangeOptions {
   readonly security: MessageSecurity | null;
 }
 
-export function isRead({ operation }: ClientRequest): boolean {
+function isRead({ operation }: ClientRequest): boolean {
   return ["get", "list", "leases", "status", "watch", "changes"].includes(operation);
+}
+
+/** Whether the node may have dropped the TCP copy as a duplicate. Once an update is decided, each copy is answered. */
+export function mayBeDuplicate({ request, onNoTcp }: Pending): boolean {
+  return !isRead(request) && onNoTcp === undefined;
 }
 
 function asDatagram(request: ClientRequest): ClientRequest {
@@ -58,7 +59,7 @@ export function isInFlightOverTcp({ isConnecting = false, isPosted = false, conn
 /** A node builds a large response for each datagram too, only to refuse it. A long page is probably large. */
 function skipsDatagram(pending: Pending, prefersTcp: boolean): boolean {
   const { request, onNoTcp, sent } = pending;
-  if (!isRead(request) || isLongPoll(request)) return false;
+  if (isLongPoll(request)) return false;
   if (onNoTcp) return isInFlightOverTcp(pending);
   return prefersTcp && sent === 1 && "limit" in request && (request.limit ?? 0) >= LONG_PAGE;
 }
@@ -106,7 +107,7 @@ export class Transmitter {
 
   /** Repeats a request whose response does not fit into a datagram. Calls `fallback` if no connection can be established. */
   switchToTcp(pending: Pending, fallback: () => void): void {
-    if (!isRead(pending.request)) pending.connection = null;
+    if (mayBeDuplicate(pending)) pending.connection = null;
     pending.onNoTcp = fallback;
     this.connections.clearReconnectDelay(pending.node);
     if (!isInFlightOverTcp(pending)) this.#sendOverTcp(pending.node, [pending], () => {});
@@ -146,7 +147,7 @@ export class Transmitter {
         else if (question !== null) this.#send(addresses, this.negotiation!.ask(node), batch);
       }
       for (const pending of large.length === 0 ? batch : []) {
-        if (pending.sent % TCP_RESEND_EVERY === 0 && !isRead(pending.request)) pending.connection = null;
+        if (pending.sent % TCP_RESEND_EVERY === 0 && mayBeDuplicate(pending)) pending.connection = null;
       }
       const overTcp = batch.filter((pending) =>
         (large.length > 0 || prefersTcp ||

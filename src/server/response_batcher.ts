@@ -72,7 +72,7 @@ export class ResponseBatcher {
   #resendSmaller(to: ClientAddress, datagram: string): void {
     const { cluster, responses } = JSON.parse(datagram) as { cluster: string; responses: ClientResponse[] };
     const isSingle = responses.length === 1;
-    const shorter = isSingle ? responses.flatMap((response) => shortAnswer(response) ?? []) : responses;
+    const shorter = isSingle ? responses.map(shortAnswer) : responses;
     for (const text of encodeResponses(shorter, cluster, 0)) {
       this.transport.toClient(to, encodeText(text), isSingle ? undefined : () => this.#resendSmaller(to, text));
     }

@@ -138,7 +138,8 @@ export class Writes {
   /** Builds the response for an update's result. */
   protected outcomeOf({ update, applied, expired, result, instanceNumber, revision }: UpdateResult): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
-    const text = fitToDatagram(result ?? null);
+    // A keyed machine limits its results itself, and keeps them whole for a retry over TCP.
+    const text = applied && this.node.state.runner.program !== null ? result ?? null : fitToDatagram(result ?? null);
     if (revision !== undefined) {
       const isReplaced = (key = ""): boolean => {
         const row = this.node.state.store?.rows.get(key);

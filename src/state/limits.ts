@@ -173,6 +173,16 @@ export const MAX_KEY_UNITS = 1024;
 /** The same without a quota. Nodes before 0.4 drop entries with longer keys. */
 export const MAX_SHORT_KEY_UNITS = 200;
 
+/** Maximum length of the key of a `get`. It is higher, because a query encodes its name and argument there. */
+export const MAX_QUERY_UNITS = 4000;
+
+/** Explains why no node accepts a `get` of this key; `null` if they do. */
+export function queryTooLong(key: string): string | null {
+  if (key.length <= MAX_QUERY_UNITS) return null;
+  return `the query takes ${key.length} characters as JSON, and ${MAX_QUERY_UNITS} is the limit: ` +
+    "split its argument, or use a command";
+}
+
 /** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */
 export const ALL_VALUES = "*";
 

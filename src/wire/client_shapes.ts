@@ -1,7 +1,7 @@
 // Schemas of client requests and responses. Unknown keys are rejected in requests, to expose typos, and ignored in
 // responses, for forward compatibility.
 import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
-import { MAX_KEY_UNITS } from "../state/limits.ts";
+import { MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../state/limits.ts";
 import {
   anything,
   flag,
@@ -40,8 +40,7 @@ const plainOrTransaction: Shape = (json) =>
 export const clientRequest: Shape = variant("operation", {
   open: request({}, { renews: flag }),
   propose: request({ update: plainOrTransaction, timeoutMs }),
-  // The key limit is higher here, because a state machine query encodes its argument in the key.
-  get: request({ local: flag, timeoutMs }, { key: text(4000) }),
+  get: request({ local: flag, timeoutMs }, { key: text(MAX_QUERY_UNITS) }),
   list: request({ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, {
     keysOnly: flag,
     limit: whole(1),

@@ -5,10 +5,21 @@ import { truncatedV1Status } from "./protocol_v1.ts";
 /** Asks the client to retry over TCP. Clients of 0.2 match this exact text. */
 export const ASK_OVER_TCP = "the answer is too large for a datagram: ask over TCP";
 
-/** Returns a substitute that fits in a datagram; `null` if any substitute would misreport the outcome. */
-export function shortAnswer(response: ClientResponse): ClientResponse | null {
-  const { requestId, node } = response;
-  // A refusal would say that the update was not chosen.
-  if (response.result === "proposed") return null;
+/**
+ * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
+ * datagram that cannot get through, so the TCP copy needs its own ID.
+ */
+export const TCP_ID_SUFFIX = "~";
+
+/** Returns a substitute that fits in a datagram. */
+export function shortAnswer(response: ClientResponse): ClientResponse {
+  const { requestId, node, clusterId } = response;
+  if (response.result === "proposed") {
+    // A refusal would say that the update was not chosen. Clients up to 0.4 would give up at "unknown", so the ID is
+    // one that they ignore in a datagram. Their retries then move to TCP.
+    const text = `node ${node} reports "${response.outcome}", but its result is missing`;
+    const unknown = { result: "proposed", outcome: "unknown", instanceNumber: null, text, cause: "use_tcp" } as const;
+    return { ...unknown, requestId: requestId + TCP_ID_SUFFIX, node, ...(clusterId && { clusterId }) };
+  }
   return truncatedV1Status(response) ?? { result: "refused", reason: ASK_OVER_TCP, cause: "use_tcp", requestId, node };
 }

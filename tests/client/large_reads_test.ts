@@ -15,3 +15,13 @@ Deno.test("a read that a node puts off is repeated soon, although the other node
   assertEquals((await network.run(client.get({ timeoutMs: 10_000 }))).outcome, "value");
   assert(network.nowMs < 1000, `${network.nowMs} ms`);
 });
+
+Deno.test("a query that throws is refused soon, although a node is down", async () => {
+  using network = new VirtualNetwork({
+    A: () => ({ result: "refused", cause: "refused", reason: "no" }),
+    B: () => null,
+  });
+  using client = await network.client();
+  assertEquals((await network.run(client.get())).outcome, "refused");
+  assert(network.nowMs < 1000, `${network.nowMs} ms`);
+});

@@ -1,8 +1,9 @@
 // A client behind a link of 5 Mbit/s, with real servers in virtual time.
 import { copyStore } from "../../src/backup/store_copy.ts";
+import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { platform } from "../../src/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { Site } from "../operator/site.ts";
+import { Site, type SiteOptions } from "../operator/site.ts";
 import { longTest } from "../permissions.ts";
 
 const LARGE = "x".repeat(1_000_000);
@@ -69,10 +70,14 @@ class SlowLink {
   }
 }
 
-function scenario(name: string, run: (site: Site, link: SlowLink) => Promise<void>): void {
+function scenario(
+  name: string,
+  run: (site: Site, link: SlowLink) => Promise<void>,
+  options: Partial<SiteOptions> = {},
+): void {
   for (const master of [false, true]) {
     longTest(`${name}, ${master ? "with" : "without"} a master`, async () => {
-      using site = new Site({ seed: 1, master });
+      using site = new Site({ seed: 1, master, ...options });
       const link = new SlowLink(site);
       await site.run(async () => {
         await site.bootstrap();
@@ -222,3 +227,26 @@ scenario("a large read names blocked TCP, even if it was already connecting", as
   const found = await client.get({ node: "A", local: true, timeoutMs: 2000 });
   assertStringIncludes(JSON.stringify(found), "accepts no TCP connection");
 });
+
+const RESULT = "x".repeat(99_998);
+const Verbose = defineMachine({
+  name: "verbose",
+  collections: { none: collection() },
+  commands: { run: () => RESULT },
+});
+
+scenario("long results cross the link about once, and are unknown if TCP is blocked", async (site, link) => {
+  using client = await site.client();
+  const run = () => client.machine<typeof Verbose>().do("run");
+  for (const [count, bytesPerMs] of [[1, BYTES_PER_MS], [16, 10 * BYTES_PER_MS]] as const) {
+    Object.assign(link, { bytes: 0, bytesPerMs });
+    const results = await Promise.all(Array.from({ length: count }, run));
+    await site.sleep(5000);
+    assert(results.every((done) => done.outcome === "chosen" && done.answer === RESULT));
+    assert(link.bytes < 1.5 * count * RESULT.length, `${link.bytes} bytes`);
+  }
+  link.isBlocked = true;
+  using blocked = await site.client();
+  const lost = await blocked.propose("run");
+  assert(lost.outcome === "unknown" && /"chosen".*accepts no TCP connection/.test(lost.reason), JSON.stringify(lost));
+}, { createMachine: () => new Verbose() });

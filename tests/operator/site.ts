@@ -7,6 +7,7 @@ import type { NodeAddress } from "../../src/net/addresses.ts";
 import type { Settings } from "../../src/node/ports.ts";
 import type { NodeEvent } from "../../src/server/log.ts";
 import { Server } from "../../src/server/server.ts";
+import type { StateMachine } from "../../src/state/state_machine.ts";
 import { Network } from "../support/network.ts";
 import { type Process, Scheduler } from "../support/scheduler.ts";
 import { installSecret } from "./secret.ts";
@@ -29,6 +30,7 @@ export class Violation extends Error {
 export interface SiteOptions {
   readonly seed: number;
   readonly master?: boolean;
+  readonly createMachine?: (() => StateMachine) | undefined;
   readonly size?: number;
   /** Whether nodes and clients encrypt with a shared secret. */
   readonly secret?: boolean | undefined;
@@ -136,7 +138,10 @@ export class Site implements Disposable {
         ),
         stateDir: STATE_DIR,
         insecure: secretFile === undefined,
-        composition: { nodeClass: this.master ? MasterNode : FollowingNode },
+        composition: {
+          ...(this.options.createMachine && { createMachine: this.options.createMachine }),
+          nodeClass: this.master ? MasterNode : FollowingNode,
+        },
         machine: { files: volume, os: "linux" },
         log: { showsMessages: false, sent() {}, received() {}, event },
       }));
