@@ -14,6 +14,7 @@ import {
 } from "../http/store.ts";
 import { steps as stepsShape } from "../wire/store_shapes.ts";
 import type { Access } from "../http/access/access.ts";
+import { MACHINE_PREFIX } from "../state/keyed/program.ts";
 import type { Step } from "../state/store/steps.ts";
 
 const DEFAULT_WAIT_MS = 5 * 60_000;
@@ -98,6 +99,10 @@ export async function commit(access: Access, steps: readonly KvStep[]): Promise<
 
 export function failureOf(failure: ReadFailure | Exclude<KvWriteOutcome, { outcome: "chosen" }>): RequestError {
   if (failure.outcome === "unknown") return new RequestError(`the outcome is unknown: ${failure.reason}`, 500);
+  // No retry can write a machine's key. Clients repeat a 500, and expect the JSON of a transaction with a 409.
+  if (failure.cause === "refused" && failure.reason.includes(MACHINE_PREFIX)) {
+    return new RequestError(failure.reason, 403);
+  }
   const status = failure.cause === "too_large" ? 413 : failure.cause === "no_room" ? 507 : 500;
   return new RequestError(failure.reason, failure.unsupported ? 501 : status);
 }

@@ -15,7 +15,7 @@ type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 
 /** What a route may read of the node. */
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
-  readonly state: View<Node["state"], "clusterId" | "version" | "rules" | "members" | "machine" | "store">;
+  readonly state: View<Node["state"], "clusterId" | "version" | "rules" | "members" | "machine" | "runner" | "store">;
   readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
   readonly heartbeats: View<Node["heartbeats"], "of">;

@@ -24,7 +24,7 @@ export class RequestCounts {
     const key = `${kind === undefined ? "other" : method} ${status}`;
     this.answers.set(key, (this.answers.get(key) ?? 0) + 1);
     const isLongPoll = searchParams.has("after") || searchParams.has("index");
-    if (kind !== undefined && /^\/(value|txn|leases|v1\/)/.test(pathname) && !isLongPoll) {
+    if (kind !== undefined && /^\/(value|txn|leases|commands|queries|v1\/)/.test(pathname) && !isLongPoll) {
       this.durations[kind].add(tookMs);
     }
   }

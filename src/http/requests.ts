@@ -64,12 +64,12 @@ async function readStream({ body }: Request, maxBytes: number): Promise<Uint8Arr
   return await new Blob(chunks).bytes();
 }
 
-export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.parse>[1]): unknown {
+export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.parse>[1], source = "the body"): unknown {
   try {
     return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body), reviver);
   } catch (error) {
     if (error instanceof RequestError) throw error;
-    throw new RequestError(`the body is not valid JSON: ${(error as Error).message}`);
+    throw new RequestError(`${source} is not valid JSON: ${(error as Error).message}`);
   }
 }
 

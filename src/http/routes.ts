@@ -3,6 +3,7 @@ import type { Access } from "./access/access.ts";
 import { changesRoute } from "./changes_route.ts";
 import { historyRoute } from "./history_route.ts";
 import { jobsRoute } from "./jobs_route.ts";
+import { commandRoute, queryRoute } from "./machine_routes.ts";
 import type { Monitoring } from "./monitoring.ts";
 import { relayRoute } from "./relay_route.ts";
 import type { RequestTarget } from "./request_target.ts";
@@ -71,6 +72,8 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/txn", { answer: transactionRoute }],
   ["/leases", { answer: leaseRoute }],
   ["/leases/", { answer: leaseRoute }],
+  ["/commands/", { answer: commandRoute }],
+  ["/queries/", { isReadOnly: true, answer: queryRoute }],
   ["/jobs", { isReadOnly: true, answer: jobsRoute }],
   ["/ui", page],
   ["/ui/", page],
@@ -91,5 +94,6 @@ export function routeOf(pathname: string): RouteEntry | undefined {
 /** Lists the paths for an error message. */
 export function pathsFor(onlyProbes: boolean): string {
   return [...ROUTES].filter(([, { audience }]) => !onlyProbes || audience === "probe")
-    .map(([path]) => path === "/values/" ? "/values/NAME" : path).filter((path) => !path.endsWith("/")).join(", ");
+    .map(([path]) => path.replace(/^\/(values|commands|queries)\/$/, "$&NAME"))
+    .filter((path) => !path.endsWith("/")).join(", ");
 }

@@ -135,8 +135,8 @@ async function readLeases(access: Access, lease: string | null, query: URLSearch
 
 const NO_LEASE = "there is no such lease: it has expired or was revoked";
 
-function refuseConditions(headers: Headers): void {
+export function refuseConditions(headers: Headers, advice = "use a check step in /txn"): void {
   if (headers.has("if-match") || headers.has("if-none-match")) {
-    throw new RequestError("If-Match and If-None-Match apply to one key: use a check step in /txn");
+    throw new RequestError(`If-Match and If-None-Match apply to one key: ${advice}`);
   }
 }

@@ -1,6 +1,7 @@
 import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
 import { encodeValue, textOf } from "../client/kv/encoding.ts";
 import { writeTimeoutMs } from "../client/large_writes.ts";
+import { isQuery } from "../state/keyed/program.ts";
 import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/store/steps.ts";
 import { leaseId } from "../wire/store_shapes.ts";
@@ -161,8 +162,9 @@ export class ValueService {
   }
 
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
-    const { reads } = this.options;
-    const asText = format === "text" ? await reads.text(key, isLocal) : null;
+    const { reads, node } = this.options;
+    const wouldRunQuery = isQuery(key) && node.state.runner.program !== null;
+    const asText = format === "text" && !wouldRunQuery ? await reads.text(key, isLocal) : null;
     // The state machine refuses to read a binary value as text. Its instance still serves for conditions.
     if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
     const found = await reads.entry(key, isLocal);

@@ -24,8 +24,7 @@ export function writeKey(
   ifRevision?: number,
 ): Promise<ProposeOutcome> {
   if (store === null) {
-    const step: Step = value === null ? { op: "delete", key } : { op: "set", key, value };
-    return access.write([step], ({ client }) => client.propose(value, { key, timeoutMs, ...condition }));
+    return access.propose({ key, value }, ({ client }) => client.propose(value, { key, timeoutMs, ...condition }));
   }
   const { ttlMs, ...fields } = { ...store, ...(ifRevision !== undefined && { ifRevision }) };
   if (value === null) return writeSteps(access, [{ ...fields, op: "delete", key }], timeoutMs);

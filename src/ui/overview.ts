@@ -68,10 +68,9 @@ function quotaCard({ usage, machine }: Status): Child {
     h("strong", {}, `${(100 * share).toFixed(1)}%`),
     note(`${formatBytes(usage.bytes)} of ${formatBytes(usage.max_bytes)}`),
     h("meter", { value: share, low: 0.8, high: 0.9, optimum: 0, "aria-label": "Use of the quota" }),
-    note(
-      machine
-        ? `State machine: ${machine.name}`
-        : `Keys: ${usage.keys.toLocaleString("en")} · Leases: ${usage.leases.toLocaleString("en")}`,
-    ),
+    machine && note(`State machine: ${machine.name}`),
+    machine && usage.keys === 0
+      ? null
+      : note(`Keys: ${usage.keys.toLocaleString("en")} · Leases: ${usage.leases.toLocaleString("en")}`),
   );
 }

@@ -16,7 +16,7 @@ function setUp() {
   const [counts, admission, clients] = [new RequestCounts(), new Admission(), new AbortController()];
   const node = {
     ...{ name: "A", health: { isInTouch: true }, leaseStatus: () => ({ master: null }) },
-    state: { members: { names: ["A"], find() {} } },
+    state: { members: { names: ["A"], find() {} }, machine: {}, runner: { program: null } },
     heartbeats: { of: () => null },
     answer: null as object | null,
     holds: [] as number[],

@@ -69,6 +69,9 @@ export const CASES: Record<string, Case[]> = {
     "read all",
     "GET /history?key=",
   ]],
+  // Without a machine, these answer 501. See machine_test.ts.
+  "/commands/": [["token", "POST /commands/add"]],
+  "/queries/": [["token", "GET /queries/size"]],
   "/jobs": [["read all", "GET /jobs"], ...reads("GET /jobs?prefix=KEY")],
   "/rpc": [
     ["token", ...rpc("open")],

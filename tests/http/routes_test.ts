@@ -78,7 +78,8 @@ async function tryAll(http: HttpCluster, token: string, has: Need[], refusals: n
       .replaceAll("$NEW", crypto.randomUUID().slice(-12));
     const [method, path, body] = request.split(" ");
     const [status, text] = await send(base + path, method!, token, body);
-    const isRight = (has.includes(need) ? [200, 404, 409, 410, 412] : refusals).includes(status);
+    const served = /^\/(commands|queries)\//.test(path!) ? [501] : [200, 404, 409, 410, 412];
+    const isRight = (has.includes(need) ? served : refusals).includes(status);
     const leaks = [VALUE, btoa(VALUE), "classified"].some((word) => text.includes(word) && !request.includes(word));
     hasSeenValue ||= leaks;
     if (!isRight || (leaks && !has.includes("read all"))) problems.push(`${token}: ${request}: ${status} ${text}`);

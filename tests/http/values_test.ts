@@ -83,7 +83,10 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
   ];
   for (const [result, status, retryAfter] of cases) {
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
-    const service = new ValueService({ client, name: "A", stopping: new AbortController().signal } as StoreOptions);
+    const node = { state: { machine: {}, runner: { program: null } } };
+    const service = new ValueService(
+      { client, node, name: "A", stopping: new AbortController().signal } as StoreOptions,
+    );
     const url = new URL("http://localhost/value");
     const response = await service.answer(
       new Request(url, { method: "PUT", body: "x" }),

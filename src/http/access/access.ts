@@ -1,4 +1,6 @@
 import type { Token } from "../../security/token.ts";
+import { isCommand, isQuery } from "../../state/keyed/program.ts";
+import type { Command } from "../../state/state_machine.ts";
 import type { KeyLease, KeyLeaseDetails, Step } from "../../state/store/steps.ts";
 import { isCustomized } from "../../state/values.ts";
 import { MAX_NOTE_UNITS } from "../../wire/store_shapes.ts";
@@ -8,6 +10,7 @@ import { RequestError } from "../requests.ts";
 import { TRY_AGAIN } from "../responses.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
+import { keysOfCalls, takesCalls } from "./calls.ts";
 import { type Gate, unauthorized } from "./gate.ts";
 import { noteWithOwner } from "../../security/lease_owner.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
@@ -112,6 +115,20 @@ export class Access {
     return store;
   }
 
+  /** Like `read`, for the protocol's `get`, whose key may be a query. */
+  get(key: string): StoreOptions {
+    const keys = isQuery(key) && takesCalls(this.cluster().node) ? keysOfCalls("queries", key) : [key];
+    return this.read(...keys.map((key) => ({ key })));
+  }
+
+  /** Like `write`, for an update without steps, which may be a command. */
+  propose<T extends Written>({ key = "", value }: Command, send: (store: StoreOptions) => Promise<T>): Promise<T> {
+    if (value === null) return this.write([{ op: "delete", key }], send);
+    const isCall = isCommand({ key }) && takesCalls(this.cluster().node);
+    const steps = (isCall ? keysOfCalls("commands", value) : [key]).map((key): Step => ({ op: "set", key, value }));
+    return this.write(steps, send, isCall ? (step) => ({ ...audited(step), op: "command" }) : audited);
+  }
+
   /** Refuses a write early, before its body is read. */
   expectWrite(...targets: readonly Target[]): void {
     this.cluster();
@@ -128,6 +145,7 @@ export class Access {
   async write<T extends Written>(
     steps: readonly Step[],
     send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
+    describe: (step: Step) => AuditedStep = audited,
   ): Promise<T> {
     this.#requireKeys(steps);
     let missing: LeaseStep | null = null;
@@ -145,7 +163,7 @@ export class Access {
     );
     this.#isWriting = true;
     const written = await send(this.#gate.store, checked);
-    if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(audited), written.revision, written.update);
+    if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(describe), written.revision, written.update);
     return missing && written.reason
       ? { ...written, reason: written.reason.replace(STAND_IN, missing.lease) }
       : written;
@@ -176,7 +194,7 @@ export class Access {
     return this.#refuse(new RequestError(`Permission denied: ${who} may not ${what}; ${why}`, 403), [step]);
   }
 
-  /** A custom state machine may read or change anything, whichever key a request names. */
+  /** A custom state machine without collections may read or change anything, whichever key a request names. */
   get #isOpaque(): boolean {
     return isCustomized(this.#gate.store.node.state.machine);
   }

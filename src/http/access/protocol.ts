@@ -1,6 +1,7 @@
 // Applies a caller's rights to the requests and responses of the client protocol.
 import type { ClientRequest, ClientResponse, LeasesRequest, ProposeRequest } from "../../protocol/requests.ts";
 import type { SessionTag } from "../../state/entry.ts";
+import { isQuery, MACHINE_PREFIX } from "../../state/keyed/program.ts";
 import type { Step } from "../../state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";
@@ -21,8 +22,13 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
       return await send(access.cluster(), request);
     case "propose":
       return await propose(access, request, send);
-    case "get":
-      return await send(access.read({ key: request.key ?? "" }), request);
+    case "get": {
+      const { key = "" } = request;
+      const response = await send(access.get(key), request);
+      // A lagging node may still run a single-object version, which takes any key for the name of a query.
+      const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
+      return isComputed && !isQuery(key) && !access.may("read", EVERY_KEY) ? null : response;
+    }
     case "list":
     case "watch":
     case "changes":
@@ -43,14 +49,13 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
 }
 
 async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
-  const { steps: given, quota, session: tag, ...command } = request.update;
+  const { steps: given, quota, restores, session: tag, ...command } = request.update;
   const { name } = access.authenticate();
   if (quota !== undefined) access.forbid("set the quota", NEEDS_SECRET, { op: "quota" });
-  const { key = "", value } = command;
-  const plain: Step = value === null ? { op: "delete", key } : { op: "set", key, value };
   const session = await sessionOf(name, tag);
-  const { response, reason } = await access.write(given ?? [plain], async (store, steps) => {
-    const update = given ? { value: null, steps, session } : { ...command, session };
+  if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
+  const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
+    const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
     const response = await send(store, { ...request, update });
     const logged = { response, update: `${session[1]}/${session[2]}` };
     if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
@@ -60,7 +65,9 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
       ? "redirected"
       : "unknown";
     return { ...logged, outcome, reason: null } as const;
-  });
+  };
+  const { response, reason } =
+    await (given ? access.write(given, forward) : access.propose(command, (store) => forward(store)));
   return response?.result === "proposed" ? { ...response, text: reason } : response;
 }
 
