@@ -139,7 +139,7 @@ export function nodeTimeoutMs(clientTimeoutMs: number): number {
 }
 
 /** Returns the address to bind: loopback if all nodes are on this host, otherwise the wildcard address. */
-export function localAddress(addresses: readonly Deno.NetAddr[]): string {
+export function localAddress(addresses: readonly { readonly hostname: string }[]): string {
   const ips = addresses.map(({ hostname }) => hostname);
   const local = ips.every(isLoopback);
   if (ips.some(isIpv6)) return local ? "::1" : "::";

@@ -7,6 +7,8 @@ import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
  */
 export interface LocalNode {
   readonly name: string;
+  /** The IP address of its socket. With it, the client needs no DNS, socket or permission until it asks another node. */
+  readonly hostname?: string;
   /** Returns whether the node has recently heard from a quorum. */
   isInTouch(): boolean;
   /** Returns the function that sends a valid request. Like a datagram, it may stay unanswered. */

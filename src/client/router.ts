@@ -1,6 +1,6 @@
 import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
 import { resolveAddress } from "../net/addresses.ts";
-import { openSocket } from "../net/datagram_socket.ts";
+import { lazySocket, openSocket } from "../net/datagram_socket.ts";
 import { MessageSecurity } from "../security/message_security.ts";
 import { randomClientName } from "../security/secret.ts";
 import { SecretFile } from "../security/secret_file.ts";
@@ -53,20 +53,22 @@ export class Router {
   }
 
   static async #atNodes(options: FormerOptions): Promise<Router> {
-    const { cluster = ANY_CLUSTER, nodes, secretFile } = options;
+    const { cluster = ANY_CLUSTER, nodes, secretFile, localNode } = options;
     const list = new NodeList(nodes);
-    const { book, names } = list;
+    if (localNode) list.preferred = localNode.name;
+    const { book } = list;
+    const hostname = localNode?.hostname;
+    const names = hostname ? [] : list.names;
     for (const name of names) book.addressesOf(name);
     await book.settled();
     const addresses = names.flatMap((name) => book.addressesOf(name).slice(0, 1));
-    const [first] = Object.values(nodes);
     // An unresolvable host is treated as a node that is down. If none resolves, throw the lookup error.
-    if (addresses.length === 0 && first !== undefined) await resolveAddress(first);
+    if (addresses.length === 0 && names.length > 0) await resolveAddress(nodes[names[0]!]!);
     const security = secretFile === undefined
       ? null
       : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
-    book.from = localAddress(addresses);
-    const socket = openSocket({ hostname: book.from, port: 0 });
+    book.from = localAddress(hostname ? [{ hostname }] : addresses);
+    const socket = (hostname ? lazySocket : openSocket)({ hostname: book.from, port: 0 });
     return new Router(
       list,
       options,

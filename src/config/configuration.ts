@@ -52,6 +52,8 @@ export interface LoadOptions {
   readonly env?: Environment;
   /** Whether an application's configuration will do. */
   readonly allowsUrls?: boolean;
+  /** Whether a single node will do, which may have port 0. */
+  readonly allowsOneNode?: boolean;
   readonly readFile?: (path: string) => Uint8Array;
 }
 
@@ -87,7 +89,7 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
       { cause: error },
     );
   }
-  return parseConfiguration(decodeText(bytes, path), path, options.allowsUrls);
+  return parseConfiguration(decodeText(bytes, path), path, options);
 }
 
 /** Reads the addresses again from the same file. Returns none if the file now describes another cluster. */
@@ -97,11 +99,11 @@ export function currentNodes({ source, cluster }: ClusterConfiguration): Record<
 }
 
 /** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
-export function parseConfiguration(text: string, source: string, allowsUrls = false): ClusterConfiguration {
+export function parseConfiguration(text: string, source: string, options: LoadOptions = {}): ClusterConfiguration {
   const document = parseJson(text, source);
   if ("urls" in fieldsOf(document, "", document.value)) {
     const http = parseHttpAccess(document);
-    if (allowsUrls) return applicationConfiguration(source, http);
+    if (options.allowsUrls) return applicationConfiguration(source, http);
     throw new ConfigurationError(
       `${source} has "urls", so it is for applications. This needs the cluster's own configuration, with its "nodes" and ` +
         "secret: name that with --config.",
@@ -125,7 +127,7 @@ export function parseConfiguration(text: string, source: string, allowsUrls = fa
     source,
     cluster: parseCluster(document, cluster),
     join: typeof joins === "boolean" ? joins : refuse(document, "join", joins, "use true or false"),
-    nodes: parseNodes(document, nodes),
+    nodes: parseNodes(document, nodes, options.allowsOneNode ? 1 : 2),
     ...(stateDir === undefined ? {} : { stateDir: parsePath(document, "stateDir", stateDir) }),
     ...(secretFile === undefined ? {} : { secretFile: parsePath(document, "secretFile", secretFile) }),
     ...(node === undefined ? {} : { node: parsePath(document, "node", node) }),
@@ -189,14 +191,14 @@ function parseCluster(document: JsonDocument, value: unknown): string {
 const NAME = /^[A-Za-z0-9_][A-Za-z0-9_.-]{0,63}$/;
 const NAME_RULE = 'use 1 to 64 letters, digits, "_", "." or "-", not starting with "." or "-"';
 
-function parseNodes(document: JsonDocument, value: unknown): Map<string, NodeAddress> {
+function parseNodes(document: JsonDocument, value: unknown, min: number): Map<string, NodeAddress> {
   const entries = Object.entries(fieldsOf(document, "nodes", value));
   for (const [name] of entries) {
     const key = `nodes.${name}`;
     if (document.repeated.has(key)) refuse(document, key, name, "the file names this node twice, keep one of them");
   }
-  if (entries.length < 2 || entries.length > 31) {
-    refuse(document, "nodes", value, `it names ${entries.length} nodes, a cluster has 2 to 31`);
+  if (entries.length < min || entries.length > 31) {
+    refuse(document, "nodes", value, `it names ${entries.length} nodes, a cluster has ${min} to 31`);
   }
   const nodes = new Map<string, NodeAddress>();
   for (const [name, node] of entries) {
@@ -209,7 +211,10 @@ function parseNodes(document: JsonDocument, value: unknown): Map<string, NodeAdd
     }
     const fields = fieldsOf(document, key, node, ["host", "port"]);
     const host = parseHost(document, `${key}.host`, fields.host);
-    const port = parseInteger(document, `${key}.port`, fields.port, 1, 65_535);
+    if (min === 1 && entries.length > 1 && fields.port === 0) {
+      refuse(document, `${key}.port`, 0, "the other nodes could not find this one, give each node a fixed port");
+    }
+    const port = parseInteger(document, `${key}.port`, fields.port, entries.length === 1 ? 0 : 1, 65_535);
     for (const [other, address] of nodes) {
       if (other.toLowerCase() === name.toLowerCase()) {
         refuseName(`a file system that ignores case would take it for ${other}, use another name`);

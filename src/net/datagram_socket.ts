@@ -51,6 +51,22 @@ export function openSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): Da
   }
 }
 
+/** Returns a socket that is opened by its first `send`. */
+export function lazySocket(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket {
+  let socket: DatagramSocket | undefined;
+  let isClosed = false;
+  const opened = Promise.withResolvers<DatagramSocket>();
+  return {
+    addr: { transport: "udp", ...address },
+    async send(bytes, to) {
+      if (!isClosed && !socket) opened.resolve(socket = openSocket(address));
+      return await socket?.send(bytes, to) ?? 0;
+    },
+    receive: async (buffer) => (await opened.promise).receive(buffer),
+    close: () => socket ? socket.close() : isClosed = true,
+  };
+}
+
 /**
  * Calls `received` for each datagram until the socket is closed. The bytes are only valid during the call, because the buffer is reused.
  */

@@ -25,7 +25,7 @@ export interface ListenerOptions {
 
 /** Binds a node's UDP socket, and rebinds it when the host's address changes. */
 export class Listener {
-  readonly #bindAddress: NodeAddress;
+  #bindAddress: NodeAddress;
   #hostname = "";
   #lastWarning = "";
   #isResolving = false;
@@ -63,6 +63,22 @@ export class Listener {
       }
     }
     throw failure;
+  }
+
+  /** Like `open`, for port 0. The system chooses a UDP port, whose number may be taken for TCP. */
+  async openAnyPort(addresses: readonly Deno.NetAddr[], attempts = 10): Promise<DatagramSocket> {
+    const socket = this.open(addresses);
+    try {
+      await socket.bound?.();
+      const { hostname, port } = socket.addr as Deno.NetAddr;
+      Deno.listen({ hostname, port }).close();
+      this.#bindAddress = { ...this.#bindAddress, port };
+      return socket;
+    } catch (error) {
+      socket.close();
+      if (attempts === 1 || !isNamed(error, "AddrInUse")) throw error;
+      return this.openAnyPort(addresses, attempts - 1);
+    }
   }
 
   /** Returns a new socket if the host name no longer resolves to the bound address; otherwise `null`. */
@@ -123,8 +139,9 @@ export class Listener {
 
 function parseListenOn(text: string, port: number): NodeAddress {
   const address = /^(?:\[([0-9A-Fa-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?$|^((?=.*:.*:)[0-9A-Fa-f:.]+)$/.exec(text);
-  const [, bracketed, name, ownPort = String(port), ipv6] = address ?? [];
+  const [, bracketed, name, ownPort, ipv6] = address ?? [];
   const host = bracketed ?? name ?? ipv6;
+  if (host !== undefined && ownPort === undefined) return { host, port };
   if (host !== undefined && Number(ownPort) >= 1 && Number(ownPort) <= 65_535) return { host, port: Number(ownPort) };
   throw new UsageError(`--listen is ${JSON.stringify(text)}: use HOST or HOST:PORT, as in 0.0.0.0`);
 }

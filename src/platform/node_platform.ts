@@ -78,6 +78,10 @@ class NodeSocket implements DatagramSocket {
     socket.on("error", (error) => this.#stop(error));
   }
 
+  bound(): Promise<void> {
+    return new Promise((resolve, reject) => this.socket.once("listening", resolve).once("error", reject));
+  }
+
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {
     const { hostname, port } = to as Deno.NetAddr;
     return new Promise((resolve, reject) => {

@@ -2,6 +2,8 @@
 
 /** The subset of Deno's UDP socket API that paxos uses. */
 export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" | "close"> {
+  /** Where binding is asynchronous, waits for it. Call it right after opening. */
+  bound?(): Promise<void>;
   /** Receives a datagram into the buffer. */
   receive(buffer?: Uint8Array): Promise<[Uint8Array, Deno.Addr]>;
 }

@@ -84,7 +84,7 @@ export interface ServerParts extends Pick<ServerOptions, "credentials"> {
 export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const { name, configuration, log, composition, lookup, listenOn, listen = openSocket } = options;
   const { cluster, nodes, secretFile, settings } = configuration;
-  const address = nodeAddress(configuration, name);
+  let address = nodeAddress(configuration, name);
   const warn = (text: string) => log.event({ kind: "trouble", text });
   const security = secretFile === undefined ? null : await loadSecurity(name, secretFile);
   const listener = new Listener({
@@ -95,9 +95,13 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const found = await listener.find();
 
   await using undo = new AsyncDisposableStack();
+  const adopt = (socket: DatagramSocket) => undo.adopt(socket, () => socket.close());
+  // The node must know its address, so port 0 is bound before the state is loaded.
+  const early = address.port === 0 ? adopt(await listener.openAnyPort(found)) : null;
+  if (early !== null) address = { ...address, port: (early.addr as Deno.NetAddr).port };
   const owner: Owner = { name, cluster };
   const path = statePath(options.stateDir, cluster, name);
-  const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(at)]));
+  const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(node === name ? address : at)]));
   const { createMachine } = composition;
   const clocks = new StepClocks();
   const sizes = { ...DEFAULT_SIZES };
@@ -155,7 +159,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     lookup,
     (peer, error) => monitor.onLookupFailure(peer, error.message),
   );
-  const socket = undo.adopt(listener.open(found), (socket) => socket.close());
+  const socket = early ?? adopt(listener.open(found));
   const leaseWindowMs = node.leaseStatus().mode === "master" ? settings.leaseWindowMs : 0;
   const sender = { cluster, from: name, leaseWindowMs };
   const allowsMixedMode = (peer: string, message: PeerMessage) =>

@@ -88,6 +88,10 @@ export class Server {
     return this.#parts.node;
   }
 
+  get hostname(): string {
+    return this.#parts.messenger.transport.address.hostname;
+  }
+
   get traffic(): Readonly<Traffic> {
     return this.#parts.messenger.traffic;
   }

@@ -32,6 +32,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   storage: ["paxos", ...NODE, "platform"],
   server: [...CONSENSUS, ...SYSTEM, "storage", "version.ts"],
   client: ["paxos", "state", "protocol", "wire", "machine", "deprecated.ts", ...SYSTEM],
+  embed: ["state", "node", "mod.ts", ...SYSTEM, "storage", "server", "client"],
   jobs: ["client"],
   backup: [...NODE, "wire", "platform", "config", "storage", "client", "jobs"],
   http: ["paxos", "state", "protocol", "node", "service", "wire", ...SYSTEM, "server", "client", "jobs", "version.ts"],

@@ -1,6 +1,7 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import { runNode } from "../../src/server/run_node.ts";
+import { runNode } from "../../src/embed/run_node.ts";
+import { newSecret } from "../../src/security/secret.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
@@ -94,4 +95,32 @@ await Promise.all(nodes.map((node) => node.stop()));`;
   const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
   Deno.removeSync(stateDir, { recursive: true });
   assertEquals(new TextDecoder().decode(stdout), "undefined chosen\n", new TextDecoder().decode(stderr));
+});
+
+systemTest("a node's client reaches the other nodes, with the cluster's secret", async () => {
+  const { config: plain, stateDir } = cluster();
+  const config = { ...plain, secretFile: `${stateDir}/secret` };
+  Deno.writeTextFileSync(config.secretFile, newSecret(), { mode: 0o600 });
+  const nodes = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir, master: true })));
+  for (const { client } of nodes) {
+    assertEquals((await client.propose("x", { timeoutMs: 30_000 })).outcome, "chosen");
+    for (const name of ["A", "B"]) assertEquals((await client.status(name))?.votes, true);
+  }
+  await Promise.all(nodes.map((node) => node.stop()));
+  Deno.removeSync(stateDir, { recursive: true });
+}, { sanitizeOps: true, sanitizeResources: true });
+
+systemTest("runNode needs only the nodes' own ports and the state directory", async () => {
+  const { config, stateDir } = cluster();
+  const program = `import { runNode } from "@paxos/paxos/server";
+const node = await runNode(${JSON.stringify({ name: "A", config, stateDir })});
+console.log((await node.client.status("A")).result, await node.stop());`;
+  Deno.writeTextFileSync(`${stateDir}/program.ts`, program);
+  const ports = Object.values(config.nodes).map(({ host, port }) => `${host}:${port}`);
+  const flags = ["--no-prompt", "--no-config", "--unstable-net", `-N=${ports}`, `-R=${stateDir}`, `-W=${stateDir}`];
+  const map = `--import-map=${import.meta.resolve("../../src/npm_import_map.json")}`;
+  const args = ["run", ...flags, map, `${stateDir}/program.ts`];
+  const { stdout, stderr } = await new Deno.Command(Deno.execPath(), { args, env: { NO_COLOR: "1" } }).output();
+  Deno.removeSync(stateDir, { recursive: true });
+  assertEquals(new TextDecoder().decode(stdout), "status null\n", new TextDecoder().decode(stderr));
 });

@@ -3,6 +3,7 @@ import { ReportedError, UsageError } from "../../platform/errors.ts";
 import { logLine } from "../../http/event_json.ts";
 import { blameNodeFile, loadComposition } from "../user_code/node_file.ts";
 import { Server } from "../../server/server.ts";
+import { temporaryDirectory } from "../../storage/temporary_directory.ts";
 import type { Given } from "../shared/arguments.ts";
 import { type Command, command, CONFIG, type Description, EXIT } from "../shared/command.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -72,14 +73,13 @@ export const serve: Command = command(DESCRIPTION, async (given, terminal) => {
     name ??= [...configuration.nodes.keys()][0]!;
     if (!given.dev) return await runNode(name, configuration, given, terminal);
     const single = singleNode(configuration, name);
-    const directory = Deno.makeTempDirSync({ prefix: "paxos-dev-" });
+    using directory = temporaryDirectory("paxos-dev-");
     const defaults = {
       http: given.http ?? DEV_HTTP_PORT,
       quiet: given.quiet || !given.verbose,
-      "state-dir": directory,
+      "state-dir": directory.path,
     };
-    return await runNode(name, single, { ...given, ...defaults }, terminal)
-      .finally(() => Deno.removeSync(directory, { recursive: true }));
+    return await runNode(name, single, { ...given, ...defaults }, terminal);
   } catch (error) {
     if (given.log !== "json" || !(error instanceof ReportedError) || error instanceof UsageError) throw error;
     terminal.note(logLine(name ?? "", "error", { text: error.message, exit_code: error.exitCode }));

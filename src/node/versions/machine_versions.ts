@@ -51,9 +51,14 @@ export class MachineVersions {
     return { machine: { name, version, next, lacking: next === null ? [] : this.lacking } };
   }
 
+  /** Whether an upgrade is due on a node without peers, which has no reason to wait for another entry. */
+  get isDueAtOnce(): boolean {
+    return this.#isDue && this.node.peers.length === 0;
+  }
+
   /** Adds the next state machine version to an entry once all members support it. */
   addTo(entry: Entry | null): Entry | null {
-    if (!this.#schedule.isDueWith(entry)) return entry;
+    if (!this.#schedule.isDueWith(entry) && !this.isDueAtOnce) return entry;
     const machineVersion = this.#current + 1;
     const isReady = this.#schedule.admitsOnly(entry, (name, storageId) => this.knows(name, storageId, machineVersion));
     return isReady ? { ...entry, machineVersion } : entry;

@@ -1,23 +1,13 @@
 /**
  * Runs a durable node inside your own program, with its socket and state file, like `paxos serve`.
  *
- * This example runs two nodes in one program. Usually each has its own host:
+ * Without a name and a configuration, it runs a temporary one-node cluster, as for a test:
  *
  * ```ts
  * import { runNode } from "@paxos/paxos/server";
- * import { PaxosClient } from "@paxos/paxos/client";
  *
- * const at = (port: number) => ({ host: "127.0.0.1", port });
- * const config = { cluster: "embedded", nodes: { A: at(23451), B: at(23452) } };
- * const stateDir = await Deno.makeTempDir();
- * const nodes = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir })));
- *
- * const client = await PaxosClient.open(config);
- * console.log((await client.propose("hello")).outcome); // chosen
- *
- * client.close();
- * await Promise.all(nodes.map((node) => node.stop()));
- * await Deno.remove(stateDir, { recursive: true });
+ * await using node = await runNode();
+ * console.log((await node.client.propose("hello")).outcome); // chosen
  * ```
  *
  * @module
@@ -25,22 +15,25 @@
 import { FollowingNode, MasterNode } from "../mod.ts";
 import type { Settings } from "../node/ports.ts";
 import type { StateMachine } from "../state/state_machine.ts";
-import type { NodeAddress } from "../net/addresses.ts";
+import { type NodeAddress, parseAddress } from "../net/addresses.ts";
 import { defaultStateDir, loadConfiguration, parseConfiguration } from "../config/configuration.ts";
 import { ConfigurationError } from "../platform/errors.ts";
-import type { NodeEvent } from "./log.ts";
+import type { NodeEvent } from "../server/log.ts";
 import { platform } from "../platform/platform.ts";
-import { Server } from "./server.ts";
+import { temporaryDirectory } from "../storage/temporary_directory.ts";
+import { Server } from "../server/server.ts";
+import type { PaxosClient } from "../client/client.ts";
+import { clientOf, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
-export type { Message, NodeEvent, NodeLog } from "./log.ts";
+export type { Message, NodeEvent, NodeLog } from "../server/log.ts";
 export type { NodeAddress } from "../net/addresses.ts";
 
 /** The description of a cluster. It has the same keys as `paxos.json`. */
 export interface ClusterDescription extends Partial<Settings> {
   /** The name of the cluster. It must be unique. */
   readonly cluster: string;
-  /** The addresses of the initial members. */
+  /** The addresses of the initial members. A single node may have port 0, for any free port. */
   readonly nodes: Readonly<Record<string, NodeAddress>>;
   /** Whether the nodes only join an existing cluster. */
   readonly join?: boolean;
@@ -52,9 +45,9 @@ export interface ClusterDescription extends Partial<Settings> {
 
 /** The options of `runNode`. */
 export interface RunOptions {
-  /** The name of the node to run. */
+  /** The name of the node to run. A one-node cluster needs none. */
   readonly name: string;
-  /** The cluster, or the path of its file. The default is the file that `paxos serve` would use. */
+  /** The cluster, or the path of its file. With a name, the default is the file that `paxos serve` would use. */
   readonly config?: string | ClusterDescription;
   /** The directory of the state files. The default comes from the configuration or the platform. */
   readonly stateDir?: string;
@@ -88,12 +81,21 @@ export interface RunningNode {
 /** The state machines of running nodes. If two nodes shared one, it would apply every command twice. */
 const used = new WeakSet<StateMachine>();
 
-/** Starts a node. Rejects with an error that says what to do if that fails. */
-export async function runNode(options: RunOptions): Promise<RunningNode> {
-  const { name, config, master = false, log = () => {} } = options;
+const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
+
+/** Starts a node, with a client that closes when the node ends. Rejects with an error that says what to do if that fails. */
+export async function runNode(
+  options: Partial<RunOptions> = {},
+): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }> {
+  // A name from an unset environment variable must not turn a real node into a temporary one.
+  const isDefault = !("name" in options || "config" in options);
+  const { config = isDefault ? SINGLE_NODE : undefined, master = false, log = () => {} } = options;
   const configuration = typeof config === "object"
-    ? parseConfiguration(JSON.stringify(config), "the given configuration")
-    : loadConfiguration({ configFile: config });
+    ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsOneNode: true })
+    : loadConfiguration({ configFile: config, allowsOneNode: true });
+  const names = [...configuration.nodes.keys()];
+  const name = options.name ?? (names.length === 1 ? names[0] : undefined);
+  if (name === undefined) throw new ConfigurationError(`The option name is missing: use one of ${names.join(", ")}.`);
   const machine = typeof options.machine === "function" ? new options.machine() : options.machine;
   if (machine === undefined && configuration.node !== undefined) {
     throw new ConfigurationError(
@@ -107,8 +109,10 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
         "give each node its own object, or give them the class.",
     );
   }
-  if (machine !== undefined) used.add(machine);
-  const release = () => machine !== undefined && used.delete(machine);
+  await using undo = new AsyncDisposableStack();
+  if (machine !== undefined) undo.adopt(used.add(machine), () => void used.delete(machine));
+  const stateDir = options.stateDir ?? configuration.stateDir ??
+    (isDefault ? undo.use(temporaryDirectory("paxos-node-")).path : defaultStateDir(platform.os, platform.env));
   let removal: string | null = null;
   const event = (event: NodeEvent) => {
     if (event.kind === "retired") removal = event.text;
@@ -118,36 +122,44 @@ export async function runNode(options: RunOptions): Promise<RunningNode> {
   const server = await Server.start({
     name,
     configuration,
-    stateDir: options.stateDir ?? configuration.stateDir ?? defaultStateDir(platform.os, platform.env),
+    stateDir,
     join: options.join ?? false,
     listenOn: options.listen,
     insecure: options.insecure ?? false,
     composition: { nodeClass: master ? MasterNode : FollowingNode, ...(machine && { createMachine: () => machine }) },
     log: { showsMessages: false, sent: () => {}, received: () => {}, event },
-  }).catch((error) => {
-    release();
-    throw error;
   });
+  undo.defer(async () => {
+    server.stop();
+    await server.finished;
+  });
+  const client = undo.use(await clientOf(server, configuration));
+  if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
+  const resources = undo.move();
   let isObserved = options.log !== undefined;
   let endReason: string | null = null;
+  const finished = server.finished.finally(() => resources.disposeAsync());
   server.finished.then((error) => {
-    release();
     const unexpected = error?.message ?? removal;
     endReason = unexpected ?? "it was stopped";
     if (error !== null) log({ kind: "trouble", text: `node ${name} has ended: ${error.message}` });
     if (unexpected !== null && !isObserved) console.error(`Node ${name} has ended: ${unexpected}`);
   });
+  const stop = () => {
+    server.stop();
+    return finished;
+  };
   return {
+    client,
+    address: parseAddress(server.node.voter.address)!,
     get finished() {
       isObserved = true;
-      return server.finished;
+      return finished;
     },
     get endReason() {
       return endReason;
     },
-    stop() {
-      server.stop();
-      return server.finished;
-    },
+    stop,
+    [Symbol.asyncDispose]: async () => void await stop(),
   };
 }

@@ -1,0 +1,31 @@
+// Connects a program to the node that it runs.
+import { PaxosClient } from "../client/client.ts";
+import type { LocalNode } from "../client/local_node.ts";
+import type { ClusterConfiguration } from "../config/configuration.ts";
+import { parseAddress } from "../net/addresses.ts";
+import type { Server } from "../server/server.ts";
+
+/** A node with a full disk never gets ready. After this time, its calls are left to report that. */
+const READY_TIMEOUT_MS = 5000;
+
+/** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
+export function clientOf(server: Server, { cluster, nodes, secretFile }: ClusterConfiguration): Promise<PaxosClient> {
+  const { name, health, voter } = server.node;
+  const connect: LocalNode["connect"] = (receive) => {
+    const send = server.connect((response) => receive(structuredClone(response)));
+    return (request) => send(structuredClone(request));
+  };
+  const localNode = { name, hostname: server.hostname, isInTouch: () => health.isInTouch, connect };
+  const addresses = { ...Object.fromEntries(nodes), [name]: parseAddress(voter.address)! };
+  return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
+}
+
+/** Waits until a node without peers votes and has upgraded its state machine. A restarted master waits out its lease. */
+export async function untilReady({ node, finished }: Server): Promise<void> {
+  let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
+  finished.then(() => untilMs = 0);
+  const isReady = () =>
+    node.peers.length > 0 ||
+    (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce);
+  while (!isReady() && performance.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 1));
+}

@@ -1,0 +1,7 @@
+import { rmSync } from "node:fs";
+
+/** Creates a directory that is removed on disposal, unless it is already gone. */
+export function temporaryDirectory(prefix: string): Disposable & { readonly path: string } {
+  const path = Deno.makeTempDirSync({ prefix });
+  return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) };
+}
