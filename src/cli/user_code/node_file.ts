@@ -48,5 +48,6 @@ function hasMethods(value: unknown, names: readonly string[]): boolean {
 
 /** A plain definition needs no imports, so it works where the library is not installed. */
 function isDefinition(value: unknown): value is Parameters<typeof defineMachine>[0] {
-  return typeof value === "object" && value !== null && "name" in value && "initial" in value && "commands" in value;
+  return typeof value === "object" && value !== null && "name" in value && "commands" in value &&
+    ("initial" in value || "collections" in value);
 }
