@@ -37,7 +37,7 @@ function explain(text: string, isExecutable: boolean): Omit<LoadMessage, "place"
   const name = MISSING_PACKAGE.map((pattern) => pattern.exec(text)?.[1]).find((name) => name !== undefined);
   if (name !== undefined) {
     const advice = isExecutable ? IMPORTS_THAT_WORK : "A relative path must start with ./ and end with .ts; " +
-      "a package needs its npm: or jsr: prefix.";
+      "a package needs its npm: or jsr: prefix. For the imports of your deno.json, start paxos with `deno run -A @paxos/paxos/cli`.";
     const isCulprit = (line: string) => /\b(from|import)\b/.test(line) && line.includes(name);
     return { reason: `cannot import "${name}". ${advice}`, isCulprit };
   }
