@@ -273,7 +273,7 @@ export class ChainState {
   /** Restores what `save` returned. */
   restore(snapshot: Snapshot): void {
     if (this.runner.isKeyed()) {
-      this.runner.select(snapshot.runs?.version ?? this.runner.version);
+      this.runner.select(snapshot.runs?.version ?? this.runner.identity.oldest);
       this.#adoptVersion();
     }
     const store = this.#storeRunner?.store;

@@ -69,6 +69,8 @@ export class MachineRunner {
   select(version: number): void {
     if (this.#versions !== null) this.#versions.current = version;
     this.program = programOf(this.#given);
+    // After a return to an earlier state, the next migration must find an empty store.
+    if (this.program === null) this.#keyedValues = undefined;
     const machine = this.program === null ? this.#given : this.#keyedValues ??= new Values();
     if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
     this.machine = machine;
