@@ -115,7 +115,7 @@ export class StoreWorkload {
     const random = this.#random;
     const [key, value] = [random.pick(KEYS), `t${this.#requests}`];
     const row = store?.rows.get(key);
-    const lease = random.pick([...store?.leases.list.map(({ id }) => id) ?? [], "none"]);
+    const lease = random.pick([...store?.leases.list.flatMap(({ id, result }) => result ? [] : id) ?? [], "none"]);
     const conditions = random.pick<KeyConditions>([
       ...[{}, {}, { ifRevision: row ? revisionOf(row) : 0 }, { ifValue: row?.[1] ?? "" }],
       ...[{ ifExists: random.chance(0.5) }, { ifLease: attributesOf(row).lease ?? lease }],

@@ -9,6 +9,7 @@ import { drawLogging, SERVER_LOGGING } from "./world/logging.ts";
 import { drawLinkFailures } from "./faults/connections.ts";
 import { drawConfigurations, drawExtraFaults, drawReleases } from "./faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
+import { isKeyed } from "./machine_view.ts";
 import { drawHostFaults, HOST_FAULT_RATE } from "./faults/hosts.ts";
 import { drawRefills } from "./faults/refills.ts";
 import { type LargeWrite, SlowLinks } from "./faults/slow_links.ts";
@@ -112,9 +113,9 @@ export class Storm implements Scheduler {
     const crowded = subject.faults?.includes("store") &&
       (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
     const logRandom = new Random(genes.seed, 96);
-    const logs = subject.createMachine === undefined &&
-      (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
-        (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
+    const logs = isKeyed(subject) || subject.createMachine === undefined &&
+        (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
+          (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),

@@ -1,5 +1,6 @@
 // The options and results of a simulation.
 import type { StateMachine } from "../state/state_machine.ts";
+import type { Checker } from "./checkers/checker.ts";
 import type { Violation } from "./world/events.ts";
 import type { ExtraFault } from "./faults/extra_faults.ts";
 import type { Host, NodeClass } from "./world/host.ts";
@@ -47,16 +48,18 @@ export interface Subject {
   readonly founded?: boolean;
   /** Creates the state machine. The default is `Values`. */
   readonly createMachine?: () => StateMachine;
-  /** Generates a command for the state machine in the given state. By default clients write numbers. */
-  readonly sample?: (random: () => number, state: unknown) => string;
-  /** Throws if the state violates an invariant of the state machine. */
-  readonly check?: (state: unknown) => void;
+  /** Generates a command for the state machine in the given state: its collections, if it is keyed. By default clients write numbers. */
+  readonly sample?: (random: () => number, state: unknown, version?: number) => string;
+  /** Throws if the state violates an invariant of this version of the state machine. */
+  readonly check?: (state: unknown, version?: number) => void;
   /**
    * Describes what a node has thrown. The default is the error's message.
    *
    * @internal
    */
   readonly describeError?: (error: unknown) => string;
+  /** @internal */
+  readonly createChecker?: () => Checker;
   /** Violations to ignore, so that a worse one can follow. */
   readonly tolerates?: readonly Violation["kind"][];
 }

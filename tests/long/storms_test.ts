@@ -1,8 +1,13 @@
 import { longTest } from "../permissions.ts";
+import { KEYED_SUBJECTS } from "../sim/keyed_subjects.ts";
 import { assertStormsPass } from "../sim/storms.ts";
 import { SUBJECTS } from "../sim/subjects.ts";
 import { firstSoakSeed } from "../support/soak_seeds.ts";
 
 for (const [name, subject] of Object.entries(SUBJECTS)) {
   longTest(`1,000 storms find no violation: ${name}`, () => void assertStormsPass(subject, 1000, firstSoakSeed(1000)));
+}
+
+for (const [name, subject] of Object.entries(KEYED_SUBJECTS)) {
+  longTest(`250 storms find no violation: ${name}`, () => void assertStormsPass(subject, 250, firstSoakSeed(250)));
 }

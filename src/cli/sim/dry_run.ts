@@ -1,9 +1,12 @@
 // Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
 import { formatCommand } from "../../machine/calls.ts";
 import { Random } from "../../machine/random.ts";
+import { describeItems, type MachineView, machineView } from "../../sim/machine_view.ts";
+import { PROGRAM } from "../../state/keyed/program.ts";
 import { MachineRunner } from "../../state/machine_runner.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../state/rules.ts";
-import type { StateMachine } from "../../state/state_machine.ts";
+import { PLACE, type StateMachine } from "../../state/state_machine.ts";
+import { APPLIED } from "../../state/store/transactions.ts";
 import { withStubbedGlobals } from "../user_code/stubbed_globals.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 
@@ -16,6 +19,12 @@ const EDGE_CASES = ["", "abc", "{", "-1", "1e999", "null", "\u{1f600}", "x".repe
 
 /** Disables the runner's own restore, so that only the second replica's state round-trips through JSON. */
 const NO_RESTORE: Rules = { ...rulesOf(NEWEST_VERSION), restoresState: false };
+const UNLIMITED: Rules = { ...NO_RESTORE, maxStateBytes: Infinity };
+/** A keyed machine's round ends at this size, because each step compares whole states. */
+const MAX_KEYED_BYTES = 50_000;
+/** Stands for the move to the next version in a list of commands. */
+const UPGRADE = "upgrade";
+const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
 
 /** Outcome counts for one command name. */
 export interface Tally {
@@ -51,15 +60,17 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
   const { upgradeFailure: what } = upgraded(createMachine());
   if (what !== null) {
-    const why = "upgrade(old) must accept every state of the previous version, including its initial state";
-    return { mistake: { commands: ["upgrade"], what, why }, isGuessed: false, tallies };
+    const why = `upgrade(old) ${UPGRADE_RULE}`;
+    return { mistake: { commands: [UPGRADE], what, why }, isGuessed: false, tallies };
   }
   for (const [round, length] of ROUNDS.entries()) {
     const pair = new ReplicaPair(createMachine);
     const commands: string[] = [];
-    while (commands.length < length) {
+    while (commands.length < length && !pair.isLarge) {
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
-      const command = definition?.sample(() => random.unit(), pair.state) ??
+      // The first round upgrades the initial state.
+      const upgrades = pair.isOld && (round === 0 || random.chance(0.1));
+      const command = upgrades ? UPGRADE : definition?.sample(() => random.unit(), ...pair.view) ??
         (isGuessed && random.chance(0.2) ? random.pick(EDGE_CASES) : String(random.below(1_000)));
       commands.push(command);
       const mistake = pair.run(command, tallies);
@@ -69,9 +80,15 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
   return { mistake: null, isGuessed: false, tallies };
 }
 
-/** Applies every upgrade in order, as a new cluster does. */
+/** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
+function standalone(machine: StateMachine): MachineRunner {
+  return new MachineRunner(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
+}
+
+/** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
 function upgraded(machine: StateMachine): MachineRunner {
-  const runner = new MachineRunner(machine);
+  const runner = standalone(machine);
+  if (runner.isKeyed()) return runner;
   while (runner.version < runner.identity.newest && runner.upgradeFailure === null) runner.upgrade(NO_RESTORE);
   return runner;
 }
@@ -82,6 +99,7 @@ type Diagnosis = Pick<Failure, "what" | "why" | "cause">;
 class ReplicaPair {
   readonly #definition: TestedDefinition | null;
   readonly #first: MachineRunner;
+  readonly #view: MachineView;
   #second: MachineRunner;
   #count = 0;
   /** The global clocks and random sources that the last command called, each with the stack of its first call. */
@@ -89,33 +107,47 @@ class ReplicaPair {
 
   constructor(readonly createMachine: () => StateMachine) {
     this.#definition = definitionOf(createMachine());
+    this.#view = machineView({ createMachine });
     this.#first = upgraded(createMachine());
     this.#second = upgraded(createMachine());
   }
 
-  /** A copy of the state, round-tripped through JSON. */
-  get state(): unknown {
-    return JSON.parse(JSON.stringify(this.#second.save(NO_RESTORE)));
+  get view(): ReturnType<MachineView> {
+    return this.#view(this.#second.save(NO_RESTORE), this.#second.version);
+  }
+
+  get isOld(): boolean {
+    return this.#first.version < this.#first.identity.newest;
+  }
+
+  get isLarge(): boolean {
+    return !this.isOld && this.#first.isKeyed() && this.#first.bytes > MAX_KEYED_BYTES && this.#count >= ROUNDS[0]!;
   }
 
   /** Applies a command to both replicas. Returns the failure, if any. */
   run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
     this.#nondeterministicCalls.clear();
-    const before = JSON.stringify(this.state);
-    const restarted = new MachineRunner(this.createMachine());
+    const before = JSON.stringify(this.#second.save(NO_RESTORE));
+    const restarted = standalone(this.createMachine());
     restarted.restore(JSON.parse(before), this.#first.version);
     this.#second = restarted;
+    const wasOld = this.isOld;
     const [one, other] = [this.#apply(this.#first, command, 1), this.#apply(restarted, command, 2)];
     this.#count++;
-    count(tallies, command, other.isChosen, before !== other.state);
-    const where = this.#nondeterministicCalls.size > 0 ? "on another node" : "once the state was saved and restored";
+    if (restarted.upgradeFailure !== null) return { what: restarted.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
+    if (!wasOld) count(tallies, command, other.isChosen, before !== other.state);
+    const where = this.#nondeterministicCalls.size > 0 || restarted.isKeyed()
+      ? "on another node"
+      : "once the state was saved and restored";
     const [cause] = this.#nondeterministicCalls.values();
     if (one.response !== other.response) {
       return { what: `${one.response}, but ${other.response} ${where}`, why: this.#reason, cause };
     }
     if (one.state !== other.state) {
-      return { what: `leaves ${one.state}, but ${other.state} ${where}`, why: this.#reason, cause };
+      const [mine, theirs] = [this.#describe(one.state), this.#describe(other.state)];
+      return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#reason, cause };
     }
+    if (this.isOld) return null;
     // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
     const [fault] = this.#definition?.hasSample ? other.mistakes : [];
     if (fault !== undefined) {
@@ -128,8 +160,13 @@ class ReplicaPair {
     const place = { instanceNumber: this.#count + 1, position: 0, now: 1_700_000_000_000 + this.#count * 1_000 };
     const calls = this.#nondeterministicCalls;
     return withStubbedGlobals(2 * this.#count + node, (what) => calls.has(what) || calls.set(what, new Error()), () => {
-      const { applied, result } = runner.apply({ value }, place, NO_RESTORE);
-      const stateError = runner.keep(NO_RESTORE);
+      const upgrades = value === UPGRADE && runner.version < runner.identity.newest;
+      if (upgrades) {
+        Object.assign(runner.machine, { [PLACE]: place });
+        runner.upgrade(UNLIMITED);
+      }
+      const { applied, result } = upgrades ? APPLIED : runner.apply({ value }, place, NO_RESTORE);
+      const stateError = runner.keep(runner.isKeyed(runner.version) ? UNLIMITED : NO_RESTORE);
       if (stateError !== null) runner.drop();
       const response = stateError ?? (applied ? result ?? "nothing" : `refused: ${result}`);
       const mistakes = runner.takeMistakes();
@@ -145,7 +182,8 @@ class ReplicaPair {
   /** Checks that queries leave the state unchanged and that the user's invariant holds. */
   #checkState(state: string): Diagnosis | null {
     const place = this.#count + 1;
-    for (const key of ["", ...Object.keys(this.#definition?.queries ?? {})]) {
+    // The queries of a keyed machine get read-only collections.
+    for (const key of this.#first.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
       try {
         this.#first.read(key, { instanceNumber: place, position: 0, now: 0 });
       } catch {
@@ -159,16 +197,27 @@ class ReplicaPair {
       };
     }
     try {
-      this.#definition?.check(JSON.parse(state));
+      this.#definition?.check(...this.view);
       return null;
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
-      return { what: `leaves ${state}`, why: `The state machine's check() failed: ${message}`, cause: error };
+      return {
+        what: `leaves ${this.#describe(state)}`,
+        why: `The state machine's check() failed: ${message}`,
+        cause: error,
+      };
     }
   }
 
+  #describe(state: string): string {
+    return this.#first.isKeyed(this.#first.version) ? describeItems(JSON.parse(state)) : state;
+  }
+
   get #reason(): string {
-    if (this.#nondeterministicCalls.size === 0) return "The state must be plain data, and save() must return all of it";
+    if (this.#nondeterministicCalls.size === 0) {
+      if (this.#first.isKeyed()) return "All state must be in the collections: a variable outside is not replicated";
+      return "The state must be plain data, and save() must return all of it";
+    }
     const instead = this.#definition === null
       ? "a state machine must be deterministic"
       : "use now, id and random() from the third argument";

@@ -69,9 +69,9 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
   const machine = bug === null ? composition.createMachine?.() : undefined;
   const definition = machine === undefined ? null : definitionOf(machine);
   const describeError = (error: unknown) => describeUserError(error, nodeFile!);
-  const check = (state: unknown) => {
+  const check = (state: unknown, version?: number) => {
     try {
-      definition?.check(state);
+      definition?.check(state, version);
     } catch (error) {
       throw new Error(describeError(error));
     }

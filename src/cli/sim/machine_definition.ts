@@ -1,4 +1,5 @@
 // Extracts the command generator and invariant from a state machine built with `defineMachine`.
+import type { Edition } from "../../machine/definition.ts";
 import type { StateMachine } from "../../state/state_machine.ts";
 
 /** The parts of a definition that the simulator uses. */
@@ -8,12 +9,12 @@ export interface TestedDefinition {
   /** Whether the definition has a `sample` function. Without one, command arguments are guessed. */
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
-  sample(random: () => number, state: unknown): string;
-  /** Throws if the state violates the user's invariant. */
-  check(state: unknown): void;
+  sample(random: () => number, state: unknown, version?: number): string;
+  /** Throws if the state violates the user's invariant. Earlier versions are exempt, because the newest may fix their bugs. */
+  check(state: unknown, version?: number): void;
 }
 
-interface UserDefinition {
+interface UserDefinition extends Edition {
   readonly commands: object;
   readonly queries?: object;
   sample?(random: () => number, state: unknown): unknown;
@@ -27,17 +28,20 @@ const GUESSES = [undefined, "a", "b", 1, 2, -1];
 export function definitionOf(machine: StateMachine): TestedDefinition | null {
   const { definition } = machine as { readonly definition?: UserDefinition };
   if (typeof definition?.commands !== "object") return null;
-  const { commands, queries = {} } = definition;
+  const { commands, queries = {}, version: newest = 1, previous } = definition;
+  const older = previous && definitionOf(new previous());
   const names = Object.keys(commands);
   const pick = <T>(random: () => number, list: readonly T[]) => list[Math.floor(random() * list.length)];
   return {
     commands,
     queries,
     hasSample: definition.sample !== undefined,
-    sample: (random, state) => {
+    sample: (random, state, version = newest) => {
+      // Guesses could leave a state that the upgrade need not accept. Only a class takes a number as a command.
+      if (version < newest) return older?.hasSample ? older.sample(random, state, version) : "0";
       const guess = [pick(random, names), pick(random, GUESSES)];
       return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
     },
-    check: (state) => definition.check?.(state),
+    check: (state, version = newest) => version < newest ? undefined : definition.check?.(state),
   };
 }

@@ -17,6 +17,7 @@ import { WatchChecker } from "./watches.ts";
 
 /** Returns the checkers that run on every step. `repeats` is for custom state machines, whose clients may send equal values. */
 export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
+  const hasStore = !repeats || chain.state.runner.isKeyed();
   return [
     new AgreementChecker(chain),
     new ValidityChecker(),
@@ -29,6 +30,6 @@ export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
     new MastershipChecker(),
     new VersionChecker(chain),
     new ExplanationChecker(),
-    ...(repeats ? [] : [new StoreChecker(chain), new WatchChecker(chain), new ResumptionChecker()]),
+    ...(hasStore ? [new StoreChecker(chain), new WatchChecker(chain), new ResumptionChecker()] : []),
   ];
 }

@@ -1,21 +1,26 @@
 import type { Effect } from "../../node/ports.ts";
+import type { MachineView } from "../machine_view.ts";
 import type { Violation } from "../world/events.ts";
-import type { Checker, Witness } from "./checker.ts";
+import type { Checker, Running, Witness } from "./checker.ts";
 
-/** Checks the invariant of a user-defined state machine. */
+/** Checks the invariant of a user-defined state machine, and that its upgrades succeed. */
 export class InvariantChecker implements Checker {
   /** `check` throws if the state breaks the rule. */
-  constructor(readonly check: (state: unknown) => void) {}
+  constructor(readonly check: (state: unknown, version: number) => void, readonly view: MachineView) {}
 
-  announced({ name, instanceNumber, snapshot: { machine } }: Witness, effect: Effect): Violation | null {
+  moment(hosts: Iterable<Running>): Violation | null {
+    const failure = [...hosts].map(({ node }) => node?.state.runner.upgradeFailure).find(Boolean);
+    return failure ? { kind: "error", message: `the state machine ${failure}`, rule: "every upgrade succeeds" } : null;
+  }
+
+  announced({ name, instanceNumber, snapshot: { machine, runs } }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
-    const state = JSON.stringify(machine);
     try {
-      this.check(JSON.parse(state));
+      this.check(...this.view(machine, runs?.version));
       return null;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      const message = `before instance ${instanceNumber} node ${name} has ${state}: ${why}`;
+      const message = `before instance ${instanceNumber} node ${name} has ${JSON.stringify(machine)}: ${why}`;
       return { kind: "error", message, rule: "the check of the state machine holds after every instance" };
     }
   }

@@ -1,4 +1,5 @@
 import { describeEntry } from "../../state/entry.ts";
+import { isCommand } from "../../state/keyed/program.ts";
 import type { Effect } from "../../node/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
 import { POSITIONS, revisionAt } from "../../state/store/steps.ts";
@@ -50,9 +51,11 @@ export class StoreChecker implements Checker {
         ? violation("a transaction was chosen before protocol version 3")
         : null;
     }
+    // A single-object version has no store, and an upgrade postpones the rest of its entry.
+    if (before.runs && (!this.chain.state.runner.isKeyed(before.runs.version) || entry.machineVersion)) return null;
     let model = modelOf(before);
     for (const [position, { update, applied, isNew, expired, result = "" }] of results.entries()) {
-      if (!isNew || expired || causeOfResult(result) === "no_room") continue;
+      if (!isNew || expired || causeOfResult(result) === "no_room" || (before.runs && isCommand(update))) continue;
       const [id, revision] = [this.#requestIds.get(String(update.session)) ?? "", revisionAt(instanceNumber, position)];
       const after = afterUpdate(model, update, revision);
       const name = `${describeEntry({ updates: [update] })} in instance ${instanceNumber}`;

@@ -1,5 +1,6 @@
 // A sequential specification of the built-in store. It shares no logic with the real one, and ignores size limits.
 import type { Update } from "../../state/entry.ts";
+import { MACHINE_PREFIX } from "../../state/keyed/program.ts";
 import type { SessionsState } from "../../state/sessions.ts";
 import { instanceOf, type KeyValue, type Row, type Step } from "../../state/store/steps.ts";
 import type { StoredLease } from "../../state/store/store.ts";
@@ -13,8 +14,10 @@ export interface Model {
   readonly leases: readonly StoredLease[];
 }
 
+/** Leaves out a keyed machine's items and long results, which only its own code can predict. */
 export function modelOf({ machine, store }: Pick<SessionsState, "machine" | "store">): Model {
-  return { keys: (machine as Row[]).map(keyValueOf), leases: store?.leases ?? [] };
+  const keys = (machine as Row[]).filter(([key]) => !key.startsWith(MACHINE_PREFIX)).map(keyValueOf);
+  return { keys, leases: store?.leases.filter(({ result }) => result === undefined) ?? [] };
 }
 
 /** Describes how two states differ, as `X instead of Y`; `null` if they are equal. */

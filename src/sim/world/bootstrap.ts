@@ -25,7 +25,7 @@ export function bootstrappedStates(
     ...(version > 1 && { version }),
     ...(runs && { runs }),
     ...(state.rules.hasClusterId && { clusterId: "first" }),
-    ...(state.rules.defaultQuota > 0 && quota !== undefined && { quota }),
+    ...(state.rules.defaultQuota > 0 && quota !== undefined && state.store !== null && { quota }),
   };
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };
   return new Map(names.map((name): [string, NodeState] => {

@@ -13,6 +13,7 @@ import type { Logging } from "./logging.ts";
 import { maySkipRollbackCheck, type Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
+import { isKeyed, machineView } from "../machine_view.ts";
 import type { Subject } from "../subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_MS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import { withChangingWindow } from "../faults/operator.ts";
@@ -67,7 +68,7 @@ export function worldOf(
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates" | "describeError"> {
   const { createMachine, hostClass, tolerates, describeError, nodeClass: givenClass = DEFAULT_NODE } = subject;
-  const isSmall = subject.faults?.includes("store") && createMachine === undefined;
+  const isSmall = subject.faults?.includes("store") && (createMachine === undefined || isKeyed(subject));
   const nodeClass = isSmall ? nodeWithSmallLimits(givenClass, crowded) : givenClass;
   const names = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
   const founders = listOf(names);
@@ -121,7 +122,8 @@ export function worldOf(
         ? [new RollbackChecker((version) => maySkipRollbackCheck(hosts, version))]
         : []),
       ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
-      ...(subject.check ? [new InvariantChecker(subject.check)] : []),
+      ...(subject.createChecker ? [subject.createChecker()] : []),
+      ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject))] : []),
     ],
     ...(apart && { apart }),
     chain,

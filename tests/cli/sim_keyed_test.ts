@@ -1,0 +1,102 @@
+// `paxos sim --node` with a keyed machine.
+import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
+import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
+import { type Collection, collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
+import { BRIEF_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
+import { replay } from "../../src/sim/shrink/replay.ts";
+import { record } from "../../src/sim/shrink/schedule.ts";
+import { shrink } from "../../src/sim/shrink/shrink.ts";
+import { runStorm, type Subject } from "../../src/sim/storm.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
+
+type MachineClass = new () => StateMachine;
+
+function counter(next: (count: number) => number) {
+  return defineMachine({
+    name: "counter",
+    collections: { counts: collection<"n", number>() },
+    commands: { step: ({ counts }) => counts.set("n", next(counts.get("n") ?? 0)) },
+    sample: () => ["step"],
+    check({ counts }) {
+      if (counts.get("n")! < 0) throw new Error("the count is negative");
+    },
+  });
+}
+
+const Correct = counter((count) => count + 1);
+const Negative = counter((count) => count === 1 ? -1 : count + 1);
+const Single = defineMachine({
+  name: "counter",
+  initial: { n: 0 },
+  commands: { add: (state) => ++state.n },
+  sample: () => ["add"],
+});
+
+function upgrading(previous: MachineClass, convert: (count: number) => number): MachineClass {
+  const upgrade = ({ counts }: { counts: Collection<"n", number> }, old?: { n: number }) =>
+    counts.set("n", convert(old?.n ?? counts.get("n") ?? 0));
+  return defineMachine({ ...Correct.definition, version: 2, previous, upgrade });
+}
+
+function fail(): never {
+  throw new Error("too many");
+}
+
+function subjectOf(Machine: MachineClass): Subject {
+  const { sample, check } = definitionOf(new Machine())!;
+  return { createMachine: () => new Machine(), sample, check, nodes: 3, founded: true, stormMs: BRIEF_STORM_MS };
+}
+
+const GENES = { seed: 1, forks: [] };
+let outside = 0;
+
+Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewest commands", () => {
+  const bugs: readonly (readonly [MachineClass, RegExp])[] = [
+    [Negative, /^step step leaves counts\/n = -1 .*the count is negative/],
+    [counter(() => Date.now()), /^step leaves .*called Date.now\(\)/],
+    [counter(() => Math.random()), /^step leaves .*called Math.random\(\)/],
+    [counter(() => ++outside), /^step leaves .*All state must be in the collections/],
+    [counter(() => Object().a.b), /^step .*TypeError/],
+    [upgrading(Correct, fail), /^upgrade cannot be upgraded to version 2: too many/],
+    [upgrading(Correct, (count) => count > 1 ? fail() : count), /^step step upgrade cannot be upgraded/],
+    [upgrading(Single, (count) => count > 1 ? fail() : count), /^add add upgrade cannot be upgraded/],
+    [upgrading(Single, (count) => -count), /^add upgrade leaves .*the count is negative/],
+    [upgrading(Correct, () => Date.now()), /^upgrade leaves .*called Date.now\(\)/],
+  ];
+  for (const [Machine, expected] of bugs) {
+    assertMatch(failureLines(dryRun(() => new Machine()).mistake!).join(" ").replace(/ +/g, " ").trim(), expected);
+  }
+});
+
+longTest("correct machines pass: without sample, after a buggy version, and with a state of another shape", () => {
+  const { sample: _, ...unsampled } = Correct.definition;
+  const Reshaped = defineMachine({
+    name: "counter",
+    version: 2,
+    previous: Single,
+    initial: { counts: { n: 0 } },
+    upgrade: (counts: { n: number }) => ({ counts }),
+    commands: { step: ({ counts }) => ++counts.n },
+    sample: (_, { counts }) => ["step", counts.n],
+    check: ({ counts }) => assert(counts.n >= 0),
+  });
+  for (const Machine of [defineMachine(unsampled), upgrading(Negative, Math.abs), Reshaped]) {
+    const { mistake, tallies } = dryRun(() => new Machine());
+    assertEquals(mistake, null);
+    assert(tallies.get("step")!.changed > 1500);
+    assertEquals(runStorm(GENES, subjectOf(Machine)).violation, null);
+  }
+});
+
+Deno.test("storms find a keyed machine's module variable and its failing upgrade", () => {
+  assertEquals(runStorm(GENES, subjectOf(counter(() => ++outside))).violation?.kind, "chain");
+  assertStringIncludes(runStorm(GENES, subjectOf(upgrading(Correct, fail))).violation!.message, "version 2: too many");
+});
+
+longTest("a storm that breaks a keyed machine's invariant shrinks to two commands, and replays", () => {
+  const subject = subjectOf(Negative);
+  const { schedule } = shrink(record(GENES, subject).schedule, subject)!;
+  assertEquals(schedule.events.filter(({ act }) => act.kind === "call").length, 2);
+  assertStringIncludes(replay(schedule, subject).violation!.message, "the count is negative");
+});
