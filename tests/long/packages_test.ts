@@ -29,6 +29,24 @@ function stockMachine(): string {
   return read("tests/machine/examples/stock.ts").text.replace("@paxos/paxos/", "@paxos/client/");
 }
 
+/** A keyed machine that imports the client package, and checks its types and its answers when it is loaded. */
+const BANK = `import { type Collection, collection, defineMachine } from "@paxos/client/machine";
+const open = (accounts: Collection<string, number>, name: string) => accounts.set(name, 5);
+const Bank = defineMachine({
+  name: "bank",
+  collections: { accounts: collection<string, number>() },
+  commands: { open: ({ accounts }, name: string) => open(accounts, name) },
+  queries: { balance: ({ accounts }, name: string) => accounts.get(name) ?? 0 },
+  sample: () => ["open", "ann"],
+});
+const bank = new Bank();
+bank.do("open", "ann");
+// @ts-expect-error: a balance is a number
+(): string => bank.ask("balance", "ann");
+if (bank.ask("balance", "ann") !== 5) throw new Error("the account is lost");
+export default Bank;
+`;
+
 /** Runs a command that must succeed in a temporary home, and returns its stdout. */
 async function output(cwd: string, command: string, ...args: string[]): Promise<string> {
   const env = { HOME: `${folder()}/home`, DENO_DIR: "", XDG_CACHE_HOME: "", NO_COLOR: "1" };
@@ -60,7 +78,10 @@ systemTest("npm installs and removes the program, from a checkout, a package or 
     const nodes = Object.fromEntries(builtInConfiguration.nodes);
     Deno.writeTextFileSync(`${project}/package.json`, "{}");
     Deno.writeTextFileSync(`${project}/paxos.json`, JSON.stringify({ nodes, node: "stock.ts" }));
-    Deno.writeTextFileSync(`${project}/stock.ts`, `import "@paxos/paxos/machine";\n${stockMachine()}`);
+    Deno.writeTextFileSync(
+      `${project}/stock.ts`,
+      `import "@paxos/paxos/machine";\n${source === tarball ? BANK : stockMachine()}`,
+    );
     assertMatch(await output(project, "env", ...offline, paxos, "sim", "--seeds", "4"), /found no bugs/);
     await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
     assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);
@@ -87,8 +108,13 @@ systemTest(
       `${project}/program.ts`,
       `import { type GetOutcome, PaxosClient } from "@paxos/client";
 import Stock from "./stock.js";
+import Bank from "./bank.js";
 const client: PaxosClient = await PaxosClient.fromConfig();
 const left: number = new Stock().do("add", { item: "chair", count: 3 });
+new Bank().do("open", "bob");
+// @ts-expect-error: a name is a string
+() => client.machine<typeof Bank>().do("open", 1);
+() => client.machine<typeof Bank>().do("open", "bob");
 const stock = client.machine<typeof Stock>();
 // @ts-expect-error: an item is a string
 () => stock.ask("left", left);
@@ -104,6 +130,7 @@ client.close();
 `,
     );
     Deno.writeTextFileSync(`${project}/stock.ts`, stockMachine());
+    Deno.writeTextFileSync(`${project}/bank.ts`, BANK);
     const oldest = `${npm.engines.node.replace(">=", "")}.0.0`;
     const node = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
     const packages = [`../${PACKAGES.client}`, "typescript@5.9.3", `${node}@${oldest}`];
@@ -134,7 +161,8 @@ systemTest("the client's README works in a default npm project, with require, im
   write("required.js", program!);
   write("imported.mjs", withImport);
   write("stock.ts", stockMachine());
-  write("typed.ts", `import "./stock.js";\n${withImport}`);
+  write("bank.ts", BANK);
+  write("typed.ts", `import "./bank.js";\nimport "./stock.js";\n${withImport}`);
   await output(project, "npx", "tsc", "--strict", "--module", "node16", "--target", "es2022", "typed.ts");
   for (const file of ["required.js", "imported.mjs", "typed.js"]) {
     assertEquals(await output(project, "node", file), "chosen on\n", file);

@@ -10,12 +10,12 @@ const root = fromFileUrl(new URL("../../", import.meta.url));
 
 const FILES = {
   "lib/step.ts": "export const STEP = 7;",
-  "count.ts": `import { defineMachine } from "@paxos/paxos/machine";
+  "count.ts": `import { collection, defineMachine } from "@paxos/paxos/machine";
 import { STEP } from "@/step.ts";
 export default defineMachine({
   name: "count",
-  initial: { n: 0 },
-  commands: { add: (state) => state.n += STEP },
+  collections: { steps: collection<string, number>() },
+  commands: { add: ({ steps }) => (steps.set("last", STEP), steps.get("last")) },
   sample: () => ["add"],
 });`,
   "count_test.ts": `import { runNode } from "@paxos/paxos/server";

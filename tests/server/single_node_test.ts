@@ -1,6 +1,7 @@
+import { loadComposition } from "../../src/cli/user_code/node_file.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { runNode } from "../../src/embed/run_node.ts";
-import { defineMachine } from "../../src/machine/machine.ts";
+import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { temporaryDirectory } from "../../src/storage/temporary_directory.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -14,9 +15,10 @@ const Third = defineMachine({
   name: "count",
   version: 3,
   previous: Second,
-  initial: { n: 0 },
+  collections: { counts: collection<string, number>() },
+  upgrade: ({ counts }, old: { n: number }) => counts.set("n", old.n),
   commands: { time: (_state, _: null, { now }) => now },
-  queries: { count: ({ n }) => n },
+  queries: { count: ({ counts }) => counts.get("n") },
 });
 
 for (const master of [false, true]) {
@@ -76,3 +78,19 @@ systemTest("several nodes need a name and fixed ports", async () => {
   await assertRejects(() => runNode({ config: at(2) }), Error, "name is missing: use one of A, B");
   await assertRejects(() => runNode({ name: undefined as never }), Error, "name is missing");
 });
+
+systemTest("a single node keeps the old version if the upgrade throws", async () => {
+  const machine = defineMachine({ ...Third.definition, upgrade: () => assert(false) });
+  await using node = await runNode({ machine });
+  assertEquals((await node.client.status("A"))!.machine!.version, 2);
+}, SANITIZED);
+
+systemTest("a --node file may export a plain definition with collections", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const file = `${directory.path}/plain.ts`;
+  const commands = "{ add: ({ items }) => (items.set(1, 2), items.get(1)) }";
+  Deno.writeTextFileSync(file, `export default { name: "plain", collections: { items: {} }, commands: ${commands} };`);
+  await using node = await runNode({ machine: (await loadComposition(file, false)).createMachine!() });
+  const added = await node.client.propose("add");
+  assertEquals(added.outcome === "chosen" ? added.result : added, "2");
+}, SANITIZED);
