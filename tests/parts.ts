@@ -19,7 +19,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/env_tools_test.ts",
     "tests/long/cron_test.ts",
   ],
-  "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts"],
+  "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts", "tests/project/linked_project_test.ts"],
   "lab": [
     "tests/long/lab_page_test.ts",
     "tests/long/lab_live_test.ts",
