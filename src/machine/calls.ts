@@ -72,7 +72,7 @@ function usageHint(kind: string, names: readonly string[]): string {
     : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
 }
 
-export function tryParse(text: string): unknown {
+function tryParse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

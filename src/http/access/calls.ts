@@ -1,5 +1,4 @@
 // The rights on a machine's commands and queries. They are those on keys that no collection can have.
-import { tryParse } from "../../machine/calls.ts";
 import { MACHINE_PREFIX } from "../../state/keyed/program.ts";
 import { MAX_KEY_UNITS } from "../../state/limits.ts";
 import type { NodeView } from "../node_view.ts";
@@ -19,7 +18,11 @@ export function keyOfCall(kind: Kind, name: unknown): string {
 
 /** Returns at least one key. They are logged, so a malformed call, which may hold an argument, is no bare name. */
 export function keysOfCalls(kind: Kind, text: string): string[] {
-  const json = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(text);
-  const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
-  return [...new Set(calls.map((call) => keyOfCall(kind, Array.isArray(call) ? call[0] : null)))];
+  try {
+    const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : JSON.parse(text);
+    const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
+    return [...new Set(calls.map((call) => keyOfCall(kind, Array.isArray(call) ? call[0] : null)))];
+  } catch {
+    return [keyOfCall(kind, null)];
+  }
 }
