@@ -96,6 +96,10 @@ export class Storm implements Scheduler {
     readonly subject: Subject = {},
     readonly observe: (event: WorldEvent, atMs: number) => void = () => {},
   ) {
+    if (subject.faults && isKeyed(subject)) {
+      // The release with protocol version 1 cannot load a keyed machine.
+      this.subject = subject = { ...subject, faults: subject.faults.filter((fault) => fault !== "versions") };
+    }
     this.#random = new Random(genes.seed);
     this.stormMs = subject.stormMs ?? STORM_MS;
     const initialCount = subject.nodes ?? this.#random.pick(NODE_COUNTS);

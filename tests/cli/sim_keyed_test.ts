@@ -2,11 +2,12 @@
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
 import { type Collection, collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
+import { isFetch } from "../../src/protocol/messages.ts";
 import { BRIEF_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { replay } from "../../src/sim/shrink/replay.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
-import { runStorm, type Subject } from "../../src/sim/storm.ts";
+import { runStorm, Storm, type Subject } from "../../src/sim/storm.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 
@@ -99,4 +100,28 @@ longTest("a storm that breaks a keyed machine's invariant shrinks to two command
   const { schedule } = shrink(record(GENES, subject).schedule, subject)!;
   assertEquals(schedule.events.filter(({ act }) => act.kind === "call").length, 2);
   assertStringIncludes(replay(schedule, subject).violation!.message, "the count is negative");
+});
+
+longTest("a storm refills a node in few slices, however many items the machine has written", () => {
+  const Large = defineMachine({
+    name: "counter",
+    version: 2,
+    previous: Correct,
+    collections: { items: collection<number, number>() },
+    commands: { step() {} },
+    upgrade({ items }) {
+      for (let key = 0; key < 500; key++) items.set(key, 0);
+    },
+  });
+  const cursors = new Set<string>();
+  for (let seed = 0; cursors.size === 0 && seed < 50; seed++) {
+    const storm: Storm = new Storm({ seed, forks: [] }, { ...subjectOf(Large), restless: true }, () => {
+      for (const { content } of storm.world.inFlight.values()) {
+        if (content.kind !== "peer" || !isFetch(content.message)) continue;
+        for (const cursor of JSON.stringify(content).match(/k_machine\/items[^"]*/) ?? []) cursors.add(cursor);
+      }
+    });
+    assertEquals(storm.run().violation, null);
+  }
+  assert(cursors.size > 0 && cursors.size < 30, `${cursors.size} slices`);
 });

@@ -40,6 +40,11 @@ for (const [name, subject] of Object.entries(KEYED_SUBJECTS)) {
   });
 }
 
+Deno.test("no host of a storm runs a keyed machine on protocol version 1's release", () => {
+  const storm = shortStorm(0, { ...KEYED, faults: ["versions"] });
+  assertEquals([storm.cluster.hosts.filter(({ program }) => program), storm.run().violation], [[], null]);
+});
+
 const PLANTED: Readonly<Record<string, readonly [Subject, RegExp, plant: (state: ChainState) => void]>> = {
   "a retry loses its long result": [KEYED, /answers \(long\), not/, ({ sessions }) => {
     const resultOf = sessions.resultOf.bind(sessions);

@@ -16,7 +16,7 @@ import type { Env, Input, NodeOptions, Outside, Store } from "../../node/ports.t
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
-import { wholeSavedState } from "./logging.ts";
+import { growingSizes, wholeSavedState } from "./logging.ts";
 import { FlowControl } from "../../flow/flow_control.ts";
 import { FlowLoop } from "../../flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
@@ -184,11 +184,12 @@ export class Host {
       this.refusal = error.message;
       return;
     }
-    const { nodeClass } = this.options;
+    const { nodeClass, createMachine, sizes } = this.options;
     const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
+      ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
       ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },

@@ -49,6 +49,18 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   };
 }
 
+/** A user's commands may write thousands of items. In tiny pieces, their transfer would look like a livelock. */
+export function growingSizes(sizes: Sizes, weight: () => number): Sizes {
+  const grown = (name: "slice" | "segment" | "tail") => ({
+    get: () => Math.min(sizes[name] * Math.max(1, Math.floor(weight() / 4000)), DEFAULT_SIZES[name]),
+  });
+  return Object.defineProperties({ ...sizes }, {
+    slice: grown("slice"),
+    segment: grown("segment"),
+    tail: grown("tail"),
+  });
+}
+
 /** Returns a node's state with its keys. */
 export function wholeStateOf(node: ReplicatedValue): NodeState {
   const state = node.save();
