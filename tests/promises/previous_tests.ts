@@ -41,6 +41,10 @@ const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = 
   [/(service\.answer\(.*), null\)/g, "$1, fullAccess(service.options))"],
   [/(changesRoute\(|Promise\.try\([\w.]+, )(.*), (new Request.*|request), url, null\)/g, "$1fullAccess($2), $3, url)"],
   ["streamList(options,", "streamList(fullAccess(options),"],
+  [
+    "ValueService({ client, name",
+    "ValueService({ node: { state: { machine: {}, runner: { program: null } } }, client, name",
+  ],
   ["const cluster = new HttpCluster();", "$& if (more.token) more.tokens = TestTokens.only(more.token);"],
   [/^(?=.*(fullAccess|TestTokens)).*/s, '$&\nimport { fullAccess, TestTokens } from "../http/access.ts";'],
 ];
