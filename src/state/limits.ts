@@ -183,6 +183,9 @@ export function queryTooLong(key: string): string | null {
     "split its argument, or use a command";
 }
 
+/** Starts the reserved lease IDs under which long results are kept. No client can name one. */
+export const RESULT_MARK = "=";
+
 /** A reserved key. Reading it returns all non-empty keys and their values as a JSON object, oldest first. */
 export const ALL_VALUES = "*";
 

@@ -1,6 +1,12 @@
 // Schemas of transactions and of the records of the built-in store.
-import { RESULT_MARK } from "../state/keyed/long_results.ts";
-import { keyError, MAX_LEASE_MS, MAX_PREFIX_DELETIONS, MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
+import {
+  keyError,
+  MAX_LEASE_MS,
+  MAX_PREFIX_DELETIONS,
+  MAX_QUOTA_BYTES,
+  MIN_QUOTA_BYTES,
+  RESULT_MARK,
+} from "../state/limits.ts";
 import type { Step } from "../state/store/steps.ts";
 import { flag, listOf, oneOf, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
 import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../state/store/row.ts";

@@ -1,13 +1,10 @@
 // Keeps a command's long result for retries. The session table is saved and sent whole, so a few of them would fill it. An ended lease
 // has what they need: it is saved and sent in pieces, no list or backup shows it, it is outside the quota, and it expires.
-import { maxLeaseBytesOf } from "../limits.ts";
+import { maxLeaseBytesOf, RESULT_MARK } from "../limits.ts";
 import type { Store } from "../store/store.ts";
 
 /** What a session records in place of a long result. It is not JSON, so no command returns it. */
 export const LONG_RESULT = "(long)";
-
-/** Starts the ID of a result's record. No client can name such a lease. */
-export const RESULT_MARK = "=";
 
 const MAX_SHORT_UNITS = 256;
 const KEPT_MS = 60_000;
