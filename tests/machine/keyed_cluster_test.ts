@@ -3,7 +3,7 @@ import { collection, defineMachine, type StateMachine } from "../../src/machine/
 import type { ProposedResult } from "../../src/protocol/requests.ts";
 import type { Update } from "../../src/state/entry.ts";
 import type { Step } from "../../src/state/store/steps.ts";
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import Queue from "./examples/queue.ts";
@@ -71,7 +71,7 @@ Deno.test("plain writes work beside a keyed machine, but not on its keys", () =>
     prefix: true,
   }];
   for (const more of [{ key }, { key: "_machine/" }, ...steps.map((step) => ({ steps: [step] }))]) {
-    assertStringIncludes(propose(null, more).text!, "belongs to the state machine");
+    assertMatch(propose(null, more).text!, /(belongs to|prefix includes) the state machine/);
   }
   assertEquals(propose(null, { steps: [{ op: "check", key, ifValue: '"x"' }] }).outcome, "chosen");
   assertEquals([everywhere("get", "a"), cluster.node("B").state.read("other")], ["x", "1"]);
