@@ -115,7 +115,8 @@ function accountsIn(reply: Uint8Array): { balance: number; revision: Uint8Array 
 
 /** What a client of etcd does after a conflict. */
 export const RETRIES = ["read again", "read in the else branch", "back off"] as const;
-const [FIRST_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 1000];
+/** Exponential backoff from 10, 50 or 250 ms gave etcd lower rates than this fixed limit. */
+const MAX_BACKOFF_MS = 1000;
 
 export class EtcdBank extends Bank {
   constructor(readonly leader: EtcdConnection, accounts: number) {
@@ -130,7 +131,7 @@ export class EtcdBank extends Bank {
     const transfer: Transfer = async (from, to, amount, isOver) => {
       const otherwise = retry === "read in the else branch" ? [read(ELSE, from), read(ELSE, to)] : [];
       let fresh: Uint8Array | undefined;
-      for (let backoffMs = FIRST_BACKOFF_MS; !isOver(); backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS)) {
+      while (!isOver()) {
         const [payer, payee] = accountsIn(fresh ?? await this.#txn(read(THEN, from), read(THEN, to)));
         const reply = await this.#txn(
           field(IF, field(3, from), MOD_REVISION_IS, payer!.revision),
@@ -142,7 +143,7 @@ export class EtcdBank extends Bank {
         const succeeded = fieldsOf(reply, 2).length > 0;
         if (succeeded) return true;
         if (otherwise.length > 0) fresh = reply;
-        if (retry === "back off") await sleep(Math.random() * backoffMs);
+        if (retry === "back off") await sleep(Math.random() * MAX_BACKOFF_MS);
       }
       return false;
     };
