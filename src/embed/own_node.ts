@@ -3,6 +3,7 @@ import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/local_node.ts";
 import type { ClusterConfiguration } from "../config/configuration.ts";
 import { parseAddress } from "../net/addresses.ts";
+import { ConfigurationError } from "../platform/errors.ts";
 import type { Server } from "../server/server.ts";
 
 /** A node with a full disk never gets ready. After this time, its calls are left to report that. */
@@ -28,4 +29,9 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
     node.peers.length > 0 ||
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce);
   while (!isReady() && performance.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 1));
+  const { upgradeFailure } = node.state.runner;
+  if (upgradeFailure === null || node.peers.length > 0) return;
+  throw new ConfigurationError(
+    `The state machine ${upgradeFailure}. Correct its upgrade, or run the previous version.`,
+  );
 }

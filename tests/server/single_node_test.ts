@@ -79,10 +79,18 @@ systemTest("several nodes need a name and fixed ports", async () => {
   await assertRejects(() => runNode({ name: undefined as never }), Error, "name is missing");
 });
 
-systemTest("a single node keeps the old version if the upgrade throws", async () => {
-  const machine = defineMachine({ ...Third.definition, upgrade: () => assert(false) });
-  await using node = await runNode({ machine });
-  assertEquals((await node.client.status("A"))!.machine!.version, 2);
+systemTest("a single node does not start if the upgrade throws, and keeps its state", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const stateDir = directory.path;
+  const broken = defineMachine({ ...Third.definition, upgrade: () => assert(false, "a typo") });
+  for (const count of ["1", "2"]) {
+    await using old = await runNode({ machine: Second, stateDir });
+    assertEquals(Object(await old.client.propose("add")).result, count);
+    await old.stop();
+    await assertRejects(() => runNode({ machine: broken, stateDir }), Error, "to version 3: a typo");
+  }
+  await using node = await runNode({ machine: Third, stateDir });
+  assertEquals(Object(await node.client.machine<typeof Third>().ask("count")).answer, 2);
 }, SANITIZED);
 
 systemTest("a --node file may export a plain definition with collections", async () => {
