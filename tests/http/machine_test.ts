@@ -1,9 +1,13 @@
 import { PaxosClient } from "../../src/client/client.ts";
 import type { AuditRecord } from "../../src/http/access/audit.ts";
+import { Access } from "../../src/http/access/access.ts";
+import { Gate } from "../../src/http/access/gate.ts";
+import { relay } from "../../src/http/access/protocol.ts";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
-import { HttpCluster } from "./service.ts";
+import { HttpCluster, pollsOf } from "./service.ts";
 
 /** Takes 100,000 bytes as JSON, and twice that in a response. */
 const LONGEST = '"'.repeat(49_999);
@@ -174,4 +178,21 @@ Deno.test("HTTP calls a single-object machine, with the right on every key", asy
   for (const path of ["/queries/sum", '/values/["sum"]']) {
     assertEquals((await cluster.ask("GET", path, { authorization: "Bearer root" }))[2].trim(), "2");
   }
+});
+
+Deno.test("/rpc withholds what a node on a single-object version computes for an ordinary key", async () => {
+  const Old = defineMachine({ name: "notes", initial: {}, commands: {}, queries: { all: () => 7 } });
+  const [lagging, current] = [Old, Notes].map((Machine) => new VirtualCluster({ createMachine: () => new Machine() }));
+  const answers = lagging!.get("A", { key: "all" });
+  lagging!.runUntil(() => answers.length > 0);
+  const tokens = new TestTokens({ root: { read: [""] }, keys: { read: ["a"] } });
+  const gate = new Gate(pollsOf(current!.node("A")), { isLocal: true, isEncrypted: false, mayWrite: true, tokens });
+  const request = { operation: "get", key: "all", local: true, requestId: "1", timeoutMs: 1000 } as const;
+  const ask = (secret: string) =>
+    relay(
+      new Access(gate, { secret, from: null, path: "", mayBeStale: false }),
+      request,
+      () => Promise.resolve(answers[0]!),
+    );
+  assertEquals([Object(await ask("root")).value, await ask("keys")], ["7", null]);
 });
