@@ -5,7 +5,7 @@ import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { explainWait } from "./shared/explain_wait.ts";
-import { hintKey, hintPrefix } from "./shared/hints.ts";
+import { hintKey, hintMachine, hintPrefix } from "./shared/hints.ts";
 import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
@@ -58,6 +58,8 @@ export const get: Command = command({
     if (found.value === null) {
       terminal.note("there is no value");
       hintPrefix("list", key, terminal);
+      const advice = `for a query of the state machine: paxos get --key '["${key || "NAME"}"]'`;
+      if (/^\w*$/.test(key ?? "")) await hintMachine(client, found.node, advice, terminal);
     }
     const isPrinted = json
       ? terminal.print(toJson(found))

@@ -1,4 +1,5 @@
 // Points users who bring habits from other key-value stores to the right command.
+import type { PaxosClient } from "../../client/client.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { escapeForTerminal } from "./escape.ts";
 import { asTyped, quoted } from "./self.ts";
@@ -39,6 +40,12 @@ export function hintPrefix(verb: string, key: string | undefined, terminal: Term
   const words = [asArgument(prefix), ...verb === "list" ? [] : ["--prefix"]];
   const line = `paxos kv ${verb} ${(prefix.startsWith("-") ? words.reverse() : words).join(" ")}`;
   terminal.note(escapeForTerminal(asTyped(`${key} names one key. For all keys that begin with ${prefix}: ${line}`)));
+}
+
+/** Notes the text if the node runs a keyed machine, whose users may take an ordinary key for one of its calls. */
+export async function hintMachine(client: PaxosClient, node: string, text: string, terminal: Terminal): Promise<void> {
+  const status = await client.status(node, { timeoutMs: 1000 }).catch(() => null);
+  if (status?.machine && status.usage?.quota) terminal.note(asTyped(text));
 }
 
 /** Says that `@FILE` is stored as text, because Consul and curl read the file. */

@@ -1,10 +1,11 @@
 import type { WatchEvent } from "../../client/client.ts";
 import { UsageError } from "../../platform/errors.ts";
+import { isQuery } from "../../state/keyed/program.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { explainWait } from "../shared/explain_wait.ts";
-import { hintKey, hintPrefix } from "../shared/hints.ts";
+import { hintKey, hintMachine, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
@@ -60,6 +61,9 @@ export const watch: Command = command({
   try {
     return await withClient(terminal, given, async (client, configuration) => {
       using _ = noteOutages(client, terminal, node);
+      const advice =
+        "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
+      if (!key || isQuery(key)) void hintMachine(client, node ?? client.preferredNode, advice, terminal);
       if (program.length > 0) {
         const options = {
           client,
