@@ -27,7 +27,10 @@ export class Health {
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
-    const isHealthy = status.troubles.every(({ about }) => about !== null && about !== this.name);
+    // Nor does a restore, which may need a load balancer to keep the node.
+    const isHealthy = status.troubles.every(({ about, code }) =>
+      (about ?? this.name) !== this.name || code === "restoring"
+    );
     return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));
   }
 

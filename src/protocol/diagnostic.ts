@@ -24,7 +24,7 @@ export interface Diagnostic {
   /** Its kind. */
   readonly kind: DiagnosticKind;
   /** Names a problem whose repair its kind does not determine. Nodes before 0.5 omit it, and later releases may add codes. */
-  readonly code?: "outdated_release" | "outvoted" | "separate_clusters" | "stalled";
+  readonly code?: "outdated_release" | "outvoted" | "restoring" | "separate_clusters" | "stalled";
   /** The node to repair; `null` if it is unknown. */
   readonly about: string | null;
   /** A description, without a full stop. Any advice follows its first colon. */

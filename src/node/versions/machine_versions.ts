@@ -3,6 +3,8 @@ import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
+import { headerOf, MACHINE_PREFIX } from "../../state/keyed/program.ts";
+import { REFUSALS } from "../../state/refusals.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import { isRows } from "../../state/values.ts";
@@ -114,16 +116,19 @@ export class MachineVersions {
       "upgrade all nodes, or start them with the same class";
   }
 
-  /** Returns why this node cannot take part. */
+  /** Returns why this node cannot take part, or why the machine refuses all calls. */
   get troubles(): Diagnostic[] {
-    const { name, state: { runner: { upgradeFailure } } } = this.node;
+    const { name, state: { store, runner: { upgradeFailure, program, identity, version } } } = this.node;
     if (upgradeFailure !== null) {
       // Fixing the file on only some nodes, under the same version number, would make replicas diverge.
       const text =
         `the state machine of node ${name} ${upgradeFailure}; go back to the old file on all nodes, then bring in a corrected one`;
       return [{ kind: "other", about: name, text }];
     }
-    return this.#mismatch === null || this.node.hasVote ? [] : [{ kind: "other", about: name, text: this.#mismatch }];
+    if (this.#mismatch !== null && !this.node.hasVote) return [{ kind: "other", about: name, text: this.#mismatch }];
+    const header = program && store?.rows.get(MACHINE_PREFIX);
+    const isOpen = !header || header[1] === headerOf({ name: identity.name, version });
+    return isOpen ? [] : [{ kind: "other", code: "restoring", about: null, text: REFUSALS.restoring.text() }];
   }
 
   #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): string | null {
