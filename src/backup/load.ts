@@ -11,7 +11,7 @@ export type Unwritten = Pick<Exclude<ProposeOutcome, { outcome: "chosen" }>, "ou
 const MAX_ATOMIC_BYTES = MAX_UPDATE_BYTES - 1000;
 /** Small enough that other clients' writes hardly wait. */
 const BATCH_BYTES = 400_000;
-const INTERRUPTED: Unwritten = { outcome: "unknown", reason: "it was interrupted" };
+export const INTERRUPTED = { outcome: "unknown", reason: "it was interrupted" } as const;
 /** How often to send a transaction again because another client has just created or acquired one of its keys. */
 const MAX_ATTEMPTS = 5;
 /**

@@ -7,9 +7,12 @@ import { RESTORES } from "../client/writes.ts";
 import { headerOf, MACHINE_PREFIX as key } from "../state/keyed/program.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { RunningMachine } from "../state/state_machine.ts";
-import type { Item } from "./item.ts";
+import type { Item, Items } from "./item.ts";
 import { headerProblem, machineOf } from "./machine_header.ts";
-import { orThrow, ReadError } from "./store_contents.ts";
+import { orThrow, pairedWith, ReadError } from "./store_contents.ts";
+
+const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
+  `use paxos restore with --overwrite --delete. With --prefix ${key}, that leaves other keys alone`;
 
 export class MachineRestore implements AsyncDisposable {
   /** Whether this restore, or an unfinished one, may have written items. */
@@ -25,6 +28,7 @@ export class MachineRestore implements AsyncDisposable {
     private readonly call: CallOptions,
     private readonly isDryRun: boolean,
     private readonly warn: (text: string) => void,
+    private readonly beforeClosing?: () => void,
   ) {}
 
   /** Throws a `ReadError` unless the source's first item under the prefix is the running machine's header. */
@@ -34,14 +38,17 @@ export class MachineRestore implements AsyncDisposable {
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
-  /** Stops commands and upgrades. Call `check` first. Throws a `ReadError`. */
-  async close(): Promise<void> {
+  /** Stops commands and upgrades. Call `check` first. Throws a `ReadError`, also if `added` cannot join the stored items. */
+  async close(added?: Items): Promise<void> {
     this.#stored = orThrow(await this.client.kv.get(key, this.call)).entry?.text ?? null;
     this.isPartial = this.#stored?.startsWith("restoring") ?? false;
+    // A refusal must not stop a running machine, but it opens one that a killed restore has only compared.
+    if (added && (this.isDryRun || this.#stored === this.#header)) await this.#refuseMerge(added);
     if (this.isDryRun) return;
+    this.beforeClosing?.();
     const sent = await this.#send([], this.#mark(this.isPartial ? "restoring" : "comparing"));
     this.isClosed = sent.outcome !== "not_chosen";
-    if (sent.outcome === "chosen") return;
+    if (sent.outcome === "chosen") return added && await this.#refuseMerge(added);
     throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
   }
 
@@ -60,6 +67,18 @@ export class MachineRestore implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.isClosed && !this.isPartial) await this.open();
     if (this.isClosed) this.warn("the state machine refuses commands and queries until a restore of it has finished");
+  }
+
+  /** The machine must be empty or equal, or hold what an unfinished restore has written of these items. */
+  async #refuseMerge(source: Items): Promise<void> {
+    const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
+    let stored = 0;
+    for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
+      if (old.key !== key && old.value !== item?.value) throw refusal;
+      stored++;
+    }
+    const missing = Iterator.from(source.items()).filter((item) => item.key.startsWith(key)).drop(stored);
+    if (stored > 1 && !this.isPartial && missing.some(() => true)) throw refusal;
   }
 
   /** Has the size of the header, so that a full store can be closed and opened. */

@@ -21,8 +21,8 @@ import {
   describeStore,
   KeyLookup,
   lookUp,
+  pairedWith,
   ReadError,
-  readPage,
   type StoredItem,
   type StorePage,
 } from "./store_contents.ts";
@@ -124,13 +124,13 @@ export async function planWrites(
   const header = machine && firstOfMachine(source);
   if (machine && header && restore) {
     restore.check(machine, header);
-    await restore.close();
+    const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
+    await restore.close(replaces ? undefined : source);
     // Commands or an upgrade may have run since the first read.
     ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
     ({ usage, machine = machine } = await describeStore(client, first, options));
     restore.check(machine, header);
   }
-  const ofMachine = new Set<Action>();
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let [bytes, done] = [before.bytes, 0];
   using owned = new DisposableStack();
@@ -138,9 +138,7 @@ export async function planWrites(
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
-    const isHeader = item.key === header?.key;
-    const action = isHeader ? "same" : actionFor(item, old, overwrite);
-    if (!isHeader && item.key.startsWith(MACHINE_PREFIX)) ofMachine.add(action);
+    const action = item.key === header?.key ? "same" : actionFor(item, old, overwrite);
     plan.add([action, item, old?.revision]);
     if (!WRITES.includes(action)) continue;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
@@ -150,7 +148,8 @@ export async function planWrites(
     plan.problem =
       "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";
   } else if (deletePrefix !== undefined) {
-    for await (const old of missingFrom(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
+    for await (const [old, item] of pairedWith(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
+      if (item !== undefined) continue;
       if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
         plan.spared++;
         continue;
@@ -164,12 +163,6 @@ export async function planWrites(
   const keys = before.keys + plan.counts.create - plan.counts.delete;
   if (keys > Math.max(MAX_KEYS, before.keys)) {
     plan.problem = `${REFUSALS.tooManyKeys.text(keys, MAX_KEYS)}: ${REMOVE_KEYS}`;
-  }
-  if (header && !(overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix))) {
-    // The machine must be empty or equal, or hold what an unfinished restore has written of these items.
-    const fits = ofMachine.isSubsetOf(new Set(["same", "create"])) && (ofMachine.size < 2 || restore?.isPartial);
-    const others = missingFrom(source, client, { ...options, prefix: MACHINE_PREFIX });
-    if (!fits || !(await others.next()).done) plan.problem = NO_MERGE;
   }
   owned.move();
   return plan;
@@ -203,27 +196,6 @@ export async function reconsider(
   return decided;
 }
 
-/** Yields the stored keys with the prefix that the source lacks. */
-async function* missingFrom(
-  source: Items,
-  client: PaxosClient,
-  options: CallOptions & { readonly prefix: string },
-  onProgress?: OnProgress,
-): AsyncGenerator<StoredItem, void> {
-  const items = Iterator.from(source.items());
-  let [next, count] = [items.next(), 0];
-  for (let page = await readPage(client, options);; page = await readPage(client, options, page.items.at(-1)!.key)) {
-    for (const old of page.items) {
-      while (!next.done && compareKeys(next.value.key, old.key) < 0) next = items.next();
-      if (next.value?.key !== old.key) yield old;
-    }
-    onProgress?.("looking for keys to delete", count += page.items.length, null);
-    if (!page.more) return;
-  }
-}
-
-const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
-  `use paxos restore with --overwrite --delete. With --prefix ${MACHINE_PREFIX}, that leaves other keys alone`;
 const REMOVE_KEYS = "remove keys from the file or the cluster";
 
 function tooFull(bytes: number, quota: number | undefined): string {

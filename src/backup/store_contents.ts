@@ -5,7 +5,7 @@ import type { KvEntry } from "../client/kv/types.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { compareKeys } from "../state/store/key_order.ts";
 import { ALL_VALUES } from "../state/limits.ts";
-import type { Item } from "./item.ts";
+import type { Item, Items, OnProgress } from "./item.ts";
 import { pickAttributes } from "../state/store/row.ts";
 import type { KeyAttributes } from "../state/store/steps.ts";
 
@@ -135,5 +135,24 @@ export class KeyLookup {
       const item = this.#page.items[this.#index]!;
       if (compareKeys(item.key, key) >= 0) return item.key === key ? item : undefined;
     }
+  }
+}
+
+/** Yields each stored item with the prefix, and the source's item of the same key. */
+export async function* pairedWith(
+  source: Items,
+  client: PaxosClient,
+  options: CallOptions & { readonly prefix: string },
+  onProgress?: OnProgress,
+): AsyncGenerator<readonly [StoredItem, Item | undefined], void> {
+  const items = Iterator.from(source.items());
+  let [next, count] = [items.next(), 0];
+  for (let page = await readPage(client, options);; page = await readPage(client, options, page.items.at(-1)!.key)) {
+    for (const old of page.items) {
+      while (!next.done && compareKeys(next.value.key, old.key) < 0) next = items.next();
+      yield [old, next.value?.key === old.key ? next.value : undefined];
+    }
+    onProgress?.("looking for keys to delete", count += page.items.length, null);
+    if (!page.more) return;
   }
 }

@@ -1,7 +1,8 @@
 import { collection, defineMachine, type StateMachine } from "@paxos/paxos/machine";
 import { MachineRestore } from "../../src/backup/machine_restore.ts";
 import { planWrites } from "../../src/backup/plan.ts";
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { Health } from "../../src/http/health.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
@@ -39,7 +40,7 @@ async function start(Machine?: new () => StateMachine, from?: string) {
   const servers = new Servers();
   const { directory, cluster, nodes } = servers;
   const config = `${directory}/paxos.json`;
-  Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, join: true }));
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, join: true, stateDir: directory }));
   async function run(code: number, args: string[], input = ""): Promise<string> {
     const all = args[0] === "verify" ? args : [...args, "--config", config];
     const found = await paxos(all, new FakeTerminal(new TextEncoder().encode(input)));
@@ -68,7 +69,7 @@ async function start(Machine?: new () => StateMachine, from?: string) {
   const client = await servers.client();
   const backup = () => run(0, ["backup", "-"]);
   return {
-    ...{ client, run, backup, recover },
+    ...{ servers, client, run, backup, recover },
     restore: (code: number, input: string, ...flags: string[]) => run(code, ["restore", "-", ...flags], input),
     call: async (...call: string[]) => (await client.propose(JSON.stringify(call))).outcome,
     values: async (): Promise<Record<string, string>> => JSON.parse(await backup()).values,
@@ -89,6 +90,7 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
   await using cluster = await start(First);
   const { client, run, restore, call, values, backup, restorer } = cluster;
   const empty = await backup();
+  const revision = async () => Object(await client.kv.list("")).revision;
 
   await t.step("an import into an empty machine needs no option, and IDs do not repeat", async () => {
     await run(0, ["kv", "import", "-"], BACKUP);
@@ -97,13 +99,13 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     assert(instanceOf((await values())["_machine/ids/c"]) > 5000);
   });
 
-  await t.step("added, changed or removed items need both flags, and a refusal leaves the machine open", async () => {
+  await t.step("added, changed or removed items need both flags, and a refusal never closes the machine", async () => {
     for (const change of [["add", "c"], ["add", "a"], ["remove", "a"]]) {
       assertEquals(await call(...change), "chosen");
-      const before = await values();
+      const before = await revision();
       for (const flags of [[], ["--overwrite"], ["--delete"], ["--dry-run"]]) {
         assertStringIncludes(await restore(1, BACKUP, ...flags), "--overwrite --delete");
-        assertEquals(await values(), before);
+        assertEquals(await revision(), before);
       }
       await restore(0, BACKUP, ...REPLACE, "--prefix", "_machine/");
       assertEquals(await values(), SAVED);
@@ -111,7 +113,6 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
   });
 
   await t.step("a part, another machine, another version and a dry run write nothing", async () => {
-    const revision = async () => Object(await client.kv.list("")).revision;
     const before = await revision();
     const named = (runs: object) => fileOf({ "_machine/": JSON.stringify({ ...RUNS, ...runs }), other: "1" });
     assertStringIncludes(await restore(1, BACKUP, ...REPLACE, "--prefix", "_machine/ids/"), "only as a whole");
@@ -137,6 +138,8 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     assertStringIncludes(await restore(1, empty), "refuses commands");
     assertEquals(await call("add", "c"), "not_chosen");
     assertStringIncludes(await run(1, ["backup", "-"]), "unfinished restore");
+    for (const name of ["status", "doctor"]) assertStringIncludes(await run(1, [name]), "run paxos restore again");
+    assertEquals((await new Health(client, "A").healthz()).status, 200);
     const torn = fileOf({ ...SAVED, "_machine/": Object(await client.get({ key: "_machine/" })).value });
     assertStringIncludes(await run(2, ["verify", "-"], torn), "unfinished restore");
     assertStringIncludes(await restore(1, torn, ...REPLACE), "unfinished restore");
@@ -148,12 +151,38 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
   await t.step("the plan sees the last command, and a refusal opens a machine that was only compared", async () => {
     const killed = restorer();
     const close = killed.close.bind(killed);
-    killed.close = () => call("add", "a").then(close);
+    killed.close = () => call("add", "a").then(() => close());
     const items = Object.entries(SAVED).map(([key, value]) => ({ key, value }));
     using plan = await planWrites(client, { count: 4, items: () => items }, { overwrite: true }, undefined, killed);
     assertEquals([plan.writes, await call("add", "c")], [1, "not_chosen"]);
     await restore(1, BACKUP);
     assertEquals(await call("add", "c"), "chosen");
+  });
+
+  await t.step("a command just before the machine closes still prevents a merge", async () => {
+    const items = Object.entries(await values()).map(([key, value]) => ({ key, value }));
+    const txn = client.kv.txn.bind(client.kv);
+    client.kv.txn = (...given) => call("add", "a").then(() => (client.kv.txn = txn)(...given));
+    await using late = restorer();
+    late.check(RUNS, HEADER);
+    await assertRejects(() => late.close({ count: items.length, items: () => items }), Error, "cannot be merged");
+  });
+
+  await t.step("a signal during the comparison opens the machine", async () => {
+    const [before, { addSignalListener }] = [await values(), Deno];
+    using _ = { [Symbol.dispose]: () => void Object.assign(Deno, { addSignalListener }) };
+    let header: unknown;
+    Deno.addSignalListener = (signal, listener) => {
+      if (signal !== "SIGINT") return;
+      header ??= cluster.servers.running.get("A")!.node.state.read(HEADER.key);
+      listener();
+    };
+    assertStringIncludes(await restore(3, BACKUP, ...REPLACE), "interrupted");
+    assertEquals([header, await values()], [HEADER.value, before]);
+  });
+
+  await t.step("get says how to ask a query", async () => {
+    assertStringIncludes(await run(1, ["get", "--key", "totals"]), `--key '["totals"]'`);
   });
 
   await t.step("a prefix deletion that needs batches and includes the machine deletes nothing", async () => {

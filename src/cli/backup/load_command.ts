@@ -9,7 +9,7 @@ import { escapeForTerminal, escapeLine } from "../shared/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
-import { Loader, needsBatches } from "../../backup/load.ts";
+import { INTERRUPTED, Loader, needsBatches } from "../../backup/load.ts";
 import type { Deletion, DeletionOptions } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
 import { MachineRestore } from "../../backup/machine_restore.ts";
@@ -63,10 +63,18 @@ export class LoadCommand implements ReadOptions, Disposable {
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     return withClient(terminal, this.given, async (client) => {
-      await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn);
+      // A signal may end the process until it writes. From then on, it must report, and open a machine that it has only compared.
+      using listeners = new DisposableStack();
+      const stop = new AbortController();
+      const catchSignals = () => listeners.defer(onStopSignal(() => stop.abort()));
+      const onCompared: typeof onProgress = (...progress) => {
+        if (stop.signal.aborted) throw new ReadError(INTERRUPTED);
+        onProgress(...progress);
+      };
+      await using machine = new MachineRestore(client, { timeoutMs: options.timeoutMs }, isDryRun, warn, catchSignals);
       const refuse = (reason: string): number => report.stopped({ outcome: "refused", reason }, false);
       try {
-        using plan = await planWrites(client, source, options, onProgress, machine);
+        using plan = await planWrites(client, source, options, onCompared, machine);
         if (plan.problem !== null) return refuse(plan.problem);
         if (origin.backup_machine && !plan.hasTransactions) {
           return refuse(`it needs a cluster that runs the keyed machine ${origin.backup_machine}: see paxos status`);
@@ -79,17 +87,9 @@ export class LoadCommand implements ReadOptions, Disposable {
         } else {
           this.#progress.clear();
           // An import replaces no cluster, but a machine's items may hold the IDs of its commands.
-          const instance = machine.isClosed
-            ? origin.instance ?? 0
-            : wording.verb === "restored"
-            ? origin.instance
-            : undefined;
-          const isPast = await advancePastBackup(
-            client,
-            { instance, clusterId: origin.cluster_id },
-            terminal,
-            options.timeoutMs,
-          );
+          const { instance = machine.isClosed ? 0 : undefined, cluster_id: clusterId } = origin;
+          const isPast = (machine.isClosed || wording.verb === "restored") &&
+            await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs);
           if (machine.isClosed && !isPast) return refuse("the IDs of the state machine's commands could repeat");
           if (needsBatches(plan)) {
             warn(
@@ -97,8 +97,7 @@ export class LoadCommand implements ReadOptions, Disposable {
                 "If this is interrupted, repeat it",
             );
           }
-          const stop = new AbortController();
-          using _ = { [Symbol.dispose]: onStopSignal(() => stop.abort()) };
+          catchSignals();
           const failure = await new Loader(client, options, {
             failed: (key, why) => report.failed(key, why),
             settled(change) {
