@@ -19,7 +19,7 @@ export const get: Command = command({
   summary: "print a value",
   parameters: ["NODE?"],
   options: {
-    "key KEY": "the key to read (default: the unnamed value)",
+    "key KEY": 'the key to read (default: the unnamed value), or a query of your state machine: ["NAME",ARGUMENT]',
     all: "print all keys with text, one per line: KEY VALUE",
     local: "read the node's local copy, which may be stale",
     raw: "print the exact value, even on a terminal, and no newline",

@@ -19,7 +19,8 @@ export const propose: Command = command({
   summary: "set a value, and wait for the outcome",
   parameters: ["NODE?", "VALUE?"],
   options: {
-    "key KEY": "the key to set (default: the unnamed value)",
+    "key KEY":
+      'the key to set (default: the unnamed value; your state machine takes that as a command, ["NAME",ARGUMENT])',
     delete: "delete the value; omit VALUE",
     ...LITERAL,
     "expect VALUE": "write only if this is the current value",

@@ -34,7 +34,7 @@ export type Commands<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment) => unknown>
 >;
 
-/** Functions that read the state. They see the time of the last command. If one throws, the read is refused; a mutation is undone. */
+/** Functions that read the state. If one throws, the read is refused. With `initial`, they see the time of the last command, and a mutation is undone. */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Pick<Moment, "now">) => unknown>
 >;

@@ -47,7 +47,7 @@ export class Versions implements VersionedMachine, PlacedMachine {
       name,
       oldest: before === null ? version : older.oldest,
       newest: version,
-      ...(isKeyed && { keyedFrom: before?.[VERSIONS]?.keyedFrom ?? version }),
+      ...(isKeyed && { keyed: [...before?.[VERSIONS]?.keyed ?? [], { version, ...(own as KeyedMachine).code }] }),
       get current() {
         return current < version ? older.current : version;
       },

@@ -21,6 +21,12 @@ export class ClusterTime {
     return now === null || now <= last ? entry : { ...entry, now };
   }
 
+  /** The time for a query. That of a keyed machine passes without writes too. */
+  get forQuery(): number {
+    const { now, runner } = this.node.state;
+    return runner.program === null ? now : Math.max(now, this.#median() ?? now);
+  }
+
   #median(): number | null {
     const { name: self, env, state: { members } } = this.node;
     const times = members.names

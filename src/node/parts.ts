@@ -114,6 +114,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
       ...this[ROOM].tell(to),
+      ...this.machines.code.tell(),
     }),
     hear: (from, hello) => {
       this.copies.hear(from, hello);

@@ -79,6 +79,8 @@ export interface Hello {
   readonly leaseWindowMs?: number;
   /** The sender's state machine. Absent for the default, `Values`. */
   readonly machine?: MachineIdentity;
+  /** Hashes of the code of its keyed versions, from the active one on. */
+  readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
   /** Set if that is a subclass of `Values` without transactions. */
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */

@@ -2,35 +2,37 @@ import type { Chain } from "../node/chain.ts";
 import type { FormerName } from "../node/deprecated.ts";
 
 /** The part of `Chain` that the client request handlers use. */
-export type ChainView = Pick<
-  Chain,
-  | "name"
-  | "options"
-  | "settings"
-  | "env"
-  | "out"
-  | "instanceNumber"
-  | "paxos"
-  | "state"
-  | "peers"
-  | "voter"
-  | "polls"
-  | "quorumCheck"
-  | "upgrade"
-  | "machines"
-  | "firstQuota"
-  | "transfer"
-  | "stateChecksums"
-  | "proposals"
-  | "memberChanges"
-  | "instanceSkip"
-  | "heartbeats"
-  | "idleSessions"
-  | "decisions"
-  | "isMaster"
-  | "delegate"
-  | "leaseStatus"
-  | "offerSoon"
-  | "decisionWanted"
-  | FormerName
->;
+export type ChainView =
+  & Pick<
+    Chain,
+    | "name"
+    | "options"
+    | "settings"
+    | "env"
+    | "out"
+    | "instanceNumber"
+    | "paxos"
+    | "state"
+    | "peers"
+    | "voter"
+    | "polls"
+    | "quorumCheck"
+    | "upgrade"
+    | "machines"
+    | "firstQuota"
+    | "transfer"
+    | "stateChecksums"
+    | "proposals"
+    | "memberChanges"
+    | "instanceSkip"
+    | "heartbeats"
+    | "idleSessions"
+    | "decisions"
+    | "isMaster"
+    | "delegate"
+    | "leaseStatus"
+    | "offerSoon"
+    | "decisionWanted"
+    | FormerName
+  >
+  & Partial<Pick<Chain, "time">>;

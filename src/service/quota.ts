@@ -66,13 +66,14 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
 }
 
 /** Adds advice to the replicated result of an update that found the store full. */
-export function withAdvice({ state: { store, quota } }: ChainView, result: string): string {
+export function withAdvice({ state: { store, quota, runner } }: ChainView, result: string): string {
   const kind = store === null ? null : kindOfResult(result);
   if (kind === "leasesFull") {
     return `${result}: revoke unused leases, which \`paxos lease list\` shows, or let keys share one`;
   }
-  if (kind === "tooManyKeys") return `${result}: delete keys, or combine small values`;
+  const free = runner.program === null ? "delete keys" : "delete keys, run commands that delete items";
+  if (kind === "tooManyKeys") return `${result}: ${free}, or combine small values`;
   if (kind !== "valuesFull") return result;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
-  return `${result}: delete keys, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;
+  return `${result}: ${free}, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;
 }

@@ -53,7 +53,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   let value: string | null;
   let decidedBy: number | null;
   try {
-    value = state.read(key, instanceNumber);
+    value = state.read(key, instanceNumber, node.time?.forQuery);
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);

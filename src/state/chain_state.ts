@@ -213,11 +213,11 @@ export class ChainState {
     return revisionAt(instanceNumber, position);
   }
 
-  /** Returns the value for a key before this instance. Throws if the state machine cannot read it. */
-  read(key: string, instanceNumber = 0): string | null {
+  /** Returns the value for a key before this instance. Throws if the state machine cannot read it. `now` is the time of a query. */
+  read(key: string, instanceNumber = 0, now: number = this.now): string | null {
     // An earlier query may have mutated the state on this node only.
     this.runner.begin(this.rules);
-    const place = { instanceNumber, position: 0, now: this.now };
+    const place = { instanceNumber, position: 0, now };
     return this.#commands !== null && isQuery(key) ? this.#commands.query(key, place) : this.runner.read(key, place);
   }
 

@@ -76,8 +76,12 @@ export class MachineRunner {
     this.machine = machine;
   }
 
+  get keyedVersions(): NonNullable<VersionedMachine[typeof VERSIONS]["keyed"]> {
+    return this.#versions?.keyed ?? [];
+  }
+
   isKeyed(version: number = this.#versions?.newest ?? 1): boolean {
-    return version >= (this.#versions?.keyedFrom ?? Infinity);
+    return version >= (this.#versions?.keyed?.[0]?.version ?? Infinity);
   }
 
   /** Discards changes made outside of commands. Call it before each entry or read. */

@@ -110,8 +110,8 @@ export interface VersionedMachine extends StateMachine {
   readonly [VERSIONS]: MachineIdentity & {
     /** The active version, as decided by the chain. */
     current: number;
-    /** The first version that keeps its state in the store. All later ones do too. */
-    readonly keyedFrom?: number;
+    /** The versions that keep their state in the store, oldest first, each with its code as text for nodes to compare. */
+    readonly keyed?: readonly ({ version: number } & Record<"names" | "source" | "upgrade", string>)[];
     /** Migrates the state to the next version and activates that version. */
     upgrade(): void;
   };

@@ -114,6 +114,7 @@ const hello = openRecord(
     machine: openRecord({ name: text(100), oldest: whole(1), newest: whole(1) }),
     customValues: flag,
     holdsQuota: flag,
+    code: listOf(tuple([whole(1), whole(), whole(), whole()])),
     room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
     progress,
     recalls: openRecord({ memory: name, progress: orNull(progress) }),

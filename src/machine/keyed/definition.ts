@@ -58,11 +58,14 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
   /** The functions that read them. */
   readonly queries?: Asks;
   /** Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`. */
-  upgrade?(collections: Collections<S>, old: never, moment: Moment): void;
+  upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment): void;
   /** Throws if the state violates an invariant. `paxos sim` calls it after each command. */
-  check?(collections: ReadonlyCollections<S>): void;
+  check?(collections: ReadonlyCollections<NoInfer<S>>): void;
   /** Generates a random command for `paxos sim`, such as `["add", 5]`. */
-  sample?(random: () => number, collections: ReadonlyCollections<S>): readonly [name: string, argument?: unknown];
+  sample?(
+    random: () => number,
+    collections: ReadonlyCollections<NoInfer<S>>,
+  ): readonly [name: string, argument?: unknown];
 }
 
 /** The class that `defineMachine` returns for collections. */

@@ -13,6 +13,8 @@ import type { KeyedDefinition, Schema } from "./definition.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
+const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"]/g;
+
 function createProgram(definition: KeyedFunctions): Program {
   if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
   const prefixes = Object.keys(definition.collections).map((name) => {
@@ -47,6 +49,7 @@ function createProgram(definition: KeyedFunctions): Program {
 export class KeyedMachine implements PlacedMachine {
   [PLACE]: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
   readonly [PROGRAM]: Program;
+  readonly code: Readonly<Record<"names" | "source" | "upgrade", string>>;
   readonly #store = new Store();
   readonly #writer: CommandWriter;
 
@@ -55,6 +58,12 @@ export class KeyedMachine implements PlacedMachine {
     const limits = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
     this.#store.sort();
     this[PROGRAM] = createProgram(definition);
+    const commands = Object.entries(definition.commands).sort(([a], [b]) => a < b ? -1 : 1);
+    this.code = {
+      names: JSON.stringify([Object.keys(definition.collections).sort(), commands.map(([name]) => name)]),
+      source: commands.join("\n").replace(COMMENTS_AND_LAYOUT, ""),
+      upgrade: String(definition.upgrade).replace(COMMENTS_AND_LAYOUT, ""),
+    };
     this.#writer = new CommandWriter(this.#store, limits, this[PROGRAM], headerOf({ name, version }), (error) => {
       throw error;
     });

@@ -10,6 +10,7 @@ import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } fro
 import { isRows } from "../../state/values.ts";
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
+import { MachineCode } from "./machine_code.ts";
 import { ALIKE_VERSION } from "./upgrade.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
@@ -20,11 +21,13 @@ import { UpgradeSchedule } from "./upgrade_schedule.ts";
  * @internal
  */
 export class MachineVersions {
+  readonly code: MachineCode;
   #mismatch: string | null = null;
   readonly #schedule: UpgradeSchedule;
 
   /** `node` is the node that runs the machine. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
+    this.code = new MachineCode(node, heartbeats);
     this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
   }
 
@@ -33,6 +36,7 @@ export class MachineVersions {
     const { state: { runner: { identity } } } = this.node;
     const hello = this.heartbeats.of(name);
     if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === identity.oldest;
+    if (version > this.#current && this.code.compare(name, version) !== "same") return false;
     const theirs = hello.machine ?? USUAL_MACHINE;
     return !isOther(identity.name, theirs.name) && theirs.oldest <= version && version <= theirs.newest;
   }
@@ -90,7 +94,7 @@ export class MachineVersions {
       mismatch ??= hello && this.#valuesRefusal(from, hello.customValues);
     }
     if (mismatch !== null) this.#mismatch = mismatch;
-    return mismatch === null;
+    return mismatch === null && this.code.compare(from, this.#current) !== "names";
   }
 
   /** Returns why this node cannot use a state; `null` if it can. */
@@ -128,7 +132,9 @@ export class MachineVersions {
     if (this.#mismatch !== null && !this.node.hasVote) return [{ kind: "other", about: name, text: this.#mismatch }];
     const header = program && store?.rows.get(MACHINE_PREFIX);
     const isOpen = !header || header[1] === headerOf({ name: identity.name, version });
-    return isOpen ? [] : [{ kind: "other", code: "restoring", about: null, text: REFUSALS.restoring.text() }];
+    return isOpen
+      ? this.code.troubles
+      : [{ kind: "other", code: "restoring", about: null, text: REFUSALS.restoring.text() }];
   }
 
   #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): string | null {
@@ -140,7 +146,7 @@ export class MachineVersions {
     return `the cluster runs version ${runs.version} of ${
       describe(runs.name)
     }, and the file of this node has ${known}: ` +
-      "start it with the file of the other nodes";
+      `start it with the file of the other nodes${runs.version < oldest ? ", or name that machine as previous" : ""}`;
   }
 
   get #current(): number {

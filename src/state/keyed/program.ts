@@ -17,7 +17,7 @@ export function isCommand({ key, steps }: Pick<Update, "key" | "steps">): boolea
 
 /** Returns whether a keyed machine takes a read of this key as a query. */
 export function isQuery(key: string): boolean {
-  return key.startsWith('["');
+  return /^\[\s*"/.test(key);
 }
 
 export type Item = readonly [key: string, value: string, ...rest: unknown[]];

@@ -15,6 +15,7 @@ export default defineMachine({
   },
   commands: {
     add({ jobs, totals }, tasks: string[], { now }) {
+      if (!Array.isArray(tasks)) throw new Error("give a list of tasks");
       const sum = { ...totals.get("all") ?? NONE };
       const ids = tasks.map((task) => {
         if (typeof task !== "string" || task.length > 10_000) throw new Error("a task must be a short text");

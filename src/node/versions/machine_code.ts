@@ -1,0 +1,53 @@
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import type { Hello } from "../../protocol/messages.ts";
+import type { NodeView } from "../node_view.ts";
+import { fnv1a } from "../peers/checksum.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+
+/**
+ * Notices peers with other code under the same version of a keyed machine, before replicas diverge. Other names of commands or collections
+ * prove a difference. Other source text only suggests one, because a bundler changes it too.
+ *
+ * @internal
+ */
+export class MachineCode {
+  readonly #own: NonNullable<Hello["code"]>;
+
+  constructor(private readonly node: NodeView, private readonly heartbeats: Heartbeats) {
+    this.#own = node.state.runner.keyedVersions
+      .map(({ version, names, source, upgrade }) => [version, fnv1a(names), fnv1a(source), fnv1a(upgrade)]);
+  }
+
+  /** A node withdraws a version whose migration has failed, so that a corrected one waits until all have restarted. */
+  tell(): Pick<Hello, "code"> {
+    const { upgradeFailure, version: current } = this.node.state.runner;
+    if (this.#own.length === 0) return {};
+    return {
+      code: this.#own.filter(([version]) => upgradeFailure === null ? version >= current : version === current),
+    };
+  }
+
+  /** Returns what differs at the peer. A version that is not keyed counts as the same. */
+  compare(peer: string, version: number): "same" | "unknown" | "names" | "source" {
+    const own = this.#own.find((code) => code[0] === version);
+    if (own === undefined) return "same";
+    const theirs = this.heartbeats.of(peer)?.code?.find((code) => code[0] === version);
+    if (theirs === undefined) return "unknown";
+    // A file may drop a migration that has run.
+    const migratesAlike = theirs[3] === own[3] || version <= this.node.state.runner.version;
+    return theirs[1] !== own[1] ? "names" : theirs[2] === own[2] && migratesAlike ? "same" : "source";
+  }
+
+  get troubles(): Diagnostic[] {
+    const { name, peers, state: { members, runner } } = this.node;
+    return [runner.version, runner.version + 1].flatMap((version) => {
+      const others = peers.filter((peer) => ["names", "source"].includes(this.compare(peer, version)));
+      return (members.hasQuorum((member) => others.includes(member)) ? [name] : others).map((about) => {
+        const text =
+          `node ${about} differs from other nodes in its code for version ${version} of the state machine: ` +
+          "start all with the same file, and make each change in a new version";
+        return { kind: "other", about, text };
+      });
+    });
+  }
+}
