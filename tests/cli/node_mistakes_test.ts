@@ -86,7 +86,7 @@ longTest("Ctrl+C stops shrinking, and sim still reports the seed", async () => {
     const sim = new PaxosProcess(["sim", "--node", `${dir}/m.ts`]);
     await sim.line(/^shrinking$/);
     assertEquals(await sim.kill("SIGINT"), 1);
-    assertMatch(sim.tail, /Shrinking was interrupted.* sim --seed 0 /);
+    assertMatch(sim.tail, /Shrinking was interrupted.* sim --seed 0 .* --trace FILE/);
   });
 });
 

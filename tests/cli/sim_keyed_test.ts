@@ -1,6 +1,9 @@
 // `paxos sim --node` with a keyed machine.
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
+import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
+import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
+import { tallyLines } from "../../src/cli/sim/tallies.ts";
 import { type Collection, collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
 import { isFetch } from "../../src/protocol/messages.ts";
 import { BRIEF_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
@@ -49,6 +52,19 @@ function subjectOf(Machine: MachineClass): Subject {
   return { createMachine: () => new Machine(), sample, check, nodes: 3, founded: true, stormMs: BRIEF_STORM_MS };
 }
 
+/** Fails if the time between two commands is in the range. */
+function failingAfter(minMs: number, maxMs: number): MachineClass {
+  return defineMachine({
+    ...Correct.definition,
+    commands: {
+      step({ counts }, _: void, { now }) {
+        const elapsed = now - counts.get("n")!;
+        counts.set("n", elapsed >= minMs && elapsed <= maxMs ? -1 : now);
+      },
+    },
+  });
+}
+
 const GENES = { seed: 1, forks: [] };
 let outside = 0;
 
@@ -59,6 +75,12 @@ Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewes
     [counter(() => Math.random()), /^step leaves .*called Math.random\(\)/],
     [counter(() => ++outside), /^step leaves .*All state must be in the collections/],
     [counter(() => Object().a.b), /^step .*TypeError/],
+    [defineMachine({ ...Correct.definition, check: () => false }), /^step .*check returned false/],
+    [defineMachine({ ...Correct.definition, check: () => Promise.reject() }), /^step .*check must not be async/],
+    [defineMachine({ ...Correct.definition, commands: { async step() {} } }), /^step .*step must not be async/],
+    [failingAfter(0, 0), /^step step leaves/],
+    [failingAfter(1, 49), /^step \(\d ms later\) step leaves/],
+    [failingAfter(3 * 86_400_000, Infinity), /^step \(\d+ d later\) step leaves/],
     [upgrading(Correct, fail), /^upgrade cannot be upgraded to version 2: too many/],
     [upgrading(Correct, (count) => count > 1 ? fail() : count), /^step step upgrade cannot be upgraded/],
     [upgrading(Single, (count) => count > 1 ? fail() : count), /^add add upgrade cannot be upgraded/],
@@ -68,6 +90,28 @@ Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewes
   for (const [Machine, expected] of bugs) {
     assertMatch(failureLines(dryRun(() => new Machine()).mistake!).join(" ").replace(/ +/g, " ").trim(), expected);
   }
+});
+
+Deno.test("a single-object machine passes despite async and false, and its tally explains the refusals", () => {
+  const Machine = defineMachine({ ...Single.definition, commands: { async add() {} }, check: () => false });
+  const { mistake, tallies } = dryRun(() => new Machine());
+  assertEquals(mistake, null);
+  assertMatch(tallyLines(tallies)[0]!, /0 chosen.*first refusal: add must not be async/);
+});
+
+Deno.test("a storm gives the reason for a failed check before the items", () => {
+  assertMatch(runStorm(GENES, subjectOf(Negative)).violation!.message, /^the count is negative; .* counts\/n = -1/);
+});
+
+Deno.test("with --seed, a bug that the dry run finds is only a note", () => {
+  const notes: string[] = [];
+  const terminal = {
+    note(text: string) {
+      notes.push(text);
+    },
+  } as Terminal;
+  assertEquals(reportDryRun(() => new Negative(), "/m.ts", terminal, { json: true, seed: "6" }), null);
+  assertMatch(notes.join(), /even without a cluster.*the count is negative/s);
 });
 
 longTest("correct machines pass: without sample, after a buggy version, and with a state of another shape", () => {

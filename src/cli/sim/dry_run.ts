@@ -9,6 +9,7 @@ import { PLACE, type StateMachine } from "../../state/state_machine.ts";
 import { APPLIED } from "../../state/store/transactions.ts";
 import { withStubbedGlobals } from "../user_code/stubbed_globals.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { count, newTally, type Tally } from "./tallies.ts";
 
 /** Commands per round. Each round starts afresh, since some bugs need an empty state and others a large one. */
 const ROUNDS = [...Array<number>(10).fill(20), 1_800];
@@ -24,15 +25,13 @@ const UNLIMITED: Rules = { ...NO_RESTORE, maxStateBytes: Infinity };
 const MAX_KEYED_BYTES = 50_000;
 /** Stands for the move to the next version in a list of commands. */
 const UPGRADE = "upgrade";
+const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
-
-/** Outcome counts for one command name. */
-export interface Tally {
-  chosen: number;
-  refused: number;
-  /** How many calls changed the state. */
-  changed: number;
-}
+/** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
+const PAUSES = new Map<string, number>(
+  Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 })
+    .flatMap(([unit, ms]) => [1, 5, 50].map((count) => [`(${count} ${unit} later)`, count * ms] as const)),
+);
 
 /** A bug in a state machine, with the commands that reproduce it. */
 export interface Failure {
@@ -58,15 +57,19 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
-  const { upgradeFailure: what } = upgraded(createMachine());
-  if (what !== null) {
+  const runner = upgraded(createMachine());
+  if (runner.upgradeFailure !== null) {
     const why = `upgrade(old) ${UPGRADE_RULE}`;
-    return { mistake: { commands: [UPGRADE], what, why }, isGuessed: false, tallies };
+    return { mistake: { commands: [UPGRADE], what: runner.upgradeFailure, why }, isGuessed: false, tallies };
   }
   for (const [round, length] of ROUNDS.entries()) {
     const pair = new ReplicaPair(createMachine);
     const commands: string[] = [];
-    while (commands.length < length && !pair.isLarge) {
+    for (let step = 0; step < length && !pair.isLarge; step++) {
+      if (runner.isKeyed() && random.chance(0.3)) {
+        commands.push(random.pick([...PAUSES.keys()]));
+        pair.run(commands.at(-1)!);
+      }
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
       // The first round upgrades the initial state.
       const upgrades = pair.isOld && (round === 0 || random.chance(0.1));
@@ -74,7 +77,9 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
         (isGuessed && random.chance(0.2) ? random.pick(EDGE_CASES) : String(random.below(1_000)));
       commands.push(command);
       const mistake = pair.run(command, tallies);
-      if (mistake !== null) return { mistake: shrink(createMachine, commands, mistake), isGuessed, tallies };
+      if (mistake === null) continue;
+      const shrunk = shrink(createMachine, commands, mistake);
+      return { mistake: shrunk, isGuessed: isGuessed && shrunk.why !== ASYNC_RULE, tallies };
     }
   }
   return { mistake: null, isGuessed: false, tallies };
@@ -102,6 +107,7 @@ class ReplicaPair {
   readonly #view: MachineView;
   #second: MachineRunner;
   #count = 0;
+  #now = 1_700_000_000_000;
   /** The global clocks and random sources that the last command called, each with the stack of its first call. */
   #nondeterministicCalls = new Map<string, Error>();
 
@@ -126,6 +132,8 @@ class ReplicaPair {
 
   /** Applies a command to both replicas. Returns the failure, if any. */
   run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
+    this.#now += PAUSES.get(command) ?? 0;
+    if (PAUSES.has(command)) return null;
     this.#nondeterministicCalls.clear();
     const before = JSON.stringify(this.#second.save(NO_RESTORE));
     const restarted = standalone(this.createMachine());
@@ -134,8 +142,9 @@ class ReplicaPair {
     const wasOld = this.isOld;
     const [one, other] = [this.#apply(this.#first, command, 1), this.#apply(restarted, command, 2)];
     this.#count++;
+    if (!restarted.isKeyed()) this.#now += 1_000;
     if (restarted.upgradeFailure !== null) return { what: restarted.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
-    if (!wasOld) count(tallies, command, other.isChosen, before !== other.state);
+    if (!wasOld) count(tallies, command, other.isChosen ? null : other.response, before !== other.state);
     const where = this.#nondeterministicCalls.size > 0 || restarted.isKeyed()
       ? "on another node"
       : "once the state was saved and restored";
@@ -148,6 +157,8 @@ class ReplicaPair {
       return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#reason, cause };
     }
     if (this.isOld) return null;
+    const isAsync = !other.isChosen && other.response.includes("must not be async");
+    if (isAsync && restarted.isKeyed()) return { what: other.response, why: ASYNC_RULE };
     // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
     const [fault] = this.#definition?.hasSample ? other.mistakes : [];
     if (fault !== undefined) {
@@ -157,7 +168,7 @@ class ReplicaPair {
   }
 
   #apply(runner: MachineRunner, value: string, node: number) {
-    const place = { instanceNumber: this.#count + 1, position: 0, now: 1_700_000_000_000 + this.#count * 1_000 };
+    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
     const calls = this.#nondeterministicCalls;
     return withStubbedGlobals(2 * this.#count + node, (what) => calls.has(what) || calls.set(what, new Error()), () => {
       const upgrades = value === UPGRADE && runner.version < runner.identity.newest;
@@ -254,31 +265,11 @@ function firstFailure(createMachine: () => StateMachine, commands: readonly stri
   return null;
 }
 
-function newTally(): Tally {
-  return { chosen: 0, refused: 0, changed: 0 };
-}
-
-function count(tallies: Map<string, Tally>, command: string, isChosen: boolean, hasChanged: boolean): void {
-  const [name = ""] = formatCommand(command).split(" ");
-  const tally = tallies.get(name);
-  if (tally === undefined) return;
-  tally[isChosen ? "chosen" : "refused"]++;
-  if (hasChanged) tally.changed++;
-}
-
 /** Formats the failing commands, with the symptom next to the last one. */
 export function failureLines({ commands, what, why }: Failure): string[] {
   const words = commands.map((command) => excerpt(formatCommand(command)));
   const last = words.pop()!;
   return [...words.map((text) => `  ${text}`), `  ${last}    ${excerpt(what, 300)}`, `${why}.`];
-}
-
-/** Formats the outcome counts per command. A zero reveals an untested case. */
-export function tallyLines(tallies: ReadonlyMap<string, Tally>): string[] {
-  const width = Math.max(0, ...[...tallies.keys()].map((name) => name.length));
-  return [...tallies].map(([name, { chosen, refused, changed }]) =>
-    `  ${name.padEnd(width)}  ${chosen} chosen, ${refused} refused, ${changed} changed the state`
-  );
 }
 
 function excerpt(text: string, length = 100): string {

@@ -4,7 +4,8 @@ import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { formatPlace, userFrame, withPlaceFirst } from "../user_code/user_sources.ts";
 import { definitionOf } from "./machine_definition.ts";
-import { dryRun, type Failure, failureLines, tallyLines } from "./dry_run.ts";
+import { dryRun, type Failure, failureLines } from "./dry_run.ts";
+import { tallyLines } from "./tallies.ts";
 
 const NO_SAMPLE =
   "note: the state machine has no sample(random, state) to generate commands, so their arguments are guessed";
@@ -14,15 +15,16 @@ export function reportDryRun(
   createMachine: () => StateMachine,
   path: string,
   terminal: Terminal,
-  json: boolean,
+  { json, seed }: { readonly json: boolean; readonly seed?: string | undefined },
 ): Failure | null {
   const { mistake, isGuessed, tallies } = withStubbedTimers(() => dryRun(createMachine));
   const definition = definitionOf(createMachine());
   if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
   const lines = mistake === null ? [] : failureLines(withPlace(mistake, path)).map(escapeForTerminal);
-  // Real clients may never send a guessed command, so only warn.
-  if (mistake !== null && isGuessed) {
-    terminal.note(["note: the state machine fails on a guessed command:", ...lines].join("\n"));
+  // Real clients may never send a guessed command, so only warn. With --seed, the storm decides the exit code.
+  if ((mistake !== null && isGuessed) || seed !== undefined) {
+    const where = isGuessed ? "on a guessed command" : "even without a cluster";
+    if (mistake !== null) terminal.note([`note: the state machine fails ${where}:`, ...lines].join("\n"));
     return null;
   }
   if (json) {
@@ -44,7 +46,7 @@ export function reportDryRun(
   }
   if (definition === null) return null;
   terminal.print("A dry run without a cluster found no bugs:");
-  for (const line of tallyLines(tallies)) terminal.print(line);
+  for (const line of tallyLines(tallies)) terminal.print(escapeForTerminal(line));
   const untried = [...tallies].filter(([, { chosen, refused }]) => chosen + refused === 0).map(([name]) => name);
   if (untried.length > 0) {
     terminal.note(escapeForTerminal(`note: not tested, because sample never returns it: ${untried.join(", ")}`));

@@ -82,7 +82,7 @@ export function findingLines(
   const title = `Seed ${seed} breaks a rule: ${nodes} nodes${bug === undefined ? "" : `, bug ${bug.name}`}.`;
   if (shrunk === null) {
     const next = wasStopped
-      ? `Shrinking was interrupted. To see the run: ${command}`
+      ? `Shrinking was interrupted. For the unshrunk run, interrupt this too: ${command} --trace FILE`
       : `The run could not be shrunk. For a full trace: ${command} --trace FILE`;
     return [
       title,

@@ -1,5 +1,6 @@
 // Extracts the command generator and invariant from a state machine built with `defineMachine`.
 import type { Edition } from "../../machine/definition.ts";
+import { synchronous } from "../../machine/handlers.ts";
 import type { StateMachine } from "../../state/state_machine.ts";
 
 /** The parts of a definition that the simulator uses. */
@@ -18,7 +19,7 @@ interface UserDefinition extends Edition {
   readonly commands: object;
   readonly queries?: object;
   sample?(random: () => number, state: unknown): unknown;
-  check?(state: unknown): void;
+  check?(state: unknown): unknown;
 }
 
 /** Command arguments to try when the definition has no `sample`. */
@@ -42,6 +43,11 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
       const guess = [pick(random, names), pick(random, GUESSES)];
       return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
     },
-    check: (state, version = newest) => version < newest ? undefined : definition.check?.(state),
+    check: (state, version = newest) => {
+      const result = version < newest ? undefined : definition.check?.(state);
+      // Released single-object machines may return anything, as in `isBroken && fail()`.
+      if (!("collections" in definition)) return;
+      if (synchronous("check", result, "check") === false) throw new Error("check returned false");
+    },
   };
 }

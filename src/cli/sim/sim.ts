@@ -2,6 +2,7 @@ import { loadConfiguration } from "../../config/configuration.ts";
 import { ConfigurationError, isNamed, UsageError } from "../../platform/errors.ts";
 import { BUGS, findBug } from "../../sim/bugs/index.ts";
 import { EXTRA_FAULTS, type ExtraFault } from "../../sim/faults/extra_faults.ts";
+import { isKeyed } from "../../sim/machine_view.ts";
 import { blockOf } from "../../sim/search.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { traceStorm } from "../../sim/report/trace.ts";
@@ -103,9 +104,9 @@ async function runJob(job: SimJob, range: Range, given: Options, terminal: Termi
     lines.forEach((line) => terminal.note(escapeForTerminal(`${label}: ${line}`)));
   const ownClass = subject.createMachine === undefined ? subject.nodeClass : undefined;
   if (nodeFile !== null && ownClass) note("warning", asyncWarnings(ownClass, nodeFile));
-  // --seed reproduces one storm, so it skips the dry run.
-  if (nodeFile !== null && createMachine !== undefined && given.seed === undefined) {
-    const failure = reportDryRun(createMachine, nodeFile, terminal, given.json);
+  // --seed reproduces one storm, but shrinking it can take minutes, and the dry run may show the bug at once.
+  if (nodeFile !== null && createMachine !== undefined && (given.seed === undefined || isKeyed(subject))) {
+    const failure = reportDryRun(createMachine, nodeFile, terminal, given);
     if (failure !== null) return EXIT.no;
   }
   const beginMs = performance.now();

@@ -59,7 +59,7 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
   readonly queries?: Asks;
   /** Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`. */
   upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment): void;
-  /** Throws if the state violates an invariant. `paxos sim` calls it after each command. */
+  /** Throws or returns `false` if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(collections: ReadonlyCollections<NoInfer<S>>): void;
   /** Generates a random command for `paxos sim`, such as `["add", 5]`. */
   sample?(

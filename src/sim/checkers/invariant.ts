@@ -1,12 +1,17 @@
 import type { Effect } from "../../node/ports.ts";
-import type { MachineView } from "../machine_view.ts";
+import type { Row } from "../../state/store/steps.ts";
+import { describeItems, type MachineView } from "../machine_view.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 
 /** Checks the invariant of a user-defined state machine, and that its upgrades succeed. */
 export class InvariantChecker implements Checker {
   /** `check` throws if the state breaks the rule. */
-  constructor(readonly check: (state: unknown, version: number) => void, readonly view: MachineView) {}
+  constructor(
+    readonly check: (state: unknown, version: number) => void,
+    readonly view: MachineView,
+    readonly isKeyed: boolean,
+  ) {}
 
   moment(hosts: Iterable<Running>): Violation | null {
     const failure = [...hosts].map(({ node }) => node?.state.runner.upgradeFailure).find(Boolean);
@@ -20,7 +25,10 @@ export class InvariantChecker implements Checker {
       return null;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
-      const message = `before instance ${instanceNumber} node ${name} has ${JSON.stringify(machine)}: ${why}`;
+      const where = `before instance ${instanceNumber} node ${name} has`;
+      const message = this.isKeyed
+        ? `${why}; ${where} ${describeItems(machine as Row[])}`
+        : `${where} ${JSON.stringify(machine)}: ${why}`;
       return { kind: "error", message, rule: "the check of the state machine holds after every instance" };
     }
   }

@@ -123,7 +123,7 @@ export function worldOf(
         : []),
       ...(founded && logging?.hasQuota && !isMixed ? [new RebootstrapChecker()] : []),
       ...(subject.createChecker ? [subject.createChecker()] : []),
-      ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject))] : []),
+      ...(subject.check ? [new InvariantChecker(subject.check, machineView(subject), isKeyed(subject))] : []),
     ],
     ...(apart && { apart }),
     chain,

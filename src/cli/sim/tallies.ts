@@ -1,0 +1,32 @@
+import { formatCommand } from "../../machine/calls.ts";
+
+/** Outcome counts for one command name. */
+export interface Tally {
+  chosen: number;
+  refused: number;
+  /** How many calls changed the state. */
+  changed: number;
+  firstRefusal?: string;
+}
+
+export function newTally(): Tally {
+  return { chosen: 0, refused: 0, changed: 0 };
+}
+
+export function count(tallies: Map<string, Tally>, command: string, refusal: string | null, hasChanged: boolean): void {
+  const [name = ""] = formatCommand(command).split(" ");
+  const tally = tallies.get(name);
+  if (tally === undefined) return;
+  tally[refusal === null ? "chosen" : "refused"]++;
+  if (refusal !== null) tally.firstRefusal ??= refusal.replace(/^refused: /, "").replace(/\s+/g, " ");
+  if (hasChanged) tally.changed++;
+}
+
+/** Formats the outcome counts per command. A zero reveals an untested case. */
+export function tallyLines(tallies: ReadonlyMap<string, Tally>): string[] {
+  const width = Math.max(0, ...[...tallies.keys()].map((name) => name.length));
+  return [...tallies].map(([name, { chosen, refused, changed, firstRefusal }]) =>
+    `  ${name.padEnd(width)}  ${chosen} chosen, ${refused} refused, ${changed} changed the state` +
+    (chosen === 0 && refused > 0 ? `; first refusal: ${firstRefusal}` : "")
+  );
+}
