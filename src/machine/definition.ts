@@ -17,10 +17,7 @@ export interface Edition {
 export interface Moment {
   /** The command's unique ID. */
   readonly id: string;
-  /**
-   * The cluster time in Unix milliseconds: the median of the members' clocks. It never decreases, and advances only
-   * while a quorum of clocks is known.
-   */
+  /** The cluster time in Unix milliseconds: the median of the members' clocks. It never decreases. */
   readonly now: number;
   /** Returns a pseudorandom number in [0, 1). It is seeded from `id`, so do not use it for secrets. */
   random(): number;

@@ -9,16 +9,24 @@ import type { Context } from "./context.ts";
  * @internal
  */
 export class ClusterTime {
+  #askedInInstance = -1;
+
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** Timestamps an entry that has updates or a migration of collections. Cluster time advances only while a quorum of clocks is known. */
+  /** Timestamps an entry that has updates or a migration of collections. */
   addTo(entry: Entry | null): Entry | null {
     const { runner, rules, now: last } = this.node.state;
     const runsCode = entry?.updates !== undefined || runner.isKeyed(entry?.machineVersion ?? 0);
     if (!runsCode || !runner.wantsTime || !rules.tellsTime) return entry;
     const now = this.#median();
-    return now === null || now <= last ? entry : { ...entry, now };
+    if (now !== null) return now <= last ? entry : { ...entry, now };
+    const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
+    if (!env.wallNow || members.hasQuorum((name) => name === self || this.heartbeats.of(name) !== null)) return entry;
+    // After an outage, votes can arrive long before heartbeats. The updates stay pending, or they would run at the time of the last write.
+    if (this.#askedInInstance !== instanceNumber) peers.forEach((name) => this.heartbeats.ask(name));
+    this.#askedInInstance = instanceNumber;
+    return { ...entry, updates: [] };
   }
 
   /** The time for a query. That of a keyed machine passes without writes too. */

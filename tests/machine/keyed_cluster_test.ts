@@ -19,6 +19,7 @@ const Notes = defineMachine({
     },
     drop: ({ notes }, key: string) => notes.delete(key),
     long: (_, length: number, { id }) => id.padEnd(length),
+    now: (_, __, { now }) => now,
   },
   queries: { get: ({ notes }, key: string) => notes.get(key) },
 });
@@ -180,4 +181,15 @@ Deno.test("a node refuses a state whose form differs from that of its file", () 
   const [keyed, single] = [Notes, Single].map((Machine) => start(Machine).cluster.node("A"));
   assertStringIncludes(keyed!.machines.refusalOf(single!.state.head())!, "has collections only");
   assertStringIncludes(single!.machines.refusalOf(keyed!.state.head())!, "has collections only");
+});
+
+Deno.test("the first command after a long partition gets the current time", () => {
+  const Single = defineMachine({ name: "clock", initial: {}, commands: { now: (_, __, { now }) => now } });
+  for (const { cluster, run } of [start(Notes), start(Single)]) {
+    cluster.isLost = () => true;
+    cluster.run(30_000);
+    cluster.heal();
+    const delayMs = -(1.8e12 + cluster.nowMs) + Number(run("now").text);
+    assert(delayMs >= 0 && delayMs < 50, `${delayMs}`);
+  }
 });
