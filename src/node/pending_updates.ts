@@ -50,6 +50,9 @@ const MIN_REMOVALS = 16;
 /** Maximum total size of pending updates. */
 export const MAX_WAITING_BYTES = 32_000_000;
 
+/** @internal */
+export const DEFER: unique symbol = Symbol("defer");
+
 /**
  * The updates and changes of members that wait to be chosen.
  *
@@ -192,6 +195,16 @@ export class PendingUpdates {
     this.#latestMs = small.at(-1)?.[1].deadlineMs ?? -Infinity;
     this.#isInOrder = true;
     return this.#fillEntry(maxBytes);
+  }
+
+  /**
+   * Moves the updates that pass the test behind the others.
+   *
+   * @internal
+   */
+  [DEFER](test: (update: Update) => boolean): void {
+    this.#rebuild([...this.#updates].sort(([, a], [, b]) => Number(test(a.update)) - Number(test(b.update))));
+    this.#isInOrder = true;
   }
 
   #rebuild(updates: Iterable<readonly [string, Proposal]>): void {

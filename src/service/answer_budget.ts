@@ -1,4 +1,5 @@
 import type { ChainView } from "./chain_view.ts";
+import { QueryBudget } from "./query_budget.ts";
 
 /** Smaller answers are free: the limits on requests and watchers bound them. In UTF-16 units. */
 const FREE_UNITS = 1000;
@@ -12,7 +13,7 @@ class AnswerBudget {
   readonly refusedKeys = new Set<string>();
   #units = 0;
 
-  constructor(readonly untilMs: number) {}
+  constructor(readonly untilMs: number, readonly queries: QueryBudget = new QueryBudget()) {}
 
   /** The length of the largest answer that may be sent now. */
   get allowance(): number {
@@ -34,6 +35,8 @@ const budgets = new WeakMap<ChainView, AnswerBudget>();
 export function budgetOf(node: ChainView): AnswerBudget {
   const nowMs = node.env.now();
   let budget = budgets.get(node);
-  if (budget === undefined || nowMs >= budget.untilMs) budgets.set(node, budget = new AnswerBudget(nowMs + WINDOW_MS));
+  if (budget === undefined || nowMs >= budget.untilMs) {
+    budgets.set(node, budget = new AnswerBudget(nowMs + WINDOW_MS, budget?.queries));
+  }
   return budget;
 }

@@ -1,5 +1,6 @@
 import { OVER_BUDGET } from "../protocol/responses.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
+import { isQuery } from "../state/keyed/program.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
@@ -50,6 +51,8 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
       "list them in pages, with paxos kv list";
     return refuse(node, asker, "too_large", reason);
   }
+  const query = state.runner.program !== null && isQuery(key) ? key.split('"', 2)[1]! : null;
+  if (query !== null && !budget.queries.allows(query, node.env.now())) return refuse(node, asker, "busy", OVER_BUDGET);
   let value: string | null;
   let decidedBy: number | null;
   try {
@@ -57,6 +60,8 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);
+  } finally {
+    if (query !== null) budget.queries.charge(query, node.env.now(), state.store?.queryWeight ?? 0);
   }
   if (!budget.spend(value?.length ?? 0)) {
     budget.refusedKeys.add(key);

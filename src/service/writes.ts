@@ -1,5 +1,5 @@
 import { jsonBytes, MAX_ACTIVE_SESSION_BYTES, MAX_ACTIVE_SESSIONS, MAX_ANSWER_BYTES } from "../state/limits.ts";
-import { type Asker, SHORT_QUEUE } from "../node/pending_updates.ts";
+import { type Asker, DEFER, SHORT_QUEUE } from "../node/pending_updates.ts";
 import type { Draft } from "../state/draft.ts";
 import type {
   AdvanceRequest,
@@ -13,6 +13,8 @@ import { truncatedResult } from "../state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
 import { updateBytes } from "../state/sizes.ts";
 import { revisionOf, type Step } from "../state/store/steps.ts";
+import { isInstanceFull } from "../state/store/transactions.ts";
+import { isCommand } from "../state/keyed/program.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { deletedCountOf } from "./deletion_counts.ts";
@@ -106,6 +108,10 @@ export class Writes {
       response.node = this.node.name;
       this.node.out.respond(address, response);
     }
+    // A short command can fill an instance, so a queue of them would hold up lease renewals for many instances.
+    const { runner, store } = this.node.state;
+    const endsWithCommand = runner.program !== null && results.length > 0 && isCommand(results.at(-1)!.update);
+    if (endsWithCommand && store !== null && isInstanceFull(store)) this.node.proposals[DEFER](isCommand);
     this.#administration.review();
   }
 

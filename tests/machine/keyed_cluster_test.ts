@@ -193,3 +193,32 @@ Deno.test("the first command after a long partition gets the current time", () =
     assert(delayMs >= 0 && delayMs < 50, `${delayMs}`);
   }
 });
+
+Deno.test("a plain write overtakes commands that each fill an instance", () => {
+  const { cluster, run } = start(defineMachine({
+    ...Notes.definition,
+    commands: {
+      fill: ({ notes }) => notes.set("a", "x".repeat(10_000)),
+      heavy: ({ notes }) => Array.from({ length: 600 }, () => notes.get("a")).length,
+    },
+  }));
+  run("fill");
+  const commands = Array.from({ length: 10 }, () => cluster.propose("A", "heavy"));
+  const put = cluster.propose("A", "1", { key: "plain" });
+  cluster.runUntil(() => put.length > 0);
+  assert(commands.flat().length <= 3);
+  assert(cluster.runUntil(() => commands.flat().length === 10));
+});
+
+Deno.test("a flood of heavy queries is throttled, and other queries are not", () => {
+  const { cluster, run } = start(defineMachine({
+    ...Notes.definition,
+    queries: { slow: ({ notes }) => Array.from({ length: 150 }, () => notes.get("a")).length, fast: () => 1 },
+  }));
+  run("append", ["a", "x".repeat(10_000)]);
+  const ask = (...call: unknown[]) => cluster.get("A", { key: JSON.stringify(call), local: true })[0]!.result;
+  assertEquals([1, 2, 3, 4].map((argument) => ask("slow", argument)), ["value", "value", "refused", "refused"]);
+  assertEquals(ask("fast"), "value");
+  cluster.run(200);
+  assertEquals(ask("slow"), "value");
+});

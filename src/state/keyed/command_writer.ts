@@ -70,8 +70,13 @@ export class CommandWriter extends DirectWriter {
   }
 
   query(key: string, place: CommandPlace): string | null {
-    if (this.isRestoring) throw new Error(REFUSALS.restoring.text());
-    return this.program.query(new Workspace(this.store.rows, false), key, place);
+    const keys = new Workspace(this.store.rows, false);
+    try {
+      if (this.isRestoring) throw new Error(REFUSALS.restoring.text());
+      return this.program.query(keys, key, place);
+    } finally {
+      this.store.queryWeight = keys.weight;
+    }
   }
 
   #commit(steps: Step[], place: CommandPlace, revision: number): Applied {
