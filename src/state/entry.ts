@@ -42,10 +42,11 @@ export interface Entry {
   readonly idleUpTo?: number;
   /**
    * Says that no quorum has room. A keyed machine's command then fails with `result` if it adds keys, or grows them beyond `maxBytes`.
+   * Its long result must fit in `maxLeaseBytes`, or in what it frees.
    *
    * @internal
    */
-  readonly shortage?: { readonly result: string; readonly maxBytes: number };
+  readonly shortage?: { readonly result: string; readonly maxBytes: number; readonly maxLeaseBytes: number };
   /** The updates of clients. */
   readonly updates?: readonly Update[];
   /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */

@@ -48,7 +48,7 @@ const entry = replicatedRecord({}, {
   skipTo: whole(0, MAX_SKIP_TO),
   updates: listOf(update("keep")),
   expired: listOf(tuple([storedId, revision])),
-  shortage: replicatedRecord({ result: text(300), maxBytes: whole() }),
+  shortage: replicatedRecord({ result: text(300), maxBytes: whole(), maxLeaseBytes: whole() }),
   leaseClockMs: whole(),
   quota,
   version: whole(1),

@@ -222,3 +222,9 @@ Deno.test("a flood of heavy queries is throttled, and other queries are not", ()
   cluster.run(200);
   assertEquals(ask("slow"), "value");
 });
+
+Deno.test("long results cannot overfill a small disk", () => {
+  const { run } = start(Notes, 20_000);
+  const causes = Array.from({ length: 8 }, () => run("long", 55_000).cause);
+  assertEquals([causes.indexOf("busy"), run("long", 10).outcome], [6, "chosen"]);
+});

@@ -1,7 +1,7 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { isCommand } from "../../state/keyed/program.ts";
-import { COMMAND_RESERVE_BYTES } from "../../state/limits.ts";
+import { COMMAND_RESERVE_BYTES, MAX_KEYED_RESULT_BYTES } from "../../state/limits.ts";
 import { updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
@@ -53,6 +53,8 @@ export class Room {
   #reserveFrom = Infinity;
   /** The size up to which commands may grow existing keys during a shortage. */
   #commandLimit = Infinity;
+  /** The same for their long results. It has room for the longest, which escapes can double. */
+  #resultLimit = Infinity;
   /** Forwarding recognizes an update by its identity. */
   readonly #standIns = new WeakMap<Update, Update>();
 
@@ -73,7 +75,7 @@ export class Room {
     const { resource, spareWeight, entryBytes } = options.measureRoom();
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
     this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
-    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = this.#commandLimit = Infinity;
+    if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = this.#commandLimit = this.#resultLimit = Infinity;
     if (before === null) return;
     const hasMoved = Math.abs(weight - before.weight) >= REPORT_STEP * sizes.segment;
     const hasCrossed = ceiling > weight !== before.ceiling > before.weight;
@@ -132,7 +134,9 @@ export class Room {
     const lacks = runner.program === null ? [] : this.lacksFor(1);
     if (lacks.length === 0) return { ...entry, updates };
     this.#commandLimit = Math.min(this.#commandLimit, contents!.rows.bytes + COMMAND_RESERVE_BYTES);
-    return { ...entry, updates, shortage: { result: resultFor(lacks), maxBytes: this.#commandLimit } };
+    this.#resultLimit = Math.min(this.#resultLimit, contents!.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
+    const shortage = { result: resultFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
+    return { ...entry, updates, shortage };
   }
 
   #fitsReserve(growth: number): boolean {

@@ -1,5 +1,5 @@
 import type { Entry, Update } from "../entry.ts";
-import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT } from "../limits.ts";
+import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, maxLeaseBytesOf } from "../limits.ts";
 import { REFUSALS } from "../refusals.ts";
 import type { Applied, Command, CommandPlace } from "../state_machine.ts";
 import { DirectWriter } from "../store/direct_writer.ts";
@@ -13,11 +13,15 @@ import { Workspace } from "./workspace.ts";
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 const READS_PER_CHANGE = 10;
 
+/** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
+const MAX_RESULT_SHARE = 0.75;
+
 /** Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the machine's keys. */
 export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
   #origin: "client" | "restore" | "command" | "upgrade" = "client";
+  #resultGrowth = 0;
 
   /** `refusalFor` turns what a command throws into its result. */
   constructor(
@@ -50,10 +54,7 @@ export class CommandWriter extends DirectWriter {
     } finally {
       store.wastedWeight += keys.weight / READS_PER_CHANGE;
     }
-    if (isLong(result) && !keepResult(store, update.session[1], result, revision, this.limits.quota)) {
-      store.rollBack();
-      return { applied: false, result: REFUSALS.resultsFull.text() };
-    }
+    this.#resultGrowth = isLong(result) ? keepResult(store, update.session[1], result, revision) : 0;
     const outcome = this.#commit(keys.steps, place, revision);
     return outcome.applied && result !== undefined ? { applied: true, result } : outcome;
   }
@@ -106,8 +107,14 @@ export class CommandWriter extends DirectWriter {
   }
 
   objection(before: StoreSize): string | null {
-    const { shortage, store: { rows } } = this;
-    if (shortage === undefined || this.#origin !== "command" || rows.bytes <= before.rowBytes) return null;
-    return rows.size > before.keys || rows.bytes > shortage.maxBytes ? shortage.result : null;
+    if (this.#origin !== "command") return null;
+    const { shortage, store: { rows, leases } } = this;
+    const [rowGrowth, resultGrowth] = [rows.bytes - before.rowBytes, this.#resultGrowth];
+    if (shortage && rowGrowth > 0 && (rows.size > before.keys || rows.bytes > shortage.maxBytes)) {
+      return shortage.result;
+    }
+    const isFull = leases.bytes > MAX_RESULT_SHARE * maxLeaseBytesOf(this.limits.quota) ||
+      (shortage && rowGrowth + resultGrowth > 0 && leases.bytes > shortage.maxLeaseBytes);
+    return isFull && resultGrowth > 0 ? REFUSALS.resultsFull.text() : null;
   }
 }
