@@ -10,7 +10,7 @@ const MAX_QUOTED = 60;
 const MAX_DEPTH = 64;
 
 /**
- * Properties of `Object.prototype`, rejected to prevent prototype pollution through code such as `(state[user] ??=
+ * Properties of `Object.prototype`, rejected if the state `isObject`, to prevent prototype pollution through code such as `(state[user] ??=
  * {})[key] = value`. The list is hard-coded because it must be identical on every node.
  */
 const INHERITED: ReadonlySet<unknown> = new Set([
@@ -22,7 +22,7 @@ const INHERITED: ReadonlySet<unknown> = new Set([
 export function parseCommands(
   { value, key, expect, expectInstance }: Command,
   names: readonly string[],
-  refusesInherited = true,
+  isObject = true,
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
   if (value === null) throw new Error(`this machine deletes nothing: ${usageHint("command", names)}`);
   if (key || expect !== undefined || expectInstance !== undefined) {
@@ -30,39 +30,31 @@ export function parseCommands(
   }
   const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
-  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names, refusesInherited));
+  const calls = (isList ? json : [json]).map((call) => validateCall("command", call, value, names, isObject));
   return { calls, isList };
 }
 
 /** Returns the query that a key contains. Throws if it does not exist. */
-export function parseQuery(key: string, names: readonly string[], refusesInherited = true): Call {
-  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names, refusesInherited);
+export function parseQuery(key: string, names: readonly string[], isObject = true): Call {
+  return validateCall("query", names.includes(key) ? [key] : tryParse(key), key, names, isObject);
 }
 
-function validateCall(
-  kind: string,
-  call: unknown,
-  text: string,
-  names: readonly string[],
-  refusesInherited: boolean,
-): Call {
+function validateCall(kind: string, call: unknown, text: string, names: readonly string[], isObject: boolean): Call {
   if (Array.isArray(call) && call.length <= 2 && names.includes(call[0])) {
-    checkArgument(call[1], 0, refusesInherited);
+    checkArgument(call[1], 0, isObject);
     return call as unknown as Call;
   }
   const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
   throw new Error(`${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`);
 }
 
-function checkArgument(part: unknown, depth: number, refusesInherited: boolean): void {
-  if (refusesInherited && INHERITED.has(part)) {
-    throw new Error(`every object of JavaScript has a "${part}": use another name`);
-  }
+function checkArgument(part: unknown, depth: number, isObject: boolean): void {
+  if (isObject && INHERITED.has(part)) throw new Error(`every object of JavaScript has a "${part}": use another name`);
   if (typeof part !== "object" || part === null) return;
   if (depth >= MAX_DEPTH) throw new Error(`the argument is nested more than ${MAX_DEPTH} levels deep`);
   for (const [key, value] of Object.entries(part)) {
-    checkArgument(key, depth + 1, refusesInherited);
-    checkArgument(value, depth + 1, refusesInherited);
+    checkArgument(key, depth + 1, isObject);
+    checkArgument(value, depth + 1, isObject);
   }
 }
 

@@ -76,6 +76,9 @@ export function defineMachine(
       }
     };
   }
+  if (definition.previous && "initial" in definition && "collections" in definition) {
+    throw new Error(`${definition.name} has both initial and collections: do not spread a definition with initial`);
+  }
   const functions = "initial" in definition ? definition : withOwnUpgrade(definition);
   return class extends Versions {
     static readonly definition = definition;

@@ -35,6 +35,12 @@ export class Versions implements VersionedMachine, PlacedMachine {
       throw new Error(`version ${version} of ${name} needs version ${version - 1} as previous, not ${older.newest}`);
     }
     const [wasKeyed, isKeyed] = [programOf(before) !== null, own instanceof KeyedMachine];
+    const isWrapped = !isKeyed || this.apply !== Versions.prototype.apply || this.read !== Versions.prototype.read;
+    if (isWrapped && programOf(own) !== null) {
+      throw new Error(
+        `${name} has collections, so nodes would bypass a class around it: spread its definition instead`,
+      );
+    }
     if (wasKeyed && !isKeyed) {
       throw new Error(`version ${version} of ${name} needs collections, as the previous one has`);
     }

@@ -3,7 +3,7 @@ import { collection, defineMachine, type StateMachine } from "../../src/machine/
 import type { ProposedResult } from "../../src/protocol/requests.ts";
 import type { Update } from "../../src/state/entry.ts";
 import type { Step } from "../../src/state/store/steps.ts";
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import Queue from "./examples/queue.ts";
@@ -227,4 +227,21 @@ Deno.test("long results cannot overfill a small disk", () => {
   const { run } = start(Notes, 20_000);
   const causes = Array.from({ length: 8 }, () => run("long", 55_000).cause);
   assertEquals([causes.indexOf("busy"), run("long", 10).outcome], [6, "chosen"]);
+});
+
+Deno.test("a definition whose code a node would bypass is refused", () => {
+  class Guarded extends Notes {
+    override apply() {
+      return { applied: false };
+    }
+  }
+  for (const Machine of [Guarded, defineMachine({ name: "wrapped", class: Notes })]) {
+    assertThrows(() => new Machine(), Error, "would bypass");
+  }
+  assertEquals(new class extends Notes {}().do("drop", "a"), false);
+  assertThrows(() => defineMachine({ ...Marked.definition, initial: {} } as never), Error, "both initial and");
+});
+
+Deno.test("a scan starts at the first item if its bound is an undefined argument", () => {
+  assertEquals(new Queue().ask("failed", undefined), []);
 });

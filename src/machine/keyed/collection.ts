@@ -33,16 +33,16 @@ export class StoredCollection implements Collection<Key, unknown> {
     return existed;
   }
 
-  scan(
-    { prefix = "", from = "", after, before, limit = Infinity, ...rest }: Range<Key> = {},
-  ): [Key, unknown][] {
+  /** A bound of `null` counts as absent, because that is how an `undefined` argument arrives. */
+  scan(range?: Range<Key>): [Key, unknown][] {
+    const { prefix, from, after = null, before = null, limit = Infinity, ...rest } = range ?? {};
     for (const name in rest) throw new Error(`scan has no option ${name}: use prefix, from, after, before or limit`);
     if (!(limit >= 0 && Math.floor(limit) === limit)) {
       throw new Error(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
     }
-    const bound = (key: unknown): string => this.#prefix + encodeKey(key, true);
-    const [common, end] = [bound(prefix), before === undefined ? null : bound(before)];
-    const start = [common, bound(from), after === undefined ? "" : this.#prefix + encodeSuccessor(after)]
+    const bound = (key: unknown): string => this.#prefix + encodeKey(key ?? "", true);
+    const [common, end] = [bound(prefix), before === null ? null : bound(before)];
+    const start = [common, bound(from), after === null ? "" : this.#prefix + encodeSuccessor(after)]
       .reduce((latest, key) => isBefore(latest, key) ? key : latest);
     return this.#keys.scan(start, (key) => key.startsWith(common) && (end === null || isBefore(key, end)), limit)
       .map(([key, text]) => [decodeKey(key.slice(this.#prefix.length)), JSON.parse(text)]);
