@@ -76,16 +76,10 @@ export interface Machine<State, Calls extends Commands<State>, Asks extends Quer
   ask<Name extends Names<Asks>>(name: Name, ...argument: Arguments<Asks[Name]>): Answer<Asks[Name]>;
 }
 
-/** The clock of a machine without a cluster. It starts at 0, and moves only when it is set. */
-export interface SettableTime {
-  /** Sets the `now` of later commands and queries, in Unix milliseconds. */
-  setTime(now: number): void;
-}
-
 /** The class returned by `defineMachine`. */
 export interface MachineClass<State, Calls extends Commands<State>, Asks extends Queries<State>> {
   /** Creates a machine in its initial state. */
-  new (): Machine<State, Calls, Asks> & SettableTime;
+  new (): Machine<State, Calls, Asks>;
   /** The definition passed to `defineMachine`. */
   readonly definition: Definition<State, Calls, Asks>;
 }

@@ -29,7 +29,7 @@
  *
  * @module
  */
-import { PLACE, type StateMachine } from "../state/state_machine.ts";
+import { type CommandPlace, PLACE, type StateMachine } from "../state/state_machine.ts";
 import type { Commands, Definition, Edition, MachineClass, Queries } from "./definition.ts";
 import { FunctionMachine, type Functions } from "./functions.ts";
 import type * as keyed from "./keyed/definition.ts";
@@ -109,12 +109,14 @@ export function defineMachine(
     ask(...call: unknown[]): unknown {
       return JSON.parse(this.read(JSON.stringify(call)) ?? "null");
     }
-
-    setTime(now: number): void {
-      if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
-      this[PLACE] = { ...this[PLACE], now };
-    }
   };
+}
+
+/** Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is set. */
+export function setTime(machine: StateMachine, now: number): void {
+  if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
+  if (!(PLACE in machine)) throw new Error("this has no clock: pass an instance of a class from defineMachine");
+  machine[PLACE] = { ...machine[PLACE] as CommandPlace, now };
 }
 
 /** A definition that spreads the previous one must not repeat its migration. */

@@ -1,6 +1,13 @@
 // Keyed machines without a cluster.
 import { decodeKey, encodeKey } from "../../src/machine/keyed/key_encoding.ts";
-import { type Collection, collection, defineMachine, type Key, type Range } from "../../src/machine/machine.ts";
+import {
+  type Collection,
+  collection,
+  defineMachine,
+  type Key,
+  type Range,
+  setTime,
+} from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { compareKeys } from "../../src/state/store/key_order.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
@@ -147,9 +154,9 @@ Deno.test("the queue delivers a job again after its timeout, five times in all",
   queue.do("add", ["a"]);
   const first = take()[0]!;
   for (let attempt = 2; attempt <= 6; attempt++) {
-    queue.setTime(1000 * attempt - 1001);
+    setTime(queue, 1000 * attempt - 1001);
     assertEquals(take(), []);
-    queue.setTime(1000 * attempt - 1000);
+    setTime(queue, 1000 * attempt - 1000);
     assertEquals(take().map(({ attempts }) => attempts), attempt <= 5 ? [attempt] : []);
     assertEquals(queue.do("finish", [first.receipt]), [false]);
   }
@@ -161,7 +168,7 @@ Deno.test("the queue delivers a job again after its timeout, five times in all",
 Deno.test("a test can set the time of a single-object machine", () => {
   const jobs = new Jobs();
   jobs.do("add", "a");
-  jobs.setTime(5);
+  setTime(jobs, 5);
   assertEquals(jobs.do("take", "ann")?.untilMs, 60_005);
 });
 

@@ -1,5 +1,5 @@
 // The types of a keyed machine.
-import type { Commands, Edition, Machine, Moment, Queries, SettableTime } from "../definition.ts";
+import type { Commands, Edition, Machine, Moment, Queries } from "../definition.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
@@ -71,7 +71,7 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
 /** The class that `defineMachine` returns for collections. */
 export interface KeyedMachineClass<S extends Schema, Calls extends Commands<never>, Asks extends Queries<never>> {
   /** Creates a machine with an empty store of its own. */
-  new (): Machine<never, Calls, Asks> & SettableTime;
+  new (): Machine<never, Calls, Asks>;
   /** The definition passed to `defineMachine`. */
   readonly definition: KeyedDefinition<S, Calls, Asks>;
 }
