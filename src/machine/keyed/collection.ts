@@ -16,18 +16,23 @@ export class StoredCollection implements Collection<Key, unknown> {
     this.#prefix = prefix;
   }
 
+  /** `+` would build a rope, which V8 compares more slowly. */
+  #stored(key: Key): string {
+    return [this.#prefix, encodeKey(key)].join("");
+  }
+
   get(key: Key): unknown {
-    const text = this.#keys.get(this.#prefix + encodeKey(key));
+    const text = this.#keys.get(this.#stored(key));
     return text === null ? undefined : JSON.parse(text);
   }
 
   set(key: Key, value: unknown): void {
     checkJson(value, 0);
-    this.#keys.set(this.#prefix + encodeKey(key), JSON.stringify(value));
+    this.#keys.set(this.#stored(key), JSON.stringify(value));
   }
 
   delete(key: Key): boolean {
-    const stored = this.#prefix + encodeKey(key);
+    const stored = this.#stored(key);
     const existed = this.#keys.get(stored) !== null;
     if (existed) this.#keys.set(stored, null);
     return existed;

@@ -43,6 +43,8 @@ export class CommandWriter extends DirectWriter {
     if (this.#origin !== "command") return super.apply(update, place, revision);
     if (this.isRestoring) return { applied: false, result: REFUSALS.restoring.text() };
     const { store } = this;
+    // The table remembers its last search, so the header is free now.
+    const header = this.row(MACHINE_PREFIX)?.[1];
     const keys = new Workspace(store.rows, true);
     let result: string | undefined;
     try {
@@ -55,7 +57,7 @@ export class CommandWriter extends DirectWriter {
       store.wastedWeight += keys.weight / READS_PER_CHANGE;
     }
     this.#resultGrowth = isLong(result) ? keepResult(store, update.session[1], result, revision) : 0;
-    const outcome = this.#commit(keys.steps, place, revision);
+    const outcome = this.#commit(keys.steps, header, place, revision);
     return outcome.applied && result !== undefined ? { applied: true, result } : outcome;
   }
 
@@ -66,7 +68,8 @@ export class CommandWriter extends DirectWriter {
     const keys = new Workspace(this.store.rows, true);
     const place = { instanceNumber, position: POSITIONS - 1, now };
     this.program.upgrade(keys, old, place);
-    const { applied, result } = this.#commit(keys.steps, place, revisionAt(instanceNumber, place.position));
+    const header = this.row(MACHINE_PREFIX)?.[1];
+    const { applied, result } = this.#commit(keys.steps, header, place, revisionAt(instanceNumber, place.position));
     if (!applied) throw new Error(result);
   }
 
@@ -80,8 +83,7 @@ export class CommandWriter extends DirectWriter {
     }
   }
 
-  #commit(steps: Step[], place: CommandPlace, revision: number): Applied {
-    const header = this.row(MACHINE_PREFIX)?.[1];
+  #commit(steps: Step[], header: string | undefined, place: CommandPlace, revision: number): Applied {
     if (header === undefined ? steps.some(({ op }) => op === "set") : header !== this.header) {
       steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
     }

@@ -15,8 +15,8 @@ export class Workspace implements Keys {
   /** The weight of what the call has read and written. */
   weight = 0;
   readonly #written = new Map<string, string | null>();
-  /** The written items that exist. */
-  readonly #sorted = new SortedMap<Item>(() => 0);
+  /** The written items that exist. Only scans need them in order. */
+  #sorted: SortedMap<Item> | undefined;
   /** For the start of a scan, the last of the replaced rows that follow it. Removing the first item again and again thus takes linear time. */
   #skips: Map<string, string> | undefined;
 
@@ -43,8 +43,8 @@ export class Workspace implements Keys {
     if (problem !== null) throw new Error(problem);
     this.#count(key, value);
     this.#written.set(key, value);
-    if (value === null) this.#sorted.delete(key);
-    else this.#sorted.set(key, [key, value]);
+    if (value === null) this.#sorted?.delete(key);
+    else this.#sorted?.set(key, [key, value]);
   }
 
   scan(start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
@@ -56,6 +56,10 @@ export class Workspace implements Keys {
       this.#count(row[0], isReplaced ? null : row[1]);
       if (!isReplaced) items.push(row);
       else if (items.length === 0) (this.#skips ??= new Map()).set(start, row[0]);
+    }
+    if (this.#sorted === undefined) {
+      this.#sorted = new SortedMap(() => 0);
+      for (const [key, value] of this.#written) if (value !== null) this.#sorted.set(key, [key, value]);
     }
     const stored = items.length;
     for (const item of this.#sorted.from(start)) {
