@@ -58,7 +58,9 @@ export const get: Command = command({
     if (found.value === null) {
       terminal.note("there is no value");
       hintPrefix("list", key, terminal);
-      const advice = `for a query of the state machine: paxos get --key '["${key || "NAME"}"]'`;
+      const advice = `for a query of the state machine: paxos get --key '["${key || "NAME"}"]', or '["${
+        key || "NAME"
+      }",ARGUMENT]'`;
       if (/^\w*$/.test(key ?? "")) await hintMachine(client, found.node, advice, terminal);
     }
     const isPrinted = json

@@ -6,7 +6,7 @@ import { redirection, refuse, respond } from "./replies.ts";
 
 /** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
 export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
-  const reason = node.stateChecksums.verdict ?? whyEmpty(node);
+  const reason = node.stateChecksums.verdict ?? node.machines.code.verdict ?? whyEmpty(node);
   if (reason === null || operation === "status" || operation === "explain") return false;
   if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
     refuse(node, asker, "busy", reason);

@@ -44,7 +44,7 @@ export class Health {
   /** `node` is the node to report on. */
   constructor(readonly node: ChainView) {
     this.#startedAtMs = node.env.now();
-    this[PROGRESS] = new Progress(node, () => this.#votesAndHearsQuorum);
+    this[PROGRESS] = new Progress(node, () => this.#votesAndHearsQuorum && node.machines.code.verdict === null);
   }
 
   /** Call this when a message from the peer arrives. */

@@ -28,6 +28,7 @@ Deno.test("a node with a new command under the old version is reported, and cann
   const answers = [cluster.propose("C", "ping"), cluster.propose("A", "1", { key: "k" })];
   cluster.run(10_000);
   assertEquals(answers.map(([answer]) => answer?.result === "proposed" && answer.outcome === "chosen"), [false, true]);
+  assertEquals(answers[0]![0]?.result, "redirected");
   restart("C", Bank);
   assertEquals([blamed(), cluster.node("C").state.read("k")], [[], "1"]);
 });
@@ -36,6 +37,14 @@ Deno.test("a node with an edited command is reported before any command runs", (
   const { restart, blamed } = start();
   restart("B", defineMachine({ ...Bank.definition, commands: { ...commands, open: () => 1 } }));
   assertEquals(blamed(), ["B", "B", "B"]);
+});
+
+Deno.test("comments and the braces that a formatter adds are no difference", () => {
+  const machineWith = (body: string) =>
+    defineMachine({ ...Bank.definition, commands: { f: Function("a", body) as () => void } });
+  const { restart, blamed } = start(machineWith("if(a)return 'x'"));
+  restart("B", machineWith('// Why.\nif (a) {\n  return "x";\n}'));
+  assertEquals(blamed(), []);
 });
 
 const second = (value: number) =>

@@ -21,7 +21,7 @@ export class ClusterLog {
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
   #isStalled = false;
-  #copies: readonly string[] = [];
+  #troubles: readonly string[] = [];
   /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
   #refilledAtMs = -Infinity;
   /** The storage ID of each member, and the uptime at which it was first listed. */
@@ -34,7 +34,7 @@ export class ClusterLog {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
     const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
     this.#checkMembers(uptimeMs);
-    this.#checkCopies();
+    this.#checkTroubles();
     const stall = troubles.find(isStall);
     // Losing the quorum or beginning a transfer also ends the diagnostic, but is no recovery.
     const isStalled = stall !== undefined || (this.#isStalled && (!health.isInTouch || transfer !== undefined));
@@ -58,7 +58,8 @@ export class ClusterLog {
     }
     this.#unreachable = unreachable;
 
-    const hasQuorum = quorumCheck.hasQuorum && members.hasQuorum((name) => voters.includes(name));
+    const hasQuorum = quorumCheck.hasQuorum && this.node.machines.code.verdict === null &&
+      members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
       if (!hasQuorum || !votes || members.isFounding || transfer !== undefined) return;
       this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
@@ -69,11 +70,14 @@ export class ClusterLog {
     this.#hasQuorum = hasQuorum;
   }
 
-  /** A cloned node never becomes ready, and would otherwise not say why. */
-  #checkCopies(): void {
-    const copies = this.node.copies.troubles.filter(({ kind }) => kind !== "waiting").map(({ text }) => text);
-    for (const text of copies) if (!this.#copies.includes(text)) this.log("trouble", text);
-    this.#copies = copies;
+  /** A cloned node, or one with another state machine file, would otherwise not say why it takes no part. */
+  #checkTroubles(): void {
+    const { copies, machines } = this.node;
+    const texts = [...copies.troubles, ...machines.code.troubles].filter(({ kind }) => kind !== "waiting").map((
+      { text },
+    ) => text);
+    for (const text of texts) if (!this.#troubles.includes(text)) this.log("trouble", text);
+    this.#troubles = texts;
   }
 
   #checkMembers(uptimeMs: number): void {

@@ -13,7 +13,7 @@ import type { KeyedDefinition, Schema } from "./definition.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
-const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"]/g;
+const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}]/g;
 
 function createProgram(definition: KeyedFunctions): Program {
   if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);

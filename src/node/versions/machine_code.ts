@@ -38,16 +38,29 @@ export class MachineCode {
     return theirs[1] !== own[1] ? "names" : theirs[2] === own[2] && migratesAlike ? "same" : "source";
   }
 
+  /** Why this node must leave its clients to the others; `null` unless a quorum has other names. */
+  get verdict(): string | null {
+    if (this.#own.length === 0) return null;
+    const { name, state: { members, runner: { version } } } = this.node;
+    if (!members.hasQuorum((member) => this.compare(member, version) === "names")) return null;
+    return describe(name, version, true);
+  }
+
   get troubles(): Diagnostic[] {
     const { name, peers, state: { members, runner } } = this.node;
-    return [runner.version, runner.version + 1].flatMap((version) => {
-      const others = peers.filter((peer) => ["names", "source"].includes(this.compare(peer, version)));
-      return (members.hasQuorum((member) => others.includes(member)) ? [name] : others).map((about) => {
-        const text =
-          `node ${about} differs from other nodes in its code for version ${version} of the state machine: ` +
-          "start all with the same file, and make each change in a new version";
-        return { kind: "other", about, text };
-      });
-    });
+    return [runner.version, runner.version + 1].flatMap((version) =>
+      ["names", "source"].flatMap((difference) => {
+        const others = peers.filter((peer) => this.compare(peer, version) === difference);
+        const isExcluded = difference === "names" && version === runner.version;
+        return (members.hasQuorum((member) => others.includes(member)) ? [name] : others)
+          .map((about) => ({ kind: "other", about, text: describe(about, version, isExcluded) } as const));
+      })
+    );
   }
+}
+
+function describe(name: string, version: number, isExcluded: boolean): string {
+  const what = isExcluded ? "is kept out of decisions, because it has other commands or collections" : "has other code";
+  return `node ${name} ${what} than its peers for version ${version} of the state machine: ` +
+    "start all with the same file, and make each change in a new version";
 }

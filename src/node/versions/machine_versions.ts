@@ -50,11 +50,12 @@ export class MachineVersions {
 
   /** The state machine's name and version, for `status`. */
   get report(): Pick<StatusResult, "machine"> {
-    const { name, newest } = this.node.state.runner.identity;
+    const { runner, runner: { identity: { name, newest } } } = this.node.state;
     if (name === USUAL_MACHINE.name) return {};
     const version = this.#current;
     const next = version < newest ? version + 1 : null;
-    return { machine: { name, version, next, lacking: next === null ? [] : this.lacking } };
+    const isWaiting = next !== null && !(runner.isKeyed(next) && runner.upgradeFailure !== null);
+    return { machine: { name, version, next, lacking: isWaiting ? this.lacking : [] } };
   }
 
   /** Whether an upgrade is due on a node without peers, which has no reason to wait for another entry. */
