@@ -101,7 +101,7 @@ Deno.test("a recovered key keeps its lease for a full ttl, and then expires", ()
 
 Deno.test("the last vote keeps the shortage for which its commands were refused", () => {
   const state = stateOf(new VirtualCluster({ logsChanges: false }), "A");
-  const acceptedValue = { updates: [], shortage: { result: "no room", maxBytes: 0 } };
+  const acceptedValue = { updates: [], shortage: { result: "no room", maxBytes: 0, maxLeaseBytes: 0 } };
   const survivor = { ...state, acceptor: { ...state.acceptor, acceptedValue } };
   const { acceptor } = recoveredState(survivor, { name: "A", address: "A", nowMs: NOW_MS });
   assertEquals(acceptor.acceptedValue, acceptedValue);
