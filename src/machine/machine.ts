@@ -3,7 +3,7 @@
  * commands in the same order, so all have the same state.
  *
  * ```ts
- * import { collection, defineMachine } from "@paxos/paxos/machine";
+ * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
  *
  * const Stock = defineMachine({
  *   name: "stock",
@@ -21,6 +21,7 @@
  *
  * // Without a cluster, as in a test:
  * const stock = new Stock();
+ * setTime(stock, Date.UTC(2030, 0)); // for commands that use `now`
  * console.log(stock.do("add", { item: "chair", count: 3 })); // 3
  * console.log(stock.ask("left", "chair")); // 3
  * ```
