@@ -5,6 +5,7 @@ import { Gate } from "../../src/http/access/gate.ts";
 import { relay } from "../../src/http/access/protocol.ts";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster, pollsOf } from "./service.ts";
@@ -33,7 +34,7 @@ const Notes = defineMachine({
   queries: { all: ({ notes }) => notes.scan({ limit: 1000 }).length, echo: (_, given: unknown) => given },
 });
 
-Deno.test("HTTP beside a keyed machine", async (test) => {
+systemTest("HTTP beside a keyed machine", async (test) => {
   const records: AuditRecord[] = [];
   await using cluster = await HttpCluster.start({
     createMachine: () => new Notes(),
@@ -164,7 +165,7 @@ Deno.test("HTTP beside a keyed machine", async (test) => {
   });
 });
 
-Deno.test("HTTP calls a single-object machine, with the right on every key", async () => {
+systemTest("HTTP calls a single-object machine, with the right on every key", async () => {
   const Sum = defineMachine({
     name: "sum",
     initial: { sum: 0 },
