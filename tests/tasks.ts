@@ -17,6 +17,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "round-trips": ["tests/network/table.ts", "High-latency networks (needs root)"],
     "long-links": ["tests/network/throughput.ts", "Many writers on a high-latency network (needs root)"],
     "failover": ["tests/bench/failover.ts", "The outage after a master's crash"],
+    "disturbances": ["tests/bench/disturbances.ts", "Latency while a node pauses or dies, and delays at followers"],
     "loss": ["tests/bench/loss.ts", "Commit latency when datagrams are lost"],
     "guards": ["tests/bench/guards.ts", "The cost of the state machine guards"],
   },

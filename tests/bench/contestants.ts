@@ -154,15 +154,17 @@ export interface PaxosContestant extends Contestant {
   /** Such nodes have no TCP port, and store only 30 kB. */
   readonly isVersion1: boolean;
   readonly cluster: Cluster;
+  readonly httpPorts: readonly number[];
+  ask(node: number, request: object): Promise<ClientResponse | null>;
   setQuota(bytes: number): Promise<void>;
 }
 
-/** `program` is the URL of a program to run instead of `paxos`. `udp` is implied for protocol version 1. */
+/** `udp` is implied for protocol version 1. */
 export async function paxosContestant(
   flags: readonly string[],
-  { udp = false, ...options }: Pick<PaxosOptions, "program" | "machine"> & { readonly udp?: boolean } = {},
+  { udp = false, ...options }: Pick<PaxosOptions, "program" | "machine" | "http"> & { readonly udp?: boolean } = {},
 ): Promise<PaxosContestant> {
-  const { cluster } = await startPaxos({ ...options, serveArgs: ["--quiet", ...flags] });
+  const { cluster, httpPorts } = await startPaxos({ ...options, serveArgs: ["--quiet", ...flags] });
   const { names } = cluster;
   const isVersion1 = ((await cluster.client.status("A"))?.rules?.version ?? 1) === 1;
   const connect = udp || isVersion1 ? udpTransport : tcpTransport;
@@ -188,6 +190,8 @@ export async function paxosContestant(
   return {
     isVersion1,
     cluster,
+    httpPorts,
+    ask: async (node, request) => (await pool.get(node)).ask(request),
     transactionBytes: 150_000,
     async setQuota(quota) {
       await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);

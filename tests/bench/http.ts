@@ -2,21 +2,26 @@
 // on the PATH.
 //
 //   deno task bench http [--rounds 5] [--seconds 1] [--write]
-//   deno task bench http [--rounds 5] [--seconds 1] [--only REGEXP] [--systems REGEXP] [--against VERSION|CHECKOUT]
+//   deno task bench http [--rounds 5] [--seconds 1] [--only REGEXP] [--systems REGEXP] [--warm-up REQUESTS]
+//                        [--against VERSION|CHECKOUT]
 //
 // `--only` selects rows by their title, and `--systems` columns: consul, default, master, default+secret and
-// master+secret. `--write` puts the table into the documents. `--against` needs no Consul.
+// master+secret. `--warm-up` replaces the count of each warm row. `--write` puts the table and the README's summary
+// into the documents. `--against` needs no Consul.
 import { parseArgs } from "node:util";
 import { fromFileUrl } from "@std/path";
 import { all } from "../consul/programs.ts";
+import type { Program } from "../support/paxos_process.ts";
 import { startConsulCluster } from "./consul_cluster.ts";
+import { writeSpeedSummary } from "./readme.ts";
+import { COLD_WRITES, coldRound, formatPerformance, type Limit, type Performance, takeTurns, UNITS } from "./rounds.ts";
 import { cpuMsOf, hasProgram, leaderOf, startPaxos } from "./systems.ts";
-import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
-import { passHeapFlagToPrograms, printComparisons, programOf } from "./versions.ts";
+import { formatTable, writeTable } from "./table.ts";
+import { printComparisons, serverOf } from "./versions.ts";
 
 const KEYS = Array.from({ length: 64 }, (_, i) => `k${i}`);
-/** V8 needs a few seconds to compile a path. */
-const WARM_UP_SECONDS = 3;
+/** wrk needs a duration even if the run ends by count. */
+const MAX_SECONDS = 3600;
 const SCRIPT = fromFileUrl(import.meta.resolve("./http.lua"));
 
 const MODES = [
@@ -33,14 +38,29 @@ interface Workload {
   readonly spread?: boolean;
   /** Whether clients use `/values` instead of Consul's API. */
   readonly native?: boolean;
+  /** Whether each request creates a key, on condition that it is absent. wrk cannot track a revision per connection. */
+  readonly conditional?: boolean;
+  /** Whether the modes with a secret take part. They do in every row if `--systems` selects them. */
+  readonly withSecret?: boolean;
+  /** The number of requests before the first round. A cold row gets fresh clusters instead. */
+  readonly warmUp: number | "cold";
 }
 
-const WORKLOADS: readonly Workload[] = (["PUT", "GET"] as const).flatMap((method) => [
-  { method, clients: 64 },
-  { method, clients: 1 },
-  { method, clients: 64, spread: true },
-  { method, clients: 64, spread: true, native: true },
-]);
+const WORKLOADS: readonly Workload[] = [
+  { method: "PUT", clients: 64, warmUp: "cold" },
+  { method: "GET", clients: 64, warmUp: "cold" },
+  { method: "GET", clients: 1, warmUp: "cold" },
+  { method: "PUT", clients: 1, warmUp: 10_000 },
+  { method: "PUT", clients: 64, warmUp: 30_000, withSecret: true },
+  { method: "PUT", clients: 64, warmUp: 10_000, spread: true },
+  { method: "PUT", clients: 64, warmUp: 10_000, spread: true, native: true },
+  { method: "GET", clients: 64, warmUp: 30_000, withSecret: true },
+  { method: "GET", clients: 1, warmUp: 20_000, withSecret: true },
+  { method: "GET", clients: 64, warmUp: 30_000, spread: true },
+  { method: "GET", clients: 64, warmUp: 30_000, spread: true, native: true },
+  // Last, because it fills the store.
+  { method: "PUT", clients: 64, warmUp: 10_000, conditional: true },
+];
 
 interface System {
   readonly heading: string;
@@ -51,38 +71,34 @@ interface System {
   leader(): Promise<number>;
 }
 
-interface Figures {
-  readonly perSecond: number;
-  /** The CPU time of all nodes per request. */
-  readonly cpuUs: number;
-}
+/** The figures of each round, by row title and column heading. */
+type Results = Map<string, Map<string, Performance[]>>;
 
-/** The figures of each round, by row title and system. */
-type Results = Map<string, Map<System, Figures[]>>;
-
-function titleOf({ method, clients, spread, native }: Workload): string {
+function titleOf({ method, clients, spread, native, conditional, warmUp }: Workload): string {
+  const what = `${method}${native ? " `/values`" : ""}${conditional ? " `?cas=0`" : ""}`;
   const who = clients === 1 ? "1 client" : `${clients} clients`;
-  return `${method}${native ? " `/values`" : ""}, ${who}${spread ? " on all nodes" : ""}`;
+  return `${what}, ${who}${spread ? " on all nodes" : ""}${warmUp === "cold" ? ", cold" : ""}`;
 }
 
 function parseOptions() {
   try {
-    const { rounds, seconds, only, systems, against, write } = parseArgs({
+    const { rounds, seconds, only, systems, against, write, "warm-up": warmUp } = parseArgs({
       args: Deno.args,
       options: {
         rounds: { type: "string", default: "5" },
         seconds: { type: "string", default: "1" },
         only: { type: "string", default: "" },
         systems: { type: "string", default: "" },
+        "warm-up": { type: "string" },
         against: { type: "string" },
         write: { type: "boolean" },
       },
     }).values;
-    if (![rounds, seconds].every((text) => /^[1-9]\d*$/.test(text))) {
-      throw new Error("--rounds and --seconds take positive whole numbers");
+    if (![rounds, seconds, warmUp ?? "1"].every((text) => /^[1-9]\d*$/.test(text))) {
+      throw new Error("--rounds, --seconds and --warm-up take positive whole numbers");
     }
-    if (write && (only || systems || against)) {
-      throw new Error("--write needs the whole table: leave out --only, --systems and --against");
+    if (write && (only || systems || warmUp || against)) {
+      throw new Error("--write needs the whole table: leave out --only, --systems, --warm-up and --against");
     }
     const workloads = WORKLOADS.filter((workload) => new RegExp(only).test(titleOf(workload)));
     const modes = MODES.filter(({ name }) => new RegExp(systems).test(name));
@@ -93,14 +109,25 @@ function parseOptions() {
     if (withConsul && !hasProgram("consul")) {
       throw new Error("consul is not on the PATH: install it, or leave it out with --systems 'default|master'");
     }
-    return { rounds: Number(rounds), seconds: Number(seconds), workloads, modes, withConsul, against, write };
+    return {
+      rounds: Number(rounds),
+      seconds: Number(seconds),
+      workloads,
+      modes,
+      withConsul,
+      against,
+      write,
+      warmUp,
+      allRows: systems !== "",
+    };
   } catch (error) {
     console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/http.ts.`);
     Deno.exit(2);
   }
 }
 
-function pathOf({ method, native }: Workload, key: string): string {
+function pathOf({ method, native, conditional }: Workload, key: string): string {
+  if (conditional) return `/v1/kv/${key}-*?cas=0`;
   return native ? `/values/${key}` : `/v1/kv/${key}${method === "GET" ? "?consistent" : ""}`;
 }
 
@@ -112,7 +139,9 @@ function headersOf({ token }: System): [string, string][] {
 async function prepare(system: System, workload: Workload): Promise<void> {
   for (const method of new Set(["PUT", workload.method] as const)) {
     await all(KEYS.map(async (key, i) => {
-      const url = `http://127.0.0.1:${system.httpPorts[i % 3]}${pathOf({ ...workload, method }, key)}`;
+      const url = `http://127.0.0.1:${system.httpPorts[i % 3]}${
+        pathOf({ ...workload, method, conditional: false }, key)
+      }`;
       const body = method === "PUT" ? "v".repeat(100) : null;
       const response = await fetch(url, { method, body, headers: headersOf(system), redirect: "manual" });
       const text = await response.text();
@@ -124,100 +153,103 @@ async function prepare(system: System, workload: Workload): Promise<void> {
 let runs = 0;
 
 /** Runs one wrk process. Throws unless every request has succeeded. */
-async function runWrk(system: System, port: number, workload: Workload, keys: readonly string[], seconds: number) {
+async function runWrk(system: System, port: number, workload: Workload, keys: readonly string[], limit: Limit) {
+  const { seconds, operations } = { seconds: MAX_SECONDS, operations: 0, ...limit };
   const { success, stdout, stderr } = await new Deno.Command("wrk", {
     args: [
       ...["--threads=1", `--connections=${workload.clients}`, `--duration=${seconds}s`, `--script=${SCRIPT}`],
+      "--timeout=10s",
       ...headersOf(system).map(([name, value]) => `--header=${name}: ${value}`),
-      ...[`http://127.0.0.1:${port}`, "--", workload.method, `${++runs}`],
+      ...[`http://127.0.0.1:${port}`, "--", workload.method, `${++runs}`, `${operations}`],
       ...keys.map((key) => pathOf(workload, key)),
     ],
   }).output();
   const output = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
-  const summary: Record<"requests" | "seconds" | "badStatuses" | "socketErrors", number> = JSON.parse(
+  const summary: Record<"requests" | "seconds" | "p99Ms" | "refusals" | "socketErrors", number> = JSON.parse(
     /^\{.*\}$/m.exec(output)?.[0] ?? "{}",
   );
-  if (success && summary.requests > 0 && summary.badStatuses + summary.socketErrors === 0) return summary;
+  if (success && summary.requests > 0 && summary.refusals + summary.socketErrors === 0) return summary;
   throw new Error(`${system.heading}: not every ${workload.method} has succeeded. Is the host busy?\n${output}`);
 }
 
 /** Each node that gets load has its own wrk process, with a share of the clients and of the keys. */
-async function measure(system: System, workload: Workload, seconds: number): Promise<Figures> {
+async function measure(system: System, workload: Workload, limit: Limit): Promise<Performance> {
   const ports = workload.spread ? system.httpPorts : [system.httpPorts[await system.leader()]!];
+  const share = "operations" in limit ? { operations: Math.ceil(limit.operations / ports.length) } : limit;
   const cpuMs = await cpuMsOf(system.pids);
   const summaries = await all(ports.map((port, node) => {
     const clients = Math.ceil((workload.clients - node) / ports.length);
     const keys = KEYS.filter((_, i) => i % ports.length === node);
-    return runWrk(system, port, { ...workload, clients }, keys, seconds);
+    return runWrk(system, port, { ...workload, clients }, keys, share);
   }));
   const requests = summaries.reduce((sum, { requests }) => sum + requests, 0);
   return {
     perSecond: summaries.reduce((sum, { requests, seconds }) => sum + requests / seconds, 0),
     cpuUs: (await cpuMsOf(system.pids) - cpuMs) * 1000 / requests,
+    p99Ms: Math.max(...summaries.map(({ p99Ms }) => p99Ms)),
   };
 }
 
-/** The systems take turns, in an order that rotates. */
-async function compete(systems: readonly System[], workload: Workload): Promise<Map<System, Figures[]>> {
-  for (const system of systems) {
-    await prepare(system, workload);
-    await measure(system, workload, WARM_UP_SECONDS);
-  }
-  const figures = new Map(systems.map((system) => [system, [] as Figures[]]));
-  for (let round = 0; round < options.rounds; round++) {
-    for (const turn of systems.keys()) {
-      const system = systems[(round + turn) % systems.length]!;
-      figures.get(system)!.push(await measure(system, workload, options.seconds));
-    }
-  }
-  return figures;
+function includesSecret({ withSecret }: Workload): boolean {
+  return withSecret ?? options.allRows;
 }
 
-async function startModes(program?: string): Promise<System[]> {
+async function compete(started: readonly System[], workload: Workload): Promise<Map<string, Performance[]>> {
+  const systems = started.filter(({ isConsul, token }) =>
+    isConsul ? !workload.native : !token || includesSecret(workload)
+  );
+  const { warmUp, clients } = workload;
+  await all(systems.map(async (system) => {
+    await prepare(system, workload);
+    if (warmUp === "cold") await measure(system, { method: "PUT", clients: 1, warmUp }, { operations: COLD_WRITES });
+    else await measure(system, workload, { operations: Number(options.warmUp ?? warmUp) });
+  }));
+  const limit = warmUp === "cold" ? coldRound(clients) : { seconds: options.seconds };
+  const results = await takeTurns(systems, options.rounds, (system) => measure(system, workload, limit));
+  return new Map(systems.map(({ heading }, i) => [heading, results[i]!]));
+}
+
+/** Starts the modes of this checkout, and Consul or the modes of the other version. */
+async function startSystems(stack: AsyncDisposableStack, withSecret: boolean): Promise<System[]> {
   const started: System[] = [];
-  for (const { heading, flags, secret } of options.modes) {
-    const serveArgs = ["--quiet", ...flags];
-    const paxos = running.use(await startPaxos({ serveArgs, http: true, secret, ...program && { program } }));
-    started.push({ ...paxos, heading, leader: () => leaderOf(paxos.cluster) });
+  const startModes = async (prefix: string, program?: Program) => {
+    for (const { heading, flags, secret } of options.modes.filter(({ secret }) => withSecret || !secret)) {
+      const serveArgs = ["--quiet", ...flags];
+      const paxos = stack.use(await startPaxos({ serveArgs, http: true, secret, ...program && { program } }));
+      started.push({ ...paxos, heading: prefix + heading, leader: () => leaderOf(paxos.cluster) });
+    }
+  };
+  if (options.withConsul) {
+    const consul = stack.use(await startConsulCluster());
+    started.push({ ...consul, heading: `Consul ${consul.version}`, isConsul: true });
   }
+  await startModes("");
+  if (options.against !== undefined) await startModes(`${options.against}: `, await serverOf(options.against, stack));
   return started;
 }
 
-/** Returns Consul and the modes, or the modes of this checkout followed by those of the other version. */
-async function startSystems(): Promise<System[]> {
-  if (options.against !== undefined) {
-    passHeapFlagToPrograms();
-    const theirs = await startModes(await programOf(options.against, running));
-    return [...await startModes(import.meta.resolve("../../main.ts")), ...theirs];
-  }
-  if (!options.withConsul) return await startModes();
-  const consul = running.use(await startConsulCluster());
-  return [{ ...consul, heading: `Consul ${consul.version}`, isConsul: true }, ...await startModes()];
-}
-
 /** A native row is compared with the same load on Consul's API. */
-function formatResults(systems: readonly System[], results: Results): string {
-  const medianOf = (workload: Workload, system: System | undefined, name: keyof Figures) =>
-    median((system && results.get(titleOf(workload))?.get(system))?.map((figures) => figures[name]) ?? []);
-  const consul = systems.find(({ isConsul }) => isConsul);
-  const cell = (workload: Workload, system: System) => {
-    const perSecond = medianOf(workload, system, "perSecond");
-    if (Number.isNaN(perSecond)) return "";
-    const peers = system === consul ? NaN : medianOf({ ...workload, native: false }, consul, "perSecond");
-    return `${withRatio(perSecond, peers, "higher")}, ${rounded(medianOf(workload, system, "cpuUs"))} µs`;
-  };
+function formatResults(results: Results): string {
+  const headings = [...new Set([...results.values()].flatMap((row) => [...row.keys()]))];
+  const consul = headings.find((heading) => heading.startsWith("Consul")) ?? "";
+  const rounds = (workload: Workload, heading: string) => results.get(titleOf(workload))?.get(heading) ?? [];
+  const cell = (workload: Workload, heading: string) =>
+    formatPerformance(
+      rounds(workload, heading),
+      heading === consul ? [] : rounds({ ...workload, native: false }, consul),
+    );
   return formatTable([
-    ["Workload", ...systems.map(({ heading }) => heading)],
-    ...options.workloads.map((workload) => [titleOf(workload), ...systems.map((system) => cell(workload, system))]),
+    ["Workload", ...headings],
+    ...options.workloads.map((workload) => [titleOf(workload), ...headings.map((heading) => cell(workload, heading))]),
   ]);
 }
 
 function reportVersions(other: string, results: Results): void {
-  const comparisons = ([["perSecond", ", per second"], ["cpuUs", ": CPU µs"]] as const).flatMap(([name, unit]) =>
-    [...results].flatMap(([title, bySystem]) => {
-      const rounds = [...bySystem.values()].map((all) => all.map((figures) => figures[name]));
-      return options.modes.map(({ name: mode }, i) => {
-        return { title: title + unit, mode, ours: rounds[i]!, theirs: rounds[options.modes.length + i]! };
+  const comparisons = UNITS.flatMap(([name, unit]) =>
+    [...results].flatMap(([title, row]) => {
+      const figures = (heading: string) => row.get(heading)!.map((round) => round[name]);
+      return options.modes.filter(({ heading }) => row.has(heading)).map(({ name: mode, heading }) => {
+        return { title: title + unit, mode, ours: figures(heading), theirs: figures(`${other}: ${heading}`) };
       });
     })
   );
@@ -225,18 +257,19 @@ function reportVersions(other: string, results: Results): void {
 }
 
 const options = parseOptions();
-await using running = new AsyncDisposableStack();
-const systems = await startSystems();
 const results: Results = new Map();
-for (const workload of options.workloads) {
-  console.error(titleOf(workload));
-  const able = systems.filter(({ isConsul }) => !(isConsul && workload.native));
-  results.set(titleOf(workload), await compete(able, workload));
+// The warm rows share their clusters.
+for (const workloads of Map.groupBy(options.workloads, (row) => row.warmUp === "cold" ? row : "warm").values()) {
+  await using stack = new AsyncDisposableStack();
+  const systems = await startSystems(stack, workloads.some(includesSecret));
+  for (const workload of workloads) {
+    console.error(titleOf(workload));
+    results.set(titleOf(workload), await compete(systems, workload));
+  }
 }
-if (options.against === undefined) {
-  const table = formatResults(systems, results);
-  console.log(table);
-  if (options.write) writeTable("## HTTP", table);
-} else {
-  reportVersions(options.against, results);
+if (options.against === undefined) console.log(formatResults(results));
+else reportVersions(options.against, results);
+if (options.write) {
+  writeTable("## HTTP", formatResults(results));
+  writeSpeedSummary();
 }

@@ -4,6 +4,7 @@ import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { join } from "../../src/platform/paths.ts";
 import { succeeds } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
+import type { Program } from "../support/paxos_process.ts";
 
 export interface PaxosSystem extends AsyncDisposable {
   readonly cluster: Cluster;
@@ -21,8 +22,8 @@ export interface PaxosOptions {
   readonly machine?: string;
   readonly http?: boolean;
   readonly secret?: boolean;
-  /** The URL of a program to run instead of `paxos`. */
-  readonly program?: string;
+  /** A program to run instead of `paxos`. */
+  readonly program?: Program;
 }
 
 export const VALUE: string = "v".repeat(200);

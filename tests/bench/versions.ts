@@ -1,7 +1,8 @@
 // What benchmarks need to compare this checkout with another version.
 import { existsSync } from "node:fs";
 import { resolve, toFileUrl } from "@std/path";
-import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
+import { selfCommand } from "../../src/cli/shared/self.ts";
+import type { Program } from "../support/paxos_process.ts";
 import { checkOut } from "../support/releases.ts";
 import { median, printTable } from "./table.ts";
 
@@ -13,9 +14,10 @@ interface Comparison {
   readonly theirs: readonly number[];
 }
 
-/** Nodes that are started as a `program` would lack the heap flag. */
+/** Nodes that are started as a `program` would lack the V8 flags of `paxos serve`. */
 export function passHeapFlagToPrograms(): void {
-  Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
+  const flag = selfCommand(["serve"]).args.find((arg) => arg.startsWith("--v8-flags="))!;
+  Deno.env.set("DENO_V8_FLAGS", flag.replace("--v8-flags=", ""));
 }
 
 /** Returns the URL of `main.ts` in a checkout, or in a copy of a release or commit that is removed with `stack`. */
@@ -26,6 +28,16 @@ export async function programOf(version: string, stack: AsyncDisposableStack): P
   const directory = await Deno.makeTempDir({ prefix: "paxos-bench-" });
   stack.defer(() => Deno.remove(directory, { recursive: true }));
   return new URL("main.ts", await checkOut(version, directory)).href;
+}
+
+/** Like `programOf`, but with the Deno and V8 flags that this version gives its own nodes. */
+export async function serverOf(version: string, stack: AsyncDisposableStack): Promise<Program> {
+  const main = await programOf(version, stack);
+  const self = ["src/cli/shared/self.ts", "src/cli/self.ts"].map((path) => new URL(path, main)).find(existsSync);
+  if (self === undefined) {
+    throw new Error(`${version} has no self.ts to take the flags from: name a release or a later commit`);
+  }
+  return (await import(self.href)).selfCommand(["serve"]).args.slice(0, -1);
 }
 
 /** Ratios are taken round by round, so that a change in the host's speed affects both sides. */

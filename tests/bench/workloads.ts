@@ -1,11 +1,13 @@
 // Measures both modes on the work of a coordination service, beside etcd or another version of paxos, on the same disk
 // (TMPDIR). Linux only.
 //
-//   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] [--etcd PATH] [--write | --profile]
-//   deno task workloads [--rounds 5] [--seconds 1] [--only REGEXP] --against VERSION|CHECKOUT
+//   deno task bench workloads [--rounds 5] [--seconds 1] [--etcd PATH] [--write]
+//   deno task bench workloads [--rounds 5] [--seconds 1] [--only REGEXP] [--warm-up OPERATIONS]
+//                             [--etcd PATH] [--profile | --against VERSION|CHECKOUT]
 //
-// `--write` puts the table and the chart into the documents. `--profile` prints where the nodes spend their time in each
-// workload, which slows them down. `--against` needs no etcd.
+// `--write` puts the tables, the chart and the README's summary into the documents. `--only` selects rows by their
+// title, or `idle` or `failover`. `--warm-up` replaces the count of each warm row. `--profile` prints where the nodes
+// spend their time in each workload, which slows them down. `--against` needs no etcd.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
@@ -13,29 +15,47 @@ import { drawRatios } from "../pictures/ratios.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { etcdVersion } from "./etcd_cluster.ts";
 import { Profile } from "./profile.ts";
+import { writeSpeedSummary } from "./readme.ts";
+import {
+  COLD_WRITES,
+  coldRound,
+  formatPerformance,
+  type Limit,
+  medianOf,
+  percentile,
+  type Performance,
+  takeTurns,
+  UNITS,
+} from "./rounds.ts";
 import { cpuMsOf } from "./systems.ts";
 import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
-import { passHeapFlagToPrograms, printComparisons, programOf } from "./versions.ts";
+import { passHeapFlagToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 function parseOptions() {
   try {
-    const { rounds, seconds, only, ...others } = parseArgs({
+    const { rounds, seconds, only, "warm-up": warmUp, ...others } = parseArgs({
       args: Deno.args,
       options: {
         rounds: { type: "string", default: "5" },
         seconds: { type: "string", default: "1" },
         only: { type: "string", default: "" },
+        "warm-up": { type: "string" },
         etcd: { type: "string", default: "etcd" },
         against: { type: "string" },
         write: { type: "boolean" },
         profile: { type: "boolean" },
       },
     }).values;
-    if (!(Number(rounds) > 0 && Number(seconds) > 0)) throw new Error("--rounds and --seconds take positive numbers");
+    if (![rounds, seconds, warmUp ?? 1].every((text) => Number(text) > 0)) {
+      throw new Error("--rounds, --seconds and --warm-up take positive numbers");
+    }
+    if (others.write && (only || warmUp)) {
+      throw new Error("--write needs the whole run: leave out --only and --warm-up");
+    }
     if ([others.against, others.write, others.profile].filter((given) => given !== undefined).length > 1) {
       throw new Error("--against, --write and --profile exclude each other");
     }
-    return { rounds: Number(rounds), roundMs: Number(seconds) * 1000, only: new RegExp(only), ...others };
+    return { rounds: Number(rounds), seconds: Number(seconds), warmUp, only: new RegExp(only), ...others };
   } catch (error) {
     console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/workloads.ts.`);
     Deno.exit(2);
@@ -55,35 +75,42 @@ interface Workload {
   readonly operations: readonly Operation[];
   /** Whether clients go to all nodes instead of the leader. */
   readonly spread?: boolean;
-  readonly reportsCpu?: boolean;
 }
+
+const ONE_WRITER: Workload = { clients: 1, operations: ["put"] };
+const MANY_WRITERS: Workload = { clients: 64, operations: ["put"] };
 
 const valueOf = (number: number) => String(number).padStart(100, "0");
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
 
 /** Runs closed-loop clients, each with its own key. */
-async function load(system: Contestant, title: string, workload: Workload): Promise<Figures> {
-  const { clients, operations, spread, reportsCpu } = workload;
+async function load(system: Contestant, { clients, operations, spread }: Workload, limit: Limit): Promise<Performance> {
   const leader = await system.leader();
   const all = await Promise.all(Array.from({ length: clients }, (_, i) => system.client(spread ? i % 3 : leader)));
   await Promise.all(all.map((client, i) => client.put(`k${i}`, valueOf(0))));
   const [cpuMs, beganMs] = [await cpuMsOf(system.pids()), performance.now()];
-  let done = 0;
+  const latenciesMs: number[] = [];
+  let started = 0;
+  const continues = () =>
+    "operations" in limit ? started++ < limit.operations : performance.now() - beganMs < limit.seconds * 1000;
   await Promise.all(all.map(async (client, i) => {
     const [key, operation] = [`k${i}`, operations[i % operations.length]!];
-    for (let n = 0; performance.now() - beganMs < options.roundMs; n++, done++) {
+    for (let n = 0; continues(); n++) {
+      const sentMs = performance.now();
       const succeeded = await (operation === "compareAndSet"
         ? client.compareAndSet(key, valueOf(n), valueOf(n + 1))
         : client[operation](key, valueOf(n + 1)));
       if (!succeeded) {
-        throw new Error(`${title}: ${operation} has failed`);
+        throw new Error(`a ${operation} has failed. Is the host busy?`);
       }
+      latenciesMs.push(performance.now() - sentMs);
     }
   }));
-  const figures = { [`${title}, per second`]: done / (performance.now() - beganMs) * 1000 };
-  return reportsCpu
-    ? { ...figures, [`${title}: CPU µs`]: (await cpuMsOf(system.pids()) - cpuMs) * 1000 / done }
-    : figures;
+  return {
+    perSecond: latenciesMs.length / (performance.now() - beganMs) * 1000,
+    cpuUs: (await cpuMsOf(system.pids()) - cpuMs) * 1000 / latenciesMs.length,
+    p99Ms: percentile(latenciesMs, 99),
+  };
 }
 
 /** Kills the leader of a busy cluster, and tries another node every 10 ms until a write succeeds. */
@@ -123,113 +150,131 @@ async function idle(system: Contestant, stored: string): Promise<Figures> {
   };
 }
 
-async function startModes(nodeOptions: Parameters<typeof paxosContestant>[1]) {
-  const started = [];
-  for (const { flags } of MODES) started.push(running.use(await paxosContestant(flags, nodeOptions)));
-  return started;
+/** Starts the modes of this checkout, followed by etcd or the modes of the other version. */
+async function startSystems(stack: AsyncDisposableStack): Promise<{ systems: Contestant[]; isVersion1: boolean }> {
+  const startModes = async (nodeOptions: Parameters<typeof paxosContestant>[1]) => {
+    const started = [];
+    for (const { flags } of MODES) started.push(stack.use(await paxosContestant(flags, nodeOptions)));
+    return started;
+  };
+  if (options.against === undefined) {
+    const ours = await startModes(options.profile ? { program: import.meta.resolve("./profiled_node.ts") } : {});
+    return { systems: [...ours, stack.use(etcdContestant(options.etcd))], isVersion1: false };
+  }
+  const theirs = await startModes({ program: await serverOf(options.against, stack) });
+  const { isVersion1 } = theirs[0]!;
+  // Both versions get the same transport.
+  return { systems: [...await startModes({ udp: isVersion1 }), ...theirs], isVersion1 };
 }
 
-if (options.profile || options.against) passHeapFlagToPrograms();
+/** Both tables, by row, system and round. */
+const loadRows = new Map<string, Performance[][]>();
+const otherRows = new Map<string, number[][]>();
 
-await using running = new AsyncDisposableStack();
-/** The modes of this checkout, followed by etcd or the modes of the other version. */
-const systems: Contestant[] = [];
-let isVersion1 = false;
-if (options.against === undefined) {
-  const ours = await startModes(options.profile ? { program: import.meta.resolve("./profiled_node.ts") } : {});
-  systems.push(...ours, running.use(etcdContestant(options.etcd)));
-} else {
-  const theirs = await startModes({ program: await programOf(options.against, running) });
-  isVersion1 = theirs[0]!.isVersion1;
-  // Both versions get the same Deno flags and the same transport.
-  systems.push(...await startModes({ program: import.meta.resolve("../../main.ts"), udp: isVersion1 }), ...theirs);
-}
-/** The figures of all rounds, by row and system. */
-const rows = new Map<string, number[][]>();
-
-function record(system: Contestant, figures: Figures): void {
-  for (const [row, figure] of Object.entries(figures)) {
-    if (!rows.has(row)) rows.set(row, systems.map(() => []));
-    rows.get(row)![systems.indexOf(system)]!.push(figure);
+function record(figures: readonly Figures[][]): void {
+  for (const row of Object.keys(figures[0]![0]!)) {
+    otherRows.set(row, figures.map((rounds) => rounds.map((round) => round[row]!)));
   }
 }
 
-/** The systems take turns, in an order that rotates. Rounds before the first are warm-ups. */
-async function compete(title: string, warmUps: number, measure: (system: Contestant) => Promise<Figures>) {
-  if (!options.only.test(title)) return;
+async function compete(systems: readonly Contestant[], title: string, workload: Workload, limit: Limit): Promise<void> {
   console.error(title);
-  const profiled = options.profile && warmUps > 0 ? systems.slice(0, MODES.length) : [];
+  const profiled = options.profile ? systems.slice(0, MODES.length) : [];
   const profiles = new Map(profiled.map((system) => [system, new Profile()]));
-  for (let round = -warmUps; round < options.rounds; round++) {
-    for (const turn of systems.keys()) {
-      const system = systems.at((round + turn) % systems.length)!;
-      const profile = round >= 0 ? profiles.get(system) : undefined;
-      const figures = await (profile?.record(system.pids(), () => measure(system)) ?? measure(system));
-      if (round >= 0) record(system, figures);
-    }
-  }
+  const results = await takeTurns(systems, options.rounds, (system) => {
+    const measure = () => load(system, workload, limit);
+    return profiles.get(system)?.record(system.pids(), measure) ?? measure();
+  });
+  loadRows.set(title, results);
   [...profiles.values()].forEach((profile, i) => console.error(`  ${MODES[i]!.name}\n${profile}`));
 }
 
-const race = (title: string, workload: Workload, warmUps = 1) =>
-  compete(title, warmUps, (system) => load(system, title, workload));
+async function measureCold(title: string, workload: Workload): Promise<void> {
+  if (!options.only.test(title)) return;
+  await using stack = new AsyncDisposableStack();
+  const { systems } = await startSystems(stack);
+  await Promise.all(systems.map((system) => load(system, ONE_WRITER, { operations: COLD_WRITES })));
+  await compete(systems, title, workload, coldRound(workload.clients));
+}
 
-await race("put, 1 client", { clients: 1, operations: ["put"], reportsCpu: true }, 6);
-await race("put, 64 clients", { clients: 64, operations: ["put"], reportsCpu: true }, 2);
-await race("put, 64 clients on all nodes", { clients: 64, operations: ["put"], spread: true });
-await race("compare-and-set, 64 clients", { clients: 64, operations: ["compareAndSet"] });
-await race("a quarter compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
-await race("get, 1 client", { clients: 1, operations: ["get"] });
-await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true, reportsCpu: true });
-if (!isVersion1) {
-  for (const system of systems) {
-    const client = await system.client(await system.leader());
-    for (let i = 0; i < 250; i++) {
-      if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
+async function measureWarm(): Promise<void> {
+  await using stack = new AsyncDisposableStack();
+  const { systems, isVersion1 } = await startSystems(stack);
+  const race = async (title: string, workload: Workload, warmUp = 20_000) => {
+    if (!options.only.test(title)) return;
+    await Promise.all(
+      systems.map((system) => load(system, workload, { operations: Number(options.warmUp ?? warmUp) })),
+    );
+    await compete(systems, title, workload, { seconds: options.seconds });
+  };
+  await race("put, 1 client", ONE_WRITER);
+  await race("put, 64 clients", MANY_WRITERS, 50_000);
+  await race("put, 64 clients on all nodes", { ...MANY_WRITERS, spread: true });
+  await race("compare-and-set, 64 clients", { clients: 64, operations: ["compareAndSet"] });
+  await race("a quarter compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
+  await race("get, 1 client", { clients: 1, operations: ["get"] });
+  await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true }, 50_000);
+  if (!isVersion1) {
+    for (const system of systems) {
+      const client = await system.client(await system.leader());
+      for (let i = 0; i < 250; i++) {
+        if (!await client.put(`filler${i}`, "x".repeat(1000))) throw new Error("the store could not be filled");
+      }
     }
+    // The rows above have already run this code.
+    await race("250 kB stored: put, 1 client", ONE_WRITER, 2500);
+    await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] }, 2500);
   }
-  await race("250 kB stored: put, 1 client", { clients: 1, operations: ["put"] });
-  await race("250 kB stored: compare-and-set", { clients: 64, operations: ["compareAndSet"] });
+  if (options.only.test("idle")) {
+    record(await Promise.all(systems.map(async (system) => [await idle(system, isVersion1 ? "" : "250 kB stored: ")])));
+  }
+  if (options.only.test("failover")) record(await takeTurns(systems, options.rounds, failover));
 }
-if (options.only.test("idle")) {
-  const stored = isVersion1 ? "" : "250 kB stored: ";
-  await Promise.all(systems.map(async (system) => record(system, await idle(system, stored))));
-}
-await compete("failover", 0, failover);
-await running.disposeAsync();
-
-const isRate = (title: string) => title.endsWith("per second");
-const sortedRows = [...rows].sort(([a], [b]) => Number(isRate(b)) - Number(isRate(a)));
 
 function reportVersions(other: string): void {
-  const comparisons = sortedRows.flatMap(([title, figures]) =>
+  const loads = UNITS.flatMap(([name, unit]) =>
+    [...loadRows].map(([title, results]) =>
+      [title + unit, results.map((rounds) => rounds.map((round) => round[name]))] as const
+    )
+  );
+  const comparisons = [...loads, ...otherRows].flatMap(([title, figures]) =>
     MODES.map(({ name }, i) => ({ title, mode: name, ours: figures[i]!, theirs: figures[MODES.length + i]! }))
   );
   printComparisons(other, comparisons);
 }
 
 function reportEtcd(): void {
-  const results = sortedRows.map(([title, figures]) => {
-    const medians = figures.map(median);
-    return { title, medians, ratios: medians.slice(0, 2).map((ours) => ours / medians[2]!) };
-  });
   const etcd = etcdVersion(options.etcd);
-  const table = formatTable([
-    ["Workload", etcd, "Default", "`--master`"],
-    ...results.map(({ title, medians }) => [
-      title,
-      rounded(medians[2]!),
-      ...medians.slice(0, 2).map((ours) => withRatio(ours, medians[2]!, isRate(title) ? "higher" : "lower")),
-    ]),
+  const columns = [etcd, "Default", "`--master`"];
+  const loads = formatTable([
+    ["Workload", ...columns],
+    ...[...loadRows].map((
+      [title, [plain, master, peer]],
+    ) => [title, formatPerformance(peer!), formatPerformance(plain!, peer), formatPerformance(master!, peer)]),
   ]);
-  console.log(table);
+  const others = formatTable([
+    ["Measurement", ...columns],
+    ...[...otherRows].map(([title, figures]) => {
+      const [plain, master, peer] = figures.map(median);
+      return [title, rounded(peer!), withRatio(plain!, peer!, "lower"), withRatio(master!, peer!, "lower")];
+    }),
+  ]);
+  console.log(`${loads}\n\n${others}`);
   if (!options.write) return;
 
-  const rates = results.filter(({ title }) => isRate(title))
-    .map(({ title, ratios }) => [title.replace(", per second", ""), ratios] as const);
-  Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], rates));
-  writeTable("# Benchmarks", table);
+  const ratios = [...loadRows].map(([title, results]) => {
+    const [plain, master, peer] = results.map((rounds) => medianOf(rounds, "perSecond"));
+    return [title, [plain! / peer!, master! / peer!]] as const;
+  });
+  Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], ratios));
+  writeTable("# Benchmarks", loads);
+  writeTable("## Idle cost and failover", others);
+  writeSpeedSummary();
 }
 
+if (options.profile) passHeapFlagToPrograms();
+await measureCold("put, 1 client, cold", ONE_WRITER);
+await measureCold("put, 64 clients, cold", MANY_WRITERS);
+await measureWarm();
 if (options.against === undefined) reportEtcd();
 else reportVersions(options.against);

@@ -5,6 +5,7 @@ import { runPrompt } from "../../src/cli/demo/prompt.ts";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { EXTRA_FAULTS } from "../../src/sim/faults/extra_faults.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
+import { speedSummary } from "../bench/readme.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { hasLines } from "../support/doc_steps.ts";
@@ -41,14 +42,7 @@ systemTest("the README's count of planted bugs matches the source", () => {
 });
 
 systemTest("the README's speed figures match benchmarks.md", () => {
-  const speed = /^- \*\*Speed:\*\*[^\[]*/m.exec(read("README.md").text)![0];
-  const page = read("src/docs/reference/benchmarks.md").text.replaceAll("**", "");
-  /** Returns the rate and the ratio of the default mode, which follows the peer's column. */
-  const defaultMode = (row: string) =>
-    new RegExp(`^\\| ${row} +\\|[^|]+\\| (\\S+) \\((.*?)×`, "m").exec(page)!.slice(1);
-  const [rate, ratio] = defaultMode("put, 64 clients, per second");
-  const others = ["put, 1 client, per second", "PUT, 64 clients", "GET, 64 clients"].map((row) => defaultMode(row)[1]);
-  assertEquals(speed.match(/\d+[.,]\d+/g), [rate, ratio, /\| etcd (\d+\.\d+)/.exec(page)![1], ...others]);
+  assertStringIncludes(read("README.md").text.replace(/\s+/g, " "), speedSummary());
 });
 
 systemTest("every code excerpt in a document matches its source file", () => {
