@@ -1,0 +1,79 @@
+import type { Chain } from "../../node/chain.ts";
+import { POSITION_HEARD } from "../../node/inbound.ts";
+import type { PositionMessage } from "../../protocol/messages.ts";
+import type { Entry } from "../../state/entry.ts";
+import type { Constructor } from "../constructor.ts";
+import type { Lease } from "./lease.ts";
+
+/** The fraction of the lease that a master waits for confirmations, before it renews through the chain. */
+const TIMEOUT = 1 / 20;
+
+/**
+ * Lets an idle master extend its lease by a poll, because an instance costs every node two saves. Nothing needs saving: a restarted node
+ * waits for a whole window anyway.
+ *
+ * A quorum is not enough. That wait ends when any member reports that the lease is over, so every member must confirm.
+ */
+export function LeaseExtension<B extends Constructor<Chain & { readonly lease: Lease }>>(Base: B): B {
+  return class LeaseExtension extends Base {
+    /** The instance after the last entry with nothing but a renewal; -1 once a poll has failed. */
+    #idleAt = -1;
+    #poll: { readonly number: number; readonly gainMs: number; readonly missing: Set<string> } | null = null;
+    #polls = 0;
+
+    override learn(entry: Entry): void {
+      if (this.#isOnlyRenewal(entry)) this.#idleAt = this.instanceNumber + 1;
+      this.#poll = null;
+      super.learn(entry);
+    }
+
+    #isOnlyRenewal(entry: Entry | null): boolean {
+      return entry?.lease?.memory === this.voter.storageId && entry.lease.windowMs === this.lease.windowMs &&
+        Object.keys(entry).length === 1;
+    }
+
+    get #isIdleMaster(): boolean {
+      return this.#idleAt === this.instanceNumber && this.paxos.proposer.accept === null && this.isMaster;
+    }
+
+    override offer(): void {
+      if (!this.#isIdleMaster || !this.#isOnlyRenewal(this.nextEntry())) return super.offer();
+      if (this.#poll !== null) return;
+      const { lease, out, voters, instanceNumber } = this;
+      const timeoutMs = TIMEOUT * lease.windowMs;
+      const isHopeless = this.roundTripMs > timeoutMs || this.peers.some((name) => this.heartbeats.of(name) === null);
+      if (isHopeless) return super.offer();
+      const gainMs = this.env.now() + lease.masterWindowMs - lease.save().masterUntilMs;
+      this.#poll = { number: ++this.#polls, gainMs, missing: new Set(voters) };
+      const extension = { instanceNumber, number: this.#polls };
+      for (const name of voters) out.send(name, { type: "position_request", poll: 0, extension });
+      out.setTimer("extension", timeoutMs);
+    }
+
+    [POSITION_HEARD](from: string, message: PositionMessage): void {
+      const poll = this.#poll;
+      if (poll === null || message.poll !== 0 || !this.#isIdleMaster) return;
+      if (message.extended === undefined) return this.#renewThroughChain();
+      if (message.extended !== poll.number || message.instanceNumber !== this.instanceNumber) return;
+      if (this.state.members.isVoter(from, message.voter)) poll.missing.delete(from);
+      if (poll.missing.size > 0) return;
+      this.#poll = null;
+      // Moving the old deadlines keeps the effect of a suspend during the poll.
+      const { lease, out } = this;
+      const { masterUntilMs, renewFromMs, ...rest } = lease.save();
+      lease.restore({ ...rest, masterUntilMs: masterUntilMs + poll.gainMs, renewFromMs: renewFromMs + poll.gainMs });
+      out.put({ kind: "lease", change: "renewed", holder: this.name, forMs: lease.remainingMs(this.env.now()) });
+      out.setTimer("lease", 0);
+    }
+
+    override timerFired(name: string): void {
+      super.timerFired(name);
+      if (name === "extension" && this.#poll !== null) this.#renewThroughChain();
+    }
+
+    #renewThroughChain(): void {
+      this.#idleAt = -1;
+      this.offerSoon();
+    }
+  };
+}
