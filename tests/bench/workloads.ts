@@ -139,7 +139,13 @@ async function failover(system: Contestant): Promise<Figures> {
 async function idle(system: Contestant, stored: string): Promise<Figures> {
   const written = () =>
     sum(system.pids().map((pid) => Number(/^write_bytes: (\d+)/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))![1])));
-  await sleep(2000);
+  // A node that has started or grown first fills its reserve file, which is bounded and no cost of being idle.
+  const reserves = () => [0, 1, 2].flatMap(system.files).filter((path) => path.endsWith(".reserve"));
+  const reserved = () => sum(reserves().map((path) => Deno.statSync(path).size));
+  for (let bytes = -1; bytes !== reserved();) {
+    bytes = reserved();
+    await sleep(2000);
+  }
   const before = written();
   await sleep(6000);
   return {
