@@ -18,7 +18,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
   return class LeaseExtension extends Base {
     /** The instance after the last entry with nothing but a renewal; -1 once a poll has failed. */
     #idleAt = -1;
-    #poll: { readonly number: number; readonly gainMs: number; readonly missing: Set<string> } | null = null;
+    #poll: { readonly gainMs: number; readonly missing: Set<string> } | null = null;
     #polls = 0;
 
     override learn(entry: Entry): void {
@@ -39,22 +39,28 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
     override offer(): void {
       if (!this.#isIdleMaster || !this.#isOnlyRenewal(this.nextEntry())) return super.offer();
       if (this.#poll !== null) return;
-      const { lease, out, voters, instanceNumber } = this;
+      const { lease, voters } = this;
       const timeoutMs = TIMEOUT * lease.windowMs;
       const isHopeless = this.roundTripMs > timeoutMs || this.peers.some((name) => this.heartbeats.of(name) === null);
       if (isHopeless) return super.offer();
       const gainMs = this.env.now() + lease.masterWindowMs - lease.save().masterUntilMs;
-      this.#poll = { number: ++this.#polls, gainMs, missing: new Set(voters) };
-      const extension = { instanceNumber, number: this.#polls };
-      for (const name of voters) out.send(name, { type: "position_request", poll: 0, extension });
-      out.setTimer("extension", timeoutMs);
+      this.#polls++;
+      this.#poll = { gainMs, missing: new Set(voters) };
+      this.#ask(voters);
+    }
+
+    #ask(names: readonly string[]): void {
+      const extension = { instanceNumber: this.instanceNumber, number: this.#polls };
+      for (const name of names) this.out.send(name, { type: "position_request", poll: 0, extension });
+      this.expectReplies(names.filter((name) => name !== this.name));
+      this.out.setTimer("extension", TIMEOUT * this.lease.windowMs);
     }
 
     [POSITION_HEARD](from: string, message: PositionMessage): void {
       const poll = this.#poll;
       if (poll === null || message.poll !== 0 || !this.#isIdleMaster) return;
       if (message.extended === undefined) return this.#renewThroughChain();
-      if (message.extended !== poll.number || message.instanceNumber !== this.instanceNumber) return;
+      if (message.extended !== this.#polls || message.instanceNumber !== this.instanceNumber) return;
       if (this.state.members.isVoter(from, message.voter)) poll.missing.delete(from);
       if (poll.missing.size > 0) return;
       this.#poll = null;
@@ -68,7 +74,11 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
 
     override timerFired(name: string): void {
       super.timerFired(name);
-      if (name === "extension" && this.#poll !== null) this.#renewThroughChain();
+      if (name !== "extension" || this.#poll === null || !this.#isIdleMaster) return;
+      const { missing } = this.#poll;
+      // A master that hears no quorum must not propose. The others would finish its renewal after the extension, and wait for both.
+      if (this.state.members.hasQuorum((member) => !missing.has(member))) this.#renewThroughChain();
+      else this.#ask([...missing]);
     }
 
     #renewThroughChain(): void {

@@ -128,6 +128,15 @@ Deno.test("an idle master is replaced within one window and an election", () => 
   }
 });
 
+Deno.test("an idle master that receives nothing is replaced within two windows and an election", () => {
+  for (let seed = 1; seed <= 14; seed++) {
+    const { cluster, master } = idleCluster({ seed });
+    cluster.run(50 * seed);
+    cluster.isLost = (_from, to) => to === master;
+    assert(cluster.runUntil(() => cluster.masters.some((name) => name !== master), 2 * WINDOW_MS + 120));
+  }
+});
+
 // Storms have clients, so their masters are seldom idle.
 Deno.test("an idle cluster never has two masters through cuts, restarts and late messages (L13)", () => {
   for (let seed = 1; seed <= 20; seed++) {
