@@ -46,6 +46,8 @@ export class Heartbeats {
   /** The peers that are too old to send heartbeats. */
   readonly [V1_PEERS]: V1Peers;
   #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
+  /** By name, the latest heartbeat that one with another storage ID has followed. */
+  #displaced = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
   #sent = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
   /** Sends nothing until `greet` is called or a heartbeat arrives. */
@@ -58,9 +60,14 @@ export class Heartbeats {
     this[V1_PEERS] = new V1Peers(node, this);
   }
 
-  /** Returns the peer's latest heartbeat; `null` if there is none or it has expired. */
-  of(name: string): Hello | null {
-    const received = this.#received.get(name);
+  /**
+   * Returns the peer's latest heartbeat; `null` if there is none or it has expired. Pass an applicant's `storageId` to prefer its heartbeat
+   * to that of the host which it replaces.
+   */
+  of(name: string, storageId: string | null = null): Hello | null {
+    const isDisplaced = storageId !== null && this.#displaced.get(name)?.hello.memory === storageId &&
+      this.node.state.members.seatOf(name) !== storageId;
+    const received = (isDisplaced ? this.#displaced : this.#received).get(name);
     const sinceMs = this.node.env.now() - (received?.atMs ?? -Infinity);
     return received !== undefined && sinceMs < VALID_INTERVALS * this.node.settings.syncIntervalMs
       ? received.hello
@@ -149,12 +156,14 @@ export class Heartbeats {
     const { env, settings: { syncIntervalMs }, state: { version } } = this.node;
     const sent = this.#sent.get(name);
     // Under protocol version 1, a stranger may be a program that logs every heartbeat.
-    if ((sent === undefined && version === 1) || this.of(name)?.memory === storageId) return;
+    if ((sent === undefined && version === 1) || this.of(name, storageId)?.memory === storageId) return;
     if (env.now() - (sent?.atMs ?? -Infinity) > REPEAT_INTERVALS * syncIntervalMs) this.ask(name);
   }
 
   /** Records a peer's heartbeat, and replies if needed. */
   receive(from: string, hello: Hello): void {
+    const last = this.#received.get(from);
+    if (last !== undefined && last.hello.memory !== hello.memory) setBounded(this.#displaced, from, last, MAX_KNOWN);
     setBounded(this.#received, from, { hello, atMs: this.node.env.now() }, MAX_KNOWN);
     const isFar = this.roundTrips.hear(from, hello);
     this.topics.hear(from, hello);

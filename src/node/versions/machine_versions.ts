@@ -34,7 +34,7 @@ export class MachineVersions {
   /** Returns whether the peer supports this state machine version. A `storageId` of `null` matches any storage ID. */
   knows(name: string, storageId: string | null, version: number = this.#current): boolean {
     const { state: { runner: { identity } } } = this.node;
-    const hello = this.heartbeats.of(name);
+    const hello = this.heartbeats.of(name, storageId);
     if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === identity.oldest;
     if (version > this.#current && this.code.compare(name, version) !== "same") return false;
     const theirs = hello.machine ?? USUAL_MACHINE;

@@ -49,7 +49,7 @@ export class Upgrade {
 
   /** Returns whether the peer supports this protocol version. A `storageId` of `null` matches any storage ID. */
   knows(name: string, storageId: string | null, version: number): boolean {
-    const hello = this.heartbeats.of(name);
+    const hello = this.heartbeats.of(name, storageId);
     if (hello === null || (storageId !== null && storageId !== hello.memory)) return version === 1;
     return this.#supports(hello, version);
   }
