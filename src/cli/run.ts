@@ -3,10 +3,17 @@ import { type Command, EXIT, select } from "./shared/command.ts";
 import { COMMANDS } from "./commands.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped } from "./shared/self.ts";
-import type { Terminal } from "./shared/terminal.ts";
+import { flushNotes, systemTerminal, type Terminal } from "./shared/terminal.ts";
 
 /** Minimum supported Deno version. */
 export const MIN_DENO = "2.9.0";
+
+/** Runs this process's command line, and exits. */
+export async function main(): Promise<never> {
+  const code = await run(Deno.args, systemTerminal);
+  await flushNotes();
+  Deno.exit(code);
+}
 
 /** Runs the command line and returns the exit code. Errors go to standard error. */
 export async function run(

@@ -1,8 +1,10 @@
 #!/usr/bin/env node
-// The npm launcher. Runs main.ts with the Deno that npm installed, using the flags from its shebang line.
+// The npm launcher. Runs main.ts or its bundle with the Deno that npm installed, using the flags from its shebang line.
 "use strict";
 const fs = require("node:fs");
 const { dirname, join, relative, resolve } = require("node:path");
+const { findBundle } = require("./bundle.cjs");
+const bundledCommands = require("./bundled_commands.json");
 
 const root = join(__dirname, "../..");
 const { engines } = require(join(root, "package.json"));
@@ -15,10 +17,22 @@ const deno = findDeno();
 const [, flags] = /^#!.* deno (run .*)$/m.exec(fs.readFileSync(join(root, "main.ts"), "utf8"));
 // npm installs the standard library in the folder of a global package, and beside a local one.
 const map = fs.existsSync(join(root, "node_modules/deno-std")) ? "global_import_map.json" : "local_import_map.json";
-const start = [...flags.split(" "), "--no-config", `--import-map=${join(__dirname, map)}`, join(root, "main.ts")];
+const importMap = join(__dirname, map);
+const start = [deno, ...flags.split(" "), "--no-config", `--import-map=${importMap}`];
+const main = join(root, "main.ts");
 
-if (process.platform !== "win32") bypassNode(process.argv[1]);
-run(keepNohup([deno, ...start, ...process.argv.slice(2)]));
+findBundle(importMap).then((bundle) => {
+  const full = [...start, main];
+  // Deno checks whether each import is in an npm package. Only `--node` files need that.
+  const short = [...bundle === null ? start : start.map(compileEagerly), "--no-npm", bundle ?? main];
+  if (process.platform !== "win32") bypassNode(process.argv[1], shellScript(short, full));
+  run(keepNohup([...bundledCommands.includes(process.argv[2]) ? short : full, ...process.argv.slice(2)]));
+});
+
+/** Deno caches a module's bytecode before running it, so lazily compiled functions would be compiled at every start. */
+function compileEagerly(flag) {
+  return flag.startsWith("--v8-flags=") ? `${flag},--no-lazy` : flag;
+}
 
 function fail(message) {
   console.error(`error: ${message}`);
@@ -38,13 +52,13 @@ function findDeno() {
  * Node.js takes longer to start than paxos, so the first run points npm's symlink to a shell script that executes Deno
  * directly. This needs write access to the installation.
  */
-function bypassNode(link) {
+function bypassNode(link, text) {
   const script = join(__dirname, "paxos.sh");
   try {
     const folder = fs.realpathSync(dirname(link));
     if (resolve(folder, fs.readlinkSync(link)) !== __filename) return;
     const [newScript, newLink] = [`${script}.${process.pid}`, `${link}.${process.pid}`];
-    fs.writeFileSync(newScript, shellScript(), { mode: 0o755 });
+    fs.writeFileSync(newScript, text, { mode: 0o755 });
     fs.renameSync(newScript, script);
     fs.symlinkSync(relative(folder, script), newLink);
     fs.renameSync(newLink, link);
@@ -53,11 +67,10 @@ function bypassNode(link) {
   }
 }
 
-/** Deno checks whether each import is in an npm package, a twentieth of a short command's time. Only `--node` files need that. */
-function shellScript() {
+function shellScript(short, full) {
   const quoted = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
-  const exec = (...more) => `exec ${[deno, start[0], ...more, ...start.slice(1)].map(quoted).join(" ")} "$@"`;
-  return `#!/bin/sh\ncase "$1" in kv | get | propose) ${exec("--no-npm")} ;; esac\n${exec()}\n`;
+  const exec = (command) => `exec ${command.map(quoted).join(" ")} "$@"`;
+  return `#!/bin/sh\ncase "$1" in ${bundledCommands.join(" | ")}) ${exec(short)} ;; esac\n${exec(full)}\n`;
 }
 
 /** Node.js resets the disposition that `nohup` sets. Without a terminal, assume that it was set. */

@@ -27,6 +27,22 @@ function copySource(folder: string): void {
   Deno.writeTextFileSync(`${folder}/src/version.ts`, stamped);
 }
 
+async function runDeno(cwd: string, args: string[]): Promise<number> {
+  return (await new Deno.Command(Deno.execPath(), { args, cwd }).spawn().status).code;
+}
+
+/** Adds a bundle like that of npm/bundle.cjs, and a start.js that runs either it or the source. Returns an exit code. */
+function addBundle(folder: string): Promise<number> {
+  Deno.writeTextFileSync(
+    `${folder}/start.js`,
+    `const isBundled = ${Deno.readTextFileSync("src/npm/bundled_commands.json").trim()}.includes(Deno.args[0]);
+const { main } = isBundled ? await import("./src/npm/bundle/run.js") : await import("./src/cli/run.ts");
+await main();`,
+  );
+  const flags = ["--quiet", "--code-splitting", "--keep-names", "--outdir=src/npm/bundle"];
+  return runDeno(folder, ["bundle", ...flags, "src/cli/run.ts"]);
+}
+
 /** Compiles without the npm import map, which would embed the whole standard library. */
 async function compile(name: string, target: string): Promise<void> {
   const entryPoints: string[] = Object.values(JSON.parse(Deno.readTextFileSync("deno.json")).exports);
@@ -55,13 +71,13 @@ async function compile(name: string, target: string): Promise<void> {
     `--allow-sys=osUptime,${HOST_LIMITS}`,
     "--no-prompt",
     ...included.map((path) => `--include=${path}`),
-    "main.ts",
+    "start.js",
   ];
   const cwd = Deno.makeTempDirSync({ prefix: "paxos-compile-" });
   let code: number;
   try {
     copySource(cwd);
-    ({ code } = await new Deno.Command(Deno.execPath(), { args, cwd }).spawn().status);
+    code = await addBundle(cwd) || await runDeno(cwd, args);
   } finally {
     Deno.removeSync(cwd, { recursive: true });
   }

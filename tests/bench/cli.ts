@@ -11,11 +11,16 @@ import { EtcdCluster } from "./etcd_cluster.ts";
 import { hasProgram } from "./systems.ts";
 import { median, printTable, withRatio } from "./table.ts";
 
-/** The first run of a command fills Deno's caches, and makes the npm launcher bypass Node.js. */
+/** The first run of a command fills Deno's caches, and makes the npm launcher build its bundle and bypass Node.js. */
 const WARM_UP_ROUNDS = 2;
 const [KEY, VALUE] = ["color", "red"];
 
 type Line = readonly string[];
+
+interface Cost {
+  readonly ms: number;
+  readonly cpuMs: number;
+}
 
 interface Contestant {
   readonly name: string;
@@ -42,13 +47,21 @@ function parseOptions(): { rounds: number; paxos?: string } {
   }
 }
 
-/** Runs a command that must succeed, and returns the milliseconds from its start to its exit. */
-async function time([program, ...args]: Line): Promise<number> {
+/** Returns the CPU time of all child processes that have ended. Linux counts it in steps of 10 ms. */
+function childrenCpuMs(): number {
+  if (Deno.build.os !== "linux") return NaN;
+  const [user, system] = Deno.readTextFileSync("/proc/self/stat").split(") ").at(-1)!.split(" ").slice(13);
+  return 10 * (Number(user) + Number(system));
+}
+
+/** Runs a command that must succeed, and returns what it took from its start to its exit. */
+async function time([program, ...args]: Line): Promise<Cost> {
   const command = new Deno.Command(program!, { args, env: { ETCDCTL_API: "3", CHECKPOINT_DISABLE: "1" } });
+  const earlierCpuMs = childrenCpuMs();
   const beganMs = performance.now();
   const { success, stdout, stderr } = await command.output();
   const ms = performance.now() - beganMs;
-  if (success) return ms;
+  if (success) return { ms, cpuMs: childrenCpuMs() - earlierCpuMs };
   const output = [stdout, stderr].map((bytes) => new TextDecoder().decode(bytes)).join("");
   throw new Error(`${program} ${args.join(" ")} failed: ${output}`);
 }
@@ -57,13 +70,21 @@ function contestant(name: string, program: Line, flags: Line): Contestant {
   return { name, put: [...program, "put", ...flags, KEY, VALUE], get: [...program, "get", ...flags, KEY] };
 }
 
-/** Returns the median time of each command. They take turns, so that a change in the host's speed affects all alike. */
-async function measure(lines: readonly Line[], rounds: number): Promise<Map<Line, number>> {
-  const times = new Map(lines.map((line) => [line, [] as number[]]));
+/** Takes the median time, but the mean CPU time, which evens out its coarse steps. */
+function summarize(costs: readonly Cost[]): Cost {
+  return {
+    ms: median(costs.map(({ ms }) => ms)),
+    cpuMs: costs.reduce((sum, { cpuMs }) => sum + cpuMs, 0) / costs.length,
+  };
+}
+
+/** Returns the cost of each command. They take turns, so that a change in the host's speed affects all alike. */
+async function measure(lines: readonly Line[], rounds: number): Promise<Map<Line, Cost>> {
+  const times = new Map(lines.map((line) => [line, [] as Cost[]]));
   for (let round = 0; round < WARM_UP_ROUNDS + rounds; round++) {
     for (const [line, all] of times) all.push(await time(line));
   }
-  return new Map([...times].map(([line, all]) => [line, median(all.slice(WARM_UP_ROUNDS))]));
+  return new Map([...times].map(([line, all]) => [line, summarize(all.slice(WARM_UP_ROUNDS))]));
 }
 
 async function main(): Promise<void> {
@@ -100,14 +121,15 @@ async function main(): Promise<void> {
     contestant("`etcdctl`", ["etcdctl"], [`--endpoints=127.0.0.1:${await etcd.leader()}`]),
     { name: "an empty Deno program", put: empty, get: empty },
   ];
-  const medians = await measure(contestants.flatMap(({ put, get }) => [put, get]), options.rounds);
-  const ms = (line: Line) => medians.get(line)!;
+  const costs = await measure(contestants.flatMap(({ put, get }) => [put, get]), options.rounds);
   printTable([
-    ["Command", "get, ms", "put, ms"],
+    ["Command", "get, ms", "put, ms", "get, CPU ms", "put, CPU ms"],
     ...contestants.map((each) => [
       each.name,
-      ...(["get", "put"] as const).map((line) =>
-        withRatio(ms(each[line]), each === consul ? NaN : ms(consul[line]), "lower")
+      ...(["ms", "cpuMs"] as const).flatMap((unit) =>
+        (["get", "put"] as const).map((line) =>
+          withRatio(costs.get(each[line])![unit], each === consul ? NaN : costs.get(consul[line])![unit], "lower")
+        )
       ),
     ]),
   ]);

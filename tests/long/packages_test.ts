@@ -68,6 +68,7 @@ systemTest("npm installs and removes the program, from a checkout, a package or 
     const version = `paxos ${npm.version} (${source === tarball ? `commit ${commit}, ` : ""}`;
     // The second start does not go through Node.js.
     for (const _ of ["first", "second"]) assert((await output("/", paxos, "--version")).includes(version));
+    assertMatch(Deno.readTextFileSync(paxos), /bundle\/main\.js/);
     // An installed program must download nothing, and a service has no home.
     const nowhere = "http://127.0.0.1:9";
     const offline = [`HTTPS_PROXY=${nowhere}`, `HTTP_PROXY=${nowhere}`, "HOME=/nonexistent", "NO_PROXY=127.0.0.1"];
@@ -86,6 +87,46 @@ systemTest("npm installs and removes the program, from a checkout, a package or 
     await output(prefix, "npm", "uninstall", "--global", `--prefix=${prefix}`, npm.name);
     assertEquals([...Deno.readDirSync(`${prefix}/bin`)], []);
   }
+}, { needs });
+
+systemTest("a project's installation builds its bundle when it can, and otherwise runs the source", async () => {
+  const project = Deno.makeTempDirSync({ dir: folder(), prefix: "my shop " });
+  await output(project, "npm", "install", `${folder()}/${PACKAGES.program}`);
+  const [installed, esbuild] = [`${project}/node_modules/${npm.name}`, `${project}/node_modules/esbuild`];
+  const launch = (from: string) => output(project, "node", `${from}/${npm.bin.paxos}`, "kv", "--help");
+  const built = (from: string) =>
+    [...Deno.readDirSync(`${from}/src/npm`)].filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
+
+  Deno.renameSync(esbuild, `${esbuild}.away`);
+  const help = await launch(installed);
+  assertEquals(built(installed), []);
+  Deno.renameSync(`${esbuild}.away`, esbuild);
+
+  // The source of a checkout may change.
+  const checkout = `${project}/checkout`;
+  await output(project, "cp", "-R", installed, checkout);
+  Deno.symlinkSync(`${project}/node_modules`, `${checkout}/node_modules`);
+  assertEquals([await launch(checkout), built(checkout)], [help, []]);
+
+  assertEquals(await Promise.all([launch(installed), launch(installed)]), [help, help]);
+  assertEquals(built(installed), ["bundle"]);
+  const code = await output(`${installed}/src/npm/bundle`, "sh", "-c", "cat *.js");
+  // Errors take their names from their classes, which esbuild renames if they clash or refer to themselves.
+  assertEquals(code.match(/(\d = class|class _\w+) extends \w*Error/g), null);
+  assertEquals(code.match(/new Worker|importUserFile/g), null);
+  assertEquals(code.match(/.*import\.meta\.url.*/g), ['var ROOT = new URL("../../../", import.meta.url);']);
+
+  await using servers = new Servers();
+  const { cluster, nodes } = servers;
+  const secretFile = `${project}/secret`;
+  Deno.writeTextFileSync(secretFile, newSecret(), { mode: 0o600 });
+  Deno.writeTextFileSync(`${project}/paxos.json`, JSON.stringify({ cluster, nodes, secretFile }));
+  await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { secretFile } })));
+  // Only the bundle can answer now: first through Node.js, and then through the script, without a cache.
+  Deno.removeSync(`${installed}/src/client`, { recursive: true });
+  const paxos = `${project}/node_modules/.bin/paxos`;
+  await output(project, paxos, "propose", "A", "red", "--timeout=30");
+  assertEquals(await output(project, "env", "DENO_DIR=/dev/null/cache", paxos, "get", "--timeout=30"), "red\n");
 }, { needs });
 
 systemTest("a checkout runs with the oldest Deno that the program accepts", async () => {

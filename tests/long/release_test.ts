@@ -65,16 +65,27 @@ systemTest("the compile and release tasks build a complete executable", async (t
     assertEquals(executable.metadata.code_cache_key, null);
   });
 
-  await t.step("it embeds every entry point, the workers and the pages, and nothing else", async () => {
+  await t.step("it embeds every entry point, the bundle, the workers and the pages, and nothing else", async () => {
     const imported = new Set<string>();
     for (const entry of Object.values(deno.exports)) {
       assert(executable.files.has(entry.replace("./", "")), entry);
       const { modules } = JSON.parse(await output(Deno.execPath(), ["info", "--quiet", "--json", entry], env));
       for (const { specifier } of modules) imported.add(specifier.replace(root.href, ""));
     }
+    // The set grows by the files that the bundle imports.
+    const bundle = new Set(["run.js"]);
+    for (const name of bundle) {
+      const file = executable.files.get(`src/npm/bundle/${name}`);
+      assert(file !== undefined, name);
+      imported.add(`src/npm/bundle/${name}`);
+      for (const [, next] of new TextDecoder().decode(file).matchAll(/"\.\/(\w+-\w{8}\.js)"/g)) bundle.add(next!);
+    }
     const others = [...executable.files.keys()].filter((path) => !imported.has(path)).sort();
     // Deno adds the package.json that it finds.
-    assertEquals(others, [...PAGE, "package.json", "src/cli/check/worker.ts", "src/cli/sim/worker.ts"].sort());
+    assertEquals(
+      others,
+      [...PAGE, "package.json", "start.js", "src/cli/check/worker.ts", "src/cli/sim/worker.ts"].sort(),
+    );
   });
 
   const standIn = installStandIn(executable, `${folder}/unpacked`);
