@@ -2,7 +2,14 @@
 
 /** The files whose long tests run in each part of the soak. */
 export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
-  "storms": ["tests/long/storms_test.ts", "tests/operator/operator_test.ts"],
+  "storms": [
+    "tests/long/storms_test.ts",
+    "tests/sim/storms_test.ts",
+    "tests/long/counterexamples_test.ts",
+    "tests/long/standard_models_test.ts",
+    "tests/check/gallery_test.ts",
+    "tests/operator/operator_test.ts",
+  ],
   "faults": [
     "tests/long/documents_test.ts",
     "tests/network/high_latency_test.ts",
@@ -24,6 +31,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/lab_page_test.ts",
     "tests/long/lab_live_test.ts",
     "tests/long/ui_test.ts",
+    "tests/lab/old_links_test.ts",
     "tests/exercises/goals_test.ts",
   ],
 };

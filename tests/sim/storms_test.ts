@@ -1,4 +1,4 @@
-// Small samples of storms. The soak runs many more, with fresh seeds.
+// Small samples of storms. long/storms_test.ts runs many more, with fresh seeds.
 import { FollowingNode, MasterNode, PlainNode } from "../../src/mod.ts";
 import type { Entry } from "../../src/state/entry.ts";
 import { PLAIN, type Slip, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
