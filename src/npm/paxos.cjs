@@ -24,14 +24,17 @@ const main = join(root, "main.ts");
 findBundle(importMap).then((bundle) => {
   const full = [...start, main];
   // Deno checks whether each import is in an npm package. Only `--node` files need that.
-  const short = [...bundle === null ? start : start.map(compileEagerly), "--no-npm", bundle ?? main];
+  const short = [...bundle === null ? start : start.map(tuneForStart), "--no-npm", bundle ?? main];
   if (process.platform !== "win32") bypassNode(process.argv[1], shellScript(short, full));
   run(keepNohup([...bundledCommands.includes(process.argv[2]) ? short : full, ...process.argv.slice(2)]));
 });
 
-/** Deno caches a module's bytecode before running it, so lazily compiled functions would be compiled at every start. */
-function compileEagerly(flag) {
-  return flag.startsWith("--v8-flags=") ? `${flag},--no-lazy` : flag;
+/**
+ * Deno caches a module's bytecode before running it, so lazily compiled functions would be compiled at every start. A
+ * young generation that starts at its full size saves garbage collections.
+ */
+function tuneForStart(flag) {
+  return flag.startsWith("--v8-flags=") ? `${flag},--no-lazy,--min-semi-space-size=4` : flag;
 }
 
 function fail(message) {
