@@ -2,25 +2,28 @@
 // It prints each row as soon as it is known. Linux only.
 //
 //   deno task bench capacity [--keys 1000000] [--value-bytes 270] [--master] [--no-etcd | --etcd PATH]
-//     [--rounds 3] [--seconds 2] [--overwrite-seconds N] [--only REGEXP] [--profile]
+//     [--rounds 3] [--seconds 2] [--warm-up 50000] [--overwrite-seconds N] [--only REGEXP] [--profile]
 //
 // A key counts 40 bytes besides its value, so `--value-bytes 950` stores 0.99 GB. `--rounds` and `--seconds` apply to the rates.
+// Before its rounds, each system gets `--warm-up` writes of that kind, or a tenth as many from a single client.
 // Before the disk is measured, as many random keys are overwritten as the store has; `--overwrite-seconds` sets a time instead.
-// `--only` selects among the phases rates, pauses, disk, restart and refill. `--profile` prints where the nodes of the full store
-// spend their time, which slows them down, and skips the pauses.
+// `--only` selects among the phases rates, pauses, restart, disk and refill; puts is only the first rate, without the empty store.
+// `--profile` prints where the nodes of the full store spend their time, which slows them down, and skips the pauses.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
 import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { until } from "../support/until.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { CLIENTS, DataSet, KEY_OVERHEAD_BYTES, keyOf } from "./data_set.ts";
 import { Profile } from "./profile.ts";
+import { medianOf, takeTurns, UNITS } from "./rounds.ts";
+import { cpuMsOf } from "./systems.ts";
 import { figure, median } from "./table.ts";
 
 const NODES = [0, 1, 2];
-const PAUSES_MS = 15_000;
+const PAUSES_SECONDS = 15;
+const RESTARTS = 3;
 const REFILL_WRITES_PER_SECOND = 1000;
 const TIMEOUT_MS = 300_000;
 
@@ -37,6 +40,7 @@ function parseOptions() {
         "rounds": { type: "string", default: "3" },
         "seconds": { type: "string", default: "2" },
         "overwrite-seconds": { type: "string", default: "0" },
+        "warm-up": { type: "string", default: "50000" },
         "only": { type: "string", default: "" },
         "profile": { type: "boolean" },
       },
@@ -53,7 +57,8 @@ function parseOptions() {
     return {
       ...{ ...values, keys, valueBytes, only: new RegExp(values.only) },
       rounds: number("rounds", 1, 100),
-      roundMs: 1000 * number("seconds", 1, 3600),
+      seconds: number("seconds", 1, 3600),
+      warmUp: number("warm-up", 0, 10_000_000),
       overwriteMs: 1000 * number("overwrite-seconds", 0, 86_400),
     };
   } catch (error) {
@@ -82,6 +87,7 @@ const full = new DataSet(paxos, options.keys, options.valueBytes);
 const etcd = options["no-etcd"]
   ? undefined
   : new DataSet(running.use(etcdContestant(options.etcd)), options.keys, options.valueBytes);
+const fullSets = etcd ? [full, etcd] : [full];
 
 /** Prints the figures of the full store, the empty store and etcd, and the ratios of the first to the others. */
 function printRow(title: string, ours: number, empty = NaN, theirs = NaN): void {
@@ -111,10 +117,6 @@ async function profiled<T>(title: string, data: DataSet, work: () => Promise<T>)
   return result;
 }
 
-async function cpuMsOf({ system }: DataSet): Promise<number> {
-  return (await resourceUsage(system.pids()))!.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
-}
-
 /** Returns the resident memory of the largest node, now or at its peak. */
 function memoryMB({ system }: DataSet, field: "VmRSS" | "VmHWM"): number {
   const pattern = new RegExp(`^${field}:\\s+(\\d+) kB`, "m");
@@ -142,42 +144,44 @@ async function settle({ system }: DataSet): Promise<void> {
   for (const node of NODES) await untilReadable(system, node);
 }
 
-/** The systems take turns, in an order that rotates. The first round is a warm-up. */
 async function race(sets: readonly DataSet[], title: string, operation: "put" | "compareAndSet", clients: number) {
-  const rounds = sets.map(() => ({ rates: [] as number[], cpuUs: [] as number[] }));
-  for (let round = 0; round <= options.rounds; round++) {
-    for (const turn of sets.keys()) {
-      const index = (round + turn) % sets.length;
-      const data = sets[index]!;
-      const cpuMs = await cpuMsOf(data);
-      const run = () => data.run(operation, clients, options.roundMs);
-      const { writes, ms } = await (round === options.rounds ? profiled(title, data, run) : run());
-      await settle(data);
-      if (round === 0) continue;
-      rounds[index]!.rates.push(1000 * writes / ms);
-      rounds[index]!.cpuUs.push(1000 * (await cpuMsOf(data) - cpuMs) / writes);
-    }
+  for (const data of sets) {
+    await data.run(operation, clients, { operations: options.warmUp / (clients === 1 ? 10 : 1) });
+    await settle(data);
   }
-  for (const [unit, key] of [[", per second", "rates"], [": CPU µs", "cpuUs"]] as const) {
-    const [ours, ...others] = rounds.map((figures) => median(figures[key]));
-    printRow(title + unit, ours!, ...others);
+  const rounds = await takeTurns(sets, options.rounds, async (data) => {
+    const pids = data.system.pids();
+    const cpuMs = await cpuMsOf(pids);
+    const { writes, ms, p99Ms } = await profiled(
+      title,
+      data,
+      () => data.run(operation, clients, { seconds: options.seconds }),
+    );
+    await settle(data);
+    return { perSecond: 1000 * writes / ms, cpuUs: 1000 * (await cpuMsOf(pids) - cpuMs) / writes, p99Ms };
+  });
+  for (const [name, unit] of UNITS) {
+    const figures = rounds.map((all) => medianOf(all, name));
+    printRow(title + unit, figures[0]!, figures[fullSets.length], etcd && figures[1]);
   }
 }
 
-async function measureRates(): Promise<void> {
-  const empty = new DataSet(await startPaxos(), CLIENTS, options.valueBytes);
-  await empty.load();
-  const sets = [full, empty, ...etcd ? [etcd] : []];
+async function measureRates(isAll: boolean): Promise<void> {
+  const empty = isAll ? new DataSet(await startPaxos(), CLIENTS, options.valueBytes) : undefined;
+  await empty?.load();
+  const sets = empty ? [...fullSets, empty] : fullSets;
   await race(sets, `put, ${CLIENTS} clients`, "put", CLIENTS);
-  await race(sets, `compare-and-set, ${CLIENTS} clients`, "compareAndSet", CLIENTS);
-  await race(sets, "put, 1 client", "put", 1);
-  printCells("failed writes so far", [full.failed, empty.failed, etcd?.failed ?? NaN, NaN, NaN].map(figure));
+  if (isAll) {
+    await race(sets, `compare-and-set, ${CLIENTS} clients`, "compareAndSet", CLIENTS);
+    await race(sets, "put, 1 client", "put", 1);
+  }
+  printCells("failed writes so far", [full.failed, empty?.failed ?? NaN, etcd?.failed ?? NaN, NaN, NaN].map(figure));
 }
 
 async function measurePauses(): Promise<void> {
   const nodes = [...paxos.cluster.running.values()];
   await Promise.all(nodes.map((node) => node.tell("start")));
-  await full.run("put", CLIENTS, PAUSES_MS);
+  await full.run("put", CLIENTS, { seconds: PAUSES_SECONDS });
   const pauses = await Promise.all(nodes.map(async (node) => {
     const [line] = await Promise.all([node.line(/^pauses /), node.tell("stop")]);
     return JSON.parse(line.slice("pauses ".length)) as [totalMs: number, syncMs: number][];
@@ -213,9 +217,17 @@ async function killFollower(system: Contestant): Promise<number> {
   return node;
 }
 
-async function restartSeconds({ system }: DataSet): Promise<number> {
-  const node = await killFollower(system);
-  return await secondsOf(() => system.start(node).then(() => untilReadable(system, node)));
+async function measureRestarts(): Promise<void> {
+  const rounds = await takeTurns(fullSets, RESTARTS, async ({ system }) => {
+    const oldPids = system.pids();
+    const node = await killFollower(system);
+    const seconds = await secondsOf(() => system.start(node).then(() => untilReadable(system, node)));
+    return { seconds, cpuSeconds: await cpuMsOf(system.pids().filter((pid) => !oldPids.includes(pid))) / 1000 };
+  });
+  for (const [name, unit] of [["seconds", ", s"], ["cpuSeconds", ": CPU s"]] as const) {
+    const [ours, theirs] = rounds.map((all) => median(all.map((round) => round[name])));
+    printRow(`restart until a linearizable read${unit}`, ours!, NaN, theirs);
+  }
 }
 
 async function measureRefill(): Promise<void> {
@@ -250,15 +262,13 @@ await compare(
 );
 await compare("disk / data, after loading", diskRatio);
 await compare("memory after loading, MB", (data) => memoryMB(data, "VmRSS"));
-if (options.only.test("rates")) await measureRates();
+if (options.only.test("rates") || options.only.test("puts")) await measureRates(options.only.test("rates"));
 if (options.only.test("pauses") && !options.profile) await measurePauses();
 await compare("memory, steady, MB", (data) => memoryMB(data, "VmRSS"));
+// The restarts precede the overwrites, which etcd does not get.
+if (options.only.test("restart")) await measureRestarts();
 if (options.only.test("disk")) await measureDisk();
 await compare("memory, peak, MB", (data) => memoryMB(data, "VmHWM"));
-if (options.only.test("restart")) {
-  await compare("restart until a linearizable read, s", restartSeconds);
-  await compare("memory, peak including the restart, MB", (data) => memoryMB(data, "VmHWM"));
-}
 if (options.only.test("refill")) {
   await measureRefill();
   printRow("memory, peak including the refill, MB", memoryMB(full, "VmHWM"));

@@ -137,8 +137,8 @@ async function manyAccountsIn(flags: string[]): Promise<Result[]> {
   alone.failed = beside.failed = 0;
   const results = await race([
     { title: "transfer", system, run: (ms) => bank.run(ms) },
-    { title: "put, without a machine", system: plain, run: (ms) => alone.run("put", CLIENTS, ms) },
-    { title: "put, beside the machine", system, run: (ms) => beside.run("put", CLIENTS, ms) },
+    { title: "put, without a machine", system: plain, run: (ms) => alone.run("put", CLIENTS, { seconds: ms / 1000 }) },
+    { title: "put, beside the machine", system, run: (ms) => beside.run("put", CLIENTS, { seconds: ms / 1000 }) },
   ]);
   assertEquals(alone.failed + beside.failed, 0, "puts have failed");
   await bank.audit();

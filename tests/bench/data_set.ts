@@ -1,6 +1,7 @@
 // The keys of the capacity benchmark in one system, and the clients that write them.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, Contestant } from "./contestants.ts";
+import { type Limit, percentile } from "./rounds.ts";
 
 export const CLIENTS = 64;
 const KEY_BYTES = 30;
@@ -45,17 +46,26 @@ export class DataSet {
     return written;
   }
 
-  /** Runs closed-loop clients on random keys for a while. Returns their successful writes and the time they took. */
-  async run(operation: "put" | "compareAndSet", count: number, ms: number): Promise<{ writes: number; ms: number }> {
+  /** Runs closed-loop clients on random keys. Returns their successful writes, the time they took, and the latency of all. */
+  async run(
+    operation: "put" | "compareAndSet",
+    count: number,
+    limit: Limit,
+  ): Promise<{ writes: number; ms: number; p99Ms: number }> {
     const clients = await this.#clients(count);
     const startMs = performance.now();
+    const latencies: number[] = [];
+    const isDone = () =>
+      "seconds" in limit ? performance.now() - startMs >= 1000 * limit.seconds : latencies.length >= limit.operations;
     let writes = 0;
     await Promise.all(clients.map(async (client, number) => {
-      while (performance.now() - startMs < ms) {
+      while (!isDone()) {
+        const sentMs = performance.now();
         if (await this.#write(client, operation, this.#randomKey(number, count))) writes++;
+        latencies.push(performance.now() - sentMs);
       }
     }));
-    return { writes, ms: performance.now() - startMs };
+    return { writes, ms: performance.now() - startMs, p99Ms: percentile(latencies, 99) };
   }
 
   /** Puts random keys on a fixed schedule while `work` runs. A client that is late catches up. */
