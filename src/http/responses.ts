@@ -11,7 +11,7 @@ export type Body = string | Uint8Array<ArrayBuffer>;
 
 /** `new Response` copies a string at once, which thousands of responses that wait for their turn cannot afford. */
 export function withBody(status: number, body: Body, headers: Readonly<Record<string, string>>): Response {
-  if (body.length <= MAX_EAGER_UNITS) return new Response(body, { status, headers: { ...HEADERS, ...headers } });
+  if (body.length <= MAX_EAGER_UNITS) return withShortBody(status, body, headers);
   if (typeof body === "string" && encoded.body !== body) encoded = { body, bytes: new TextEncoder().encode(body) };
   const bytes = typeof body === "string" ? encoded.bytes : body;
   const stream = new ReadableStream({
@@ -28,7 +28,19 @@ export function withBody(status: number, body: Body, headers: Readonly<Record<st
   return response;
 }
 
-/** Returns the size of a long body from `withBody`; otherwise 0. Deno sends a response more slowly once its headers were accessed. */
+/**
+ * Deno 2.9 registers a finalizer for a response that is constructed with headers, so it survives until a major
+ * collection. Setting them afterwards costs less.
+ */
+function withShortBody(status: number, body: Body, headers: Readonly<Record<string, string>>): Response {
+  const response = new Response(body, status === 200 ? undefined : { status });
+  const target = response.headers;
+  for (const name in HEADERS) target.set(name, HEADERS[name]!);
+  for (const name in headers) target.set(name, headers[name]!);
+  return response;
+}
+
+/** Returns the size of a long body from `withBody`; otherwise 0. */
 export function longBodyBytes(response: Response): number {
   return longBodies.get(response) ?? 0;
 }
