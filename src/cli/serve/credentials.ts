@@ -2,6 +2,7 @@ import type { Certificate } from "../../http/https_listener.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../platform/clock.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../security/polled_file.ts";
+import { withRecentTokens } from "../../security/recent_tokens.ts";
 import type { Token, TokenSource } from "../../security/token.ts";
 import { counted } from "../shared/counted.ts";
 import { readSingleToken } from "../token/single_token.ts";
@@ -38,10 +39,10 @@ export class Credentials {
       ...single === undefined ? [] : [singleToken(single)],
     ];
     this.#tokenFiles = formats.map((format) => new CredentialFile(format, log, now));
-    this.tokens = formats.length === 0 ? undefined : {
+    this.tokens = formats.length === 0 ? undefined : withRecentTokens({
       find: (secret) => this.#find(hashOf(secret)),
       onChange: (listener) => this.#tokenFiles.forEach(({ listeners }) => listeners.push(listener)),
-    };
+    });
     this.tokens?.onChange(() => this.#fingerprint = null);
     if (cert === undefined || key === undefined) return;
     const isFixed = given["http-fixed-cert"] === true;
