@@ -20,9 +20,9 @@ export class CallTimers {
   #isClosed = false;
 
   /** Calls `fire` after the delay. Returns a function that cancels the timer. */
-  start(delayMs: number, fire: () => void): () => void {
+  start(delayMs: number, fire: () => void, nowMs: number = performance.now()): () => void {
     if (delayMs < PERIOD_MS || this.#isClosed) return platform.startTimer(delayMs, fire);
-    const timer: Timer = { dueMs: performance.now() + delayMs, periods: 0, fire, stop: null };
+    const timer: Timer = { dueMs: nowMs + delayMs, periods: 0, fire, stop: null };
     this.#defer(timer);
     return () => {
       timer.fire = null;

@@ -22,7 +22,7 @@ interface Download {
 export class Downloads {
   readonly #active = new Map<Connection, Download>();
 
-  constructor(private readonly pending: ReadonlyMap<string, Pending>) {}
+  constructor(private readonly pending: { values(): Iterable<Pending> }) {}
 
   progressed(connection: Connection, bytes: number): void {
     const nowMs = performance.now();

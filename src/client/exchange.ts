@@ -3,6 +3,7 @@ import { type ClientRequest, type ClientResponse, OPEN_ID } from "../protocol/re
 import { clientRequest } from "../wire/client_shapes.ts";
 import { CallTimers } from "./call_timers.ts";
 import { Downloads } from "./downloads.ts";
+import { InFlightMap } from "./in_flight_map.ts";
 import type { ExchangeOptions, Link, Pending } from "./link.ts";
 import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
 import { isInFlightOverTcp } from "./transmitter.ts";
@@ -27,7 +28,7 @@ export interface AskOptions {
 export class Exchange {
   readonly timing: RetryTiming = new RetryTiming();
   readonly timers: CallTimers = new CallTimers();
-  readonly pending: Map<string, Pending> = new Map();
+  readonly pending: InFlightMap<string, Pending> = new InFlightMap();
   readonly downloads: Downloads = new Downloads(this.pending);
   /** The size of the large writes that wait for an outcome. They share the links. */
   writingBytes = 0;
@@ -84,8 +85,8 @@ export class Exchange {
         connection: null,
         isRelayed,
       };
-      const send = () => {
-        const leftMs = deadlineMs - performance.now();
+      const send = (nowMs = performance.now()) => {
+        const leftMs = deadlineMs - nowMs;
         if (leftMs <= 0) return finish(null);
         pending.resume = undefined;
         if (isLongPoll(request) && this.link.parks?.(pending)) {
@@ -97,7 +98,7 @@ export class Exchange {
           return;
         }
         // Watches are silent by design, and surveys must not cause further surveys.
-        const isLate = performance.now() - beganMs >= LATE_MS && !isLongPoll(request) &&
+        const isLate = nowMs - beganMs >= LATE_MS && !isLongPoll(request) &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();
         const mustWait = isUpload
@@ -106,11 +107,11 @@ export class Exchange {
         if (!mustWait) this.link.send(pending);
         // Cap the delay, so that even a slow node gets a retry before the deadline.
         const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);
-        stopTimer = this.timers.start(Math.min(retryDelayMs, leftMs), send);
+        stopTimer = this.timers.start(Math.min(retryDelayMs, leftMs), () => send(), nowMs);
       };
       copies.push(pending);
       this.pending.set(requestId, pending);
-      send();
+      send(beganMs);
     });
   }
 

@@ -1,5 +1,6 @@
 import { judgeValue, nodeTimeoutMs } from "../client/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../client/client.ts";
+import { InFlightMap } from "../client/in_flight_map.ts";
 import { entryOf } from "../client/kv/encoding.ts";
 import type { LocalNode } from "../client/local_node.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
@@ -26,7 +27,7 @@ interface Read {
  */
 export class DirectReads {
   readonly #send: (request: ClientRequest) => void;
-  readonly #waiting = new Map<string, Read>();
+  readonly #waiting = new InFlightMap<string, Read>();
   /** A node takes requests with the same ID for copies, even if they come from different clients. */
   readonly #idPrefix = crypto.randomUUID().slice(-12);
   #count = 0;

@@ -43,6 +43,7 @@ interface Written {
 }
 
 const STAND_IN = /missing-[0-9a-f]{32}/;
+const NO_TARGETS: readonly Target[] = [];
 const NO_KEYS: ReadonlySet<string> = new Set();
 const NEEDS_HTTP_WRITE =
   "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
@@ -59,7 +60,7 @@ export class Access {
   /** The name under which the request began, for the log. */
   #name: string | null = null;
   /** What has been allowed so far. */
-  readonly #reads: Target[] = [];
+  #reads: readonly Target[] = NO_TARGETS;
   #isWriting = false;
   /** Once the client may have got a refusal, nothing must be written. */
   #refusal: RequestError | null = null;
@@ -111,7 +112,7 @@ export class Access {
   read(...targets: readonly Target[]): StoreOptions {
     const store = this.cluster();
     for (const target of targets) this.#require("read", target);
-    this.#reads.push(...targets);
+    this.#reads = this.#reads.length === 0 ? targets : [...this.#reads, ...targets];
     return store;
   }
 
@@ -172,6 +173,7 @@ export class Access {
   /** Calls `end` if the token is removed, or loses a right that this request has used. Returns how to stop watching. */
   onRevoked(end: (refusal: RequestError) => void): () => void {
     const { reviews } = this.#gate;
+    const id = {};
     const review = (): void => {
       try {
         // A refusal would claim that the write has no effect.
@@ -180,11 +182,11 @@ export class Access {
         for (const target of this.#reads) this.#require("read", target);
       } catch (error) {
         // Looking up a token can reload the file, and so run this review within itself.
-        if (reviews.delete(review)) end(error as RequestError);
+        if (reviews.delete(id)) end(error as RequestError);
       }
     };
-    reviews.add(review);
-    return () => void reviews.delete(review);
+    reviews.set(id, review);
+    return () => void reviews.delete(id);
   }
 
   /** Refuses the request: the token "may not `what`". */

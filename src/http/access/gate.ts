@@ -1,3 +1,4 @@
+import { InFlightMap } from "../../client/in_flight_map.ts";
 import type { Token, TokenSource } from "../../security/token.ts";
 import { RequestError } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
@@ -20,14 +21,14 @@ export class Gate {
   /** Counts the changes of the tokens. */
   generation = 0;
   /** Each one checks an open request again after such a change. */
-  readonly reviews: Set<() => void> = new Set();
+  readonly reviews: InFlightMap<object, () => void> = new InFlightMap();
   readonly #anonymous: Token;
 
   constructor(readonly store: StoreOptions, readonly rules: AccessRules) {
     this.#anonymous = { name: null, read: rules.mayWrite ? [] : [""], write: rules.mayWrite ? [""] : [] };
     rules.tokens?.onChange(() => {
       this.generation++;
-      for (const review of [...this.reviews]) review();
+      for (const review of [...this.reviews.values()]) review();
     });
   }
 
