@@ -20,7 +20,8 @@ function unitsOf(value: unknown, depth = 3): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null || depth === 0) return 1;
   let units = 1;
-  for (const field of Object.values(value)) units += 1 + unitsOf(field, depth - 1);
+  if (Array.isArray(value)) { for (const item of value) units += 1 + unitsOf(item, depth - 1); }
+  else for (const name in value) units += 1 + unitsOf(value[name as keyof object], depth - 1);
   return units;
 }
 

@@ -26,6 +26,8 @@ export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
 
 /** Refuses only what asks for a feature that the route lacks. Programs for 0.1 to 0.3 may send any other parameter. */
 export function allowHarmless(query: URLSearchParams, access: "read" | "write", ...allowed: string[]): void {
+  // Even an empty iterator is slow.
+  if (query.size === 0) return;
   for (const [name, value] of query) {
     const word = name.toLowerCase().replace(/[-_]/g, "");
     const meant = RELIED_ON[access].find((feature) => NAMES[feature].test(word));

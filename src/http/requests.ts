@@ -110,7 +110,7 @@ export function ttlOf(query: URLSearchParams): number {
 /** Decodes the part of a path that names a key. */
 export function decodeKey(path: string): string | null {
   try {
-    return decodeURIComponent(path);
+    return path.includes("%") ? decodeURIComponent(path) : path;
   } catch {
     return null;
   }

@@ -1,8 +1,8 @@
 import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
 import { encodeValue, textOf } from "../client/kv/encoding.ts";
-import { writeTimeoutMs } from "../client/large_writes.ts";
+import { largeBytesOf, writeTimeoutMs } from "../client/large_writes.ts";
 import { isQuery } from "../state/keyed/program.ts";
-import { ALL_VALUES, jsonBytes, keyError, tooLarge } from "../state/limits.ts";
+import { ALL_VALUES, keyError, tooLarge } from "../state/limits.ts";
 import { instanceOf } from "../state/store/steps.ts";
 import { leaseId } from "../wire/store_shapes.ts";
 import {
@@ -209,7 +209,7 @@ export class ValueService {
     }
     const write = await writeOf(request, query);
     const value = typeof write.value === "string" ? write.value : null;
-    const sizeError = tooLarge(jsonBytes({ value, key }));
+    const sizeError = tooLarge(largeBytesOf({ value, key }));
     if (sizeError !== null) return text(413, `${sizeError}. If escapes make it that large, add ?binary`);
     const outcome = await this.#propose(access, key, write, conditions);
     return writeResponse(
