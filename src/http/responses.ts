@@ -29,12 +29,15 @@ export function withBody(status: number, body: Body, headers: Readonly<Record<st
 }
 
 /**
- * Deno 2.9 registers a finalizer for a response that is constructed with headers, so it survives until a major
- * collection. Setting them afterwards costs less.
+ * Deno 2.9 registers a finalizer for a response that is constructed with headers or another status than 200, so
+ * it survives until a major collection. Setting the headers afterwards costs less.
  */
 function withShortBody(status: number, body: Body, headers: Readonly<Record<string, string>>): Response {
-  const response = new Response(body, status === 200 ? undefined : { status });
+  if (status !== 200) return new Response(body, { status, headers: { ...HEADERS, ...headers } });
+  const response = new Response(body);
   const target = response.headers;
+  // The default type would keep its capitals and its position, and scripts may match the raw lines.
+  if ("content-type" in headers) target.delete("content-type");
   for (const name in HEADERS) target.set(name, HEADERS[name]!);
   for (const name in headers) target.set(name, headers[name]!);
   return response;
