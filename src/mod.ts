@@ -59,10 +59,10 @@
  * Every shipped strategy is exported, so you can choose your own combination:
  *
  * ```ts
- * import { DistinguishedLearner, Following, LeadershipTransfer, MasterLease, PlainNode, SingleRoundTrip, StableLeader } from "@paxos/paxos";
+ * import { DistinguishedLearner, Following, LeadershipTransfer, MasterLease, PlainNode, SingleRoundTrip, StableLeader, Thrifty } from "@paxos/paxos";
  *
  * export class WithoutPhase1 extends Following(DistinguishedLearner(SingleRoundTrip(PlainNode))) {}
- * export class WithoutLeases extends StableLeader(PlainNode) {}
+ * export class WithoutLeases extends Thrifty(StableLeader(PlainNode)) {}
  * export class WithMaster extends LeadershipTransfer(MasterLease(PlainNode)) {}
  * ```
  *
@@ -95,6 +95,7 @@ import type { Constructor } from "./strategies/constructor.ts";
 import { type Followed, Following } from "./strategies/lease/following.ts";
 import { type Leasing, MasterLease } from "./strategies/lease/master_lease.ts";
 import { Resolution as resolution, type Resolving } from "./strategies/resolution.ts";
+import { Thrifty } from "./strategies/thrifty/thrifty.ts";
 import { LeadershipTransfer } from "./strategies/lease/leadership_transfer.ts";
 import { type Leading, StableLeader } from "./strategies/stable_leader.ts";
 import { Synchronization as synchronization } from "./strategies/synchronization.ts";
@@ -122,19 +123,21 @@ export class PlainNode extends PlainNodeBase {}
 
 /** The base class of `FollowingNode`. It is exported so that the type has a name. */
 export const FollowingNodeBase: typeof PlainNode & Constructor<Followed> & Constructor<Leading> = Following(
-  StableLeader(PlainNode),
+  Thrifty(StableLeader(PlainNode)),
 );
 
 /** The default node: Multi-Paxos without a lease. It never becomes master, and works beside nodes that do. */
 export class FollowingNode extends FollowingNodeBase {}
 
 /** The base class of `MasterNode`. It is exported so that the type has a name. */
-export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = LeadershipTransfer(MasterLease(PlainNode));
+export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = LeadershipTransfer(
+  Thrifty(MasterLease(PlainNode)),
+);
 
 /** A node with leases. Only the master proposes updates, in one round trip. It also answers reads alone. */
 export class MasterNode extends MasterNodeBase {}
 
-export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, StableLeader };
+export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, StableLeader, Thrifty };
 export type { Leading };
 export { DistinguishedLearner } from "./strategies/distinguished_learner.ts";
 export { EffectLoop } from "./node/effect_loop.ts";

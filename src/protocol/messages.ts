@@ -15,6 +15,8 @@ export type * from "./positions.ts";
 export interface Place extends BasePosition {
   /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was issued. */
   readonly ticket?: number;
+  /** In a vote under load: the sender has no clients, so it may get its accepts late and in bursts. */
+  readonly mayLag?: boolean;
 }
 
 /** A message of Paxos together with its instance. */

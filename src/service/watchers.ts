@@ -65,6 +65,15 @@ export class Watchers {
     return this.#watches.size;
   }
 
+  /**
+   * Whether anybody waits for a change, including the clients of the HTTP service.
+   *
+   * @internal
+   */
+  get isAwaited(): boolean {
+    return this.#forUpdates.waiting + this.#forChanges.waiting > 0;
+  }
+
   /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
   add(asker: Asker, request: WatchRequest): void {
     const { key = "", prefix = false, from } = request;

@@ -13,6 +13,7 @@ import { isKeyed } from "./machine_view.ts";
 import { drawHostFaults, HOST_FAULT_RATE } from "./faults/hosts.ts";
 import { drawRefills } from "./faults/refills.ts";
 import { type LargeWrite, SlowLinks } from "./faults/slow_links.ts";
+import { drawFastProfile, drawStreams, eventOf, type SteadyRequest } from "./faults/steady_load.ts";
 import { FaultInjector, type FollowUp } from "./faults/injector.ts";
 import { Random } from "../machine/random.ts";
 import {
@@ -61,6 +62,7 @@ type Item =
   | FollowUp
   | StoreCall
   | LargeWrite
+  | SteadyRequest
   | { readonly kind: "plan"; readonly call: Extract<WorldEvent, { kind: "call" }>; readonly generation: number }
   | {
     readonly kind: "wait";
@@ -89,6 +91,7 @@ export class Storm implements Scheduler {
   readonly #commands: CustomCommands;
   readonly #workload: StoreWorkload;
   readonly #links: SlowLinks | null;
+  readonly #hasLoad: boolean;
 
   /** `observe` is called for each event. */
   constructor(
@@ -106,6 +109,9 @@ export class Storm implements Scheduler {
     const joining = subject.joining ?? Number(subject.nodes === undefined && this.#random.chance(JOIN_RATE));
     this.nodes = ["A", "B", "C", "D", "E", "F", "G", "H"].slice(0, initialCount + joining);
     this.#profile = subject.aimed ? drawMildProfile(this.#random) : drawProfile(this.#random);
+    // Other kinds of faults also need their share of bad networks.
+    this.#hasLoad = !subject.createMachine && subject.faults?.[genes.seed % subject.faults.length] === "load";
+    if (this.#hasLoad) this.#profile = drawFastProfile(this.#random);
     this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;
     const clocks = (subject.aimed ? drawClocksAtBound : drawClocks)(this.#random, this.nodes.length);
     const programs = subject.faults?.includes("versions") && drawReleases(genes.seed, this.nodes);
@@ -176,12 +182,12 @@ export class Storm implements Scheduler {
   datagram(datagram: Datagram): void {
     if (this.#liveness !== null) return this.#liveness.datagram(datagram);
     const { id, from, to } = datagram;
-    const { lossRate, duplicateRate, lateRate, lateFactor, delayMs } = this.#profile;
+    const { lossRate, duplicateRate, lateRate, lateFactor, delayMs, keepsOrder } = this.#profile;
     const random = this.#random;
     const meanMs = delayMs(from, to) * (random.chance(lateRate) ? lateFactor : 1);
     const queuedMs = this.#links === null ? 0 : this.#links.delayMs(datagram);
     if (queuedMs === null) return void this.#queue.add(this.world.nowMs, { kind: "drop", datagram: id });
-    const atMs = this.world.nowMs + queuedMs + random.wait(meanMs) +
+    const atMs = this.world.nowMs + queuedMs + (keepsOrder ? meanMs : random.wait(meanMs)) +
       (this.#targeting?.delayMs(random, datagram, this.world.nowMs) ?? 0);
     const isLost = random.chance(lossRate) || this.#targeting?.loses(random, datagram, this.world.nowMs);
     const kind = isLost ? "drop" : "deliver";
@@ -223,6 +229,7 @@ export class Storm implements Scheduler {
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
     if (this.subject.createMachine === undefined) this.#links?.plan(span);
+    for (const timed of this.#hasLoad ? drawStreams(seed, this.nodes, fromMs, faults) : []) this.#queue.add(...timed);
     for (const { atMs, node, operation } of calls) {
       this.#queue.add(atMs, { kind: "plan", call: { kind: "call", client: 0, operation, node }, generation });
     }
@@ -274,6 +281,8 @@ export class Storm implements Scheduler {
         return this.#workload.call(item, atMs);
       case "large_write":
         return this.#links!.write(atMs);
+      case "steady_request":
+        return this.#step(eventOf(item, this.world), atMs);
       case "plan":
         if (item.generation === this.#generation) this.#call(item.call, atMs);
         return;

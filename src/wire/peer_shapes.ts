@@ -143,7 +143,7 @@ export const peerMessage: Shape = variant("type", {
   promise: (type) => message({ ...type, ...proposal, acceptedId: orNull(proposalId), acceptedValue: orNull(entry) }),
   nack: (type) => message({ ...type, ...proposal, promisedId: orNull(proposalId) }),
   accept: (type) => message({ ...type, ...proposal, value: entry }, { ...decided, ticket: whole() }),
-  accepted: (type) => message({ ...type, ...proposal }),
+  accepted: (type) => message({ ...type, ...proposal }, { mayLag: flag }),
   sync: (type) =>
     message({ ...type, ...instance }, {
       ...decided,

@@ -56,7 +56,8 @@ const DESCRIPTION = {
       "add rarer faults, separated by commas: store (transactions and expiring keys), clocks (clock jumps), copies (state files restored from older copies), " +
       "corruption (one replica gets a wrong state), disks (disks fill up), " +
       "hosts (clones, moves, old nodes or a lost majority in every storm), " +
-      "links (slow links, blocked TCP and large values), log (tiny segments and transfers in every storm), " +
+      "links (slow links, blocked TCP and large values), load (faults during a stream of requests), " +
+      "log (tiny segments and transfers in every storm), " +
       "operator (wrong removals, missing volumes, differing lease windows, skipped instances), " +
       "files (configurations disagree on the initial members), versions (some nodes start on protocol version 1 and are upgraded)",
     "list-bugs": "list the bugs that --bug can plant",

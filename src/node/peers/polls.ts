@@ -56,6 +56,11 @@ export class Polls {
     return poll;
   }
 
+  /** Returns whether the poll with this number still needs answers. */
+  isOpen(number: number): boolean {
+    return this.#open.has(number);
+  }
+
   /** Ends a poll. */
   end(poll: Poll): void {
     this.#open.delete(poll.number);

@@ -58,6 +58,8 @@ export class Subscriptions<Result> {
   /** Prefixes by their length, so that a long key costs one lookup per length in use instead of one per character. */
   readonly #prefixes = new Map<number, Map<string, Watched<Result>>>();
   #size = 0;
+  /** The number of subscriptions. */
+  waiting = 0;
   #sweptAtMs = -Infinity;
   /** No subscription waits from an earlier instance. */
   #oldest = Infinity;
@@ -89,6 +91,7 @@ export class Subscriptions<Result> {
     const watched = this.#find(target) ?? this.#create(target);
     watched.knownFrom = Math.min(watched.knownFrom, from);
     watched.waiting.add(subscription);
+    this.waiting++;
     this.#oldest = Math.min(this.#oldest, from);
     return () => this.#remove(watched, subscription);
   }
@@ -168,6 +171,7 @@ export class Subscriptions<Result> {
 
   #remove(watched: Watched<Result>, subscription: Subscription<Result>): void {
     if (!watched.waiting.delete(subscription)) return;
+    this.waiting--;
     watched.usedAtMs = this.node.env.now();
     if (watched.waiting.size === 0 && this.#size > MAX_TARGETS) this.#forget(watched);
   }

@@ -15,6 +15,7 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `files`: configurations temporarily disagree about the initial members.
  * - `hosts`: disks are cloned, nodes move, a node of an earlier cluster returns, or a majority is lost. Some storms have this anyway.
  * - `links`: uplinks are slow and have queues, TCP is blocked for a while, and some values are large.
+ * - `load`: the network is fast, and faults strike while one node gets a stream of writes and reads.
  * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a stream of writes.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
@@ -28,6 +29,7 @@ export type ExtraFault =
   | "files"
   | "hosts"
   | "links"
+  | "load"
   | "log"
   | "operator"
   | "store"
@@ -41,6 +43,7 @@ export const EXTRA_FAULTS: readonly ExtraFault[] = [
   "files",
   "hosts",
   "links",
+  "load",
   "log",
   "operator",
   "store",

@@ -44,6 +44,8 @@ export interface FaultProfile {
   readonly delayMs: (from: string, to: string) => number;
   /** The mean duration of a save, in milliseconds. */
   readonly saveMs: number;
+  /** Whether every datagram takes exactly its mean latency, so that only delayed ones are overtaken. */
+  readonly keepsOrder?: boolean;
 }
 
 /** A fault that ends after a while. */

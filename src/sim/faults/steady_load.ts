@@ -1,0 +1,47 @@
+// The fault `load`: on a fast network, one node gets a stream of requests while a fault strikes. Only that makes a leader thrifty.
+import { Random } from "../../machine/random.ts";
+import { NODE_TIMEOUT_MS } from "../world/client.ts";
+import type { WorldEvent } from "../world/events.ts";
+import type { World } from "../world/world.ts";
+import type { FaultProfile, Plan } from "./fault_profile.ts";
+
+const [STREAMS, REQUESTS, INTERVAL_MS] = [3, 70, 2];
+
+/** A request that is built when it is due. */
+export interface SteadyRequest {
+  readonly kind: "steady_request";
+  readonly node: string;
+  readonly id: string;
+  readonly writes: boolean;
+}
+
+export function drawFastProfile(random: Random): FaultProfile {
+  const [lossRate, lateRate] = [random.pick([0, 0, 0.01]), random.pick([0, 0, 0.01])];
+  return { lossRate, duplicateRate: 0.01, lateRate, lateFactor: 30, delayMs: () => 0.2, saveMs: 0.5, keepsOrder: true };
+}
+
+/** Draws streams that are more than half over when one of the `faults` begins. */
+export function drawStreams(
+  seed: number,
+  nodes: readonly string[],
+  fromMs: number,
+  faults: Plan["faults"],
+): (readonly [atMs: number, request: SteadyRequest])[] {
+  const random = new Random(seed, 120);
+  return random.shuffled(faults).slice(0, STREAMS).flatMap(({ atMs }) => {
+    const startMs = Math.max(fromMs, atMs - random.between(0.5, 1) * REQUESTS * INTERVAL_MS);
+    const [node, writeShare, stream] = [random.pick(nodes), random.pick([0, 0.7, 1, 1]), random.below(1e6)];
+    return Array.from({ length: REQUESTS }, (_, index) => {
+      const [id, writes] = [`+load${stream}.${index}`, random.chance(writeShare)];
+      return [startMs + index * INTERVAL_MS, { kind: "steady_request", node, id, writes }] as const;
+    });
+  });
+}
+
+/** Addresses the request to the master, if there is one. */
+export function eventOf({ node: name, id: requestId, writes }: SteadyRequest, { hosts }: World): WorldEvent {
+  const node = [...hosts.values()].find(({ node }) => node?.isMaster)?.node ?? hosts.get(name)?.node;
+  const update = { key: "load", value: requestId, session: [node?.instanceNumber ?? 0, requestId, 1] } as const;
+  const question = writes ? { operation: "propose", update } as const : { operation: "get", local: false } as const;
+  return { kind: "request", node: node?.name ?? name, request: { ...question, requestId, timeoutMs: NODE_TIMEOUT_MS } };
+}

@@ -1,0 +1,76 @@
+import type { Effect, Input } from "../../node/ports.ts";
+import type { PaxosMessage } from "../../paxos/messages.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import type { Entry } from "../../state/entry.ts";
+import type { Constructor } from "../constructor.ts";
+import { LoadDetector } from "./load_detector.ts";
+
+/** How long a follower wants every accept at once after it has had a client. */
+const AFTER_CLIENT_MS = 1000;
+/** The same after a gap in the accepts. The network may lose or reorder every burst, and each gap costs a snapshot. */
+const AFTER_GAP_MS = 10_000;
+
+/** The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients. */
+export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): B {
+  return class SpareFollower extends Base {
+    readonly #load = new LoadDetector(this);
+    #mayLagFromMs = -Infinity;
+    /** Whether the latest vote has said so. */
+    #mayLag = false;
+    /** The number of such votes in the current batch of inputs. */
+    #votes = 0;
+    #earlyPrepare: readonly [from: string, prepare: ChainMessage] | null = null;
+
+    override step(input: Input): void {
+      if (input.kind === "request" && input.request.operation !== "status") this.#keepUpFor(AFTER_CLIENT_MS);
+      super.step(input);
+    }
+
+    #keepUpFor(ms: number): void {
+      this.#mayLagFromMs = Math.max(this.#mayLagFromMs, this.env.now() + ms);
+    }
+
+    override receive(from: string, message: PeerMessage): void {
+      if (message.type === "accept" && message.decidedId !== undefined && from !== this.name) {
+        this.#load.countRound();
+        if (this.watchers.isAwaited) this.#keepUpFor(AFTER_CLIENT_MS);
+      }
+      super.receive(from, message);
+      if (!this.#mayLag || !("proposalId" in message) || message.instanceNumber <= this.instanceNumber) return;
+      if (message.type === "accept") this.#keepUpFor(AFTER_GAP_MS);
+      if (message.type === "prepare") this.#earlyPrepare = [from, message];
+    }
+
+    /** A spare follower is behind when the leader dies. The successor should not have to repeat its prepare. */
+    override catchUp(from: string, message: SnapshotMessage): void {
+      super.catchUp(from, message);
+      const early = this.#earlyPrepare;
+      this.#earlyPrepare = null;
+      if (early?.[1].instanceNumber === this.instanceNumber) this.receive(...early);
+    }
+
+    override addressed(message: PaxosMessage<Entry>): ChainMessage {
+      const addressed = super.addressed(message);
+      if (message.type !== "accepted") return addressed;
+      this.#mayLag = message.proposalId.node !== this.name && this.#load.isUnderLoad &&
+        this.env.now() >= this.#mayLagFromMs;
+      if (!this.#mayLag) return addressed;
+      this.#votes++;
+      return Object.assign(addressed, { mayLag: true });
+    }
+
+    /** Answers only the last accept of a burst. Its sender knows the earlier decisions. */
+    override takeEffects(): Effect[] {
+      const effects = super.takeEffects();
+      const isBurst = this.#votes > 1;
+      this.#votes = 0;
+      if (!isBurst) return effects;
+      const { instanceNumber, paxos: { acceptor: { acceptedId } } } = this;
+      return effects.filter((effect) =>
+        effect.kind !== "send" || effect.to !== acceptedId?.node || effect.message.type !== "accepted" ||
+        effect.message.instanceNumber === instanceNumber
+      );
+    }
+  };
+}
