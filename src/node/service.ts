@@ -2,10 +2,19 @@ import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "../protocol/requests.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 
+/** @internal */
+export const IS_WATCHED: unique symbol = Symbol("is watched");
+
 /** The chain's interface to the layer that serves clients. */
 export interface Service {
   /** Whether a client waits for the decision of the current instance. */
   readonly wantDecision: boolean;
+  /**
+   * Whether a client waits for a key to change, also over HTTP.
+   *
+   * @internal
+   */
+  readonly [IS_WATCHED]?: boolean;
   /** Takes a request. The answer may come later. */
   receive(from: ClientAddress, request: ClientRequest): void;
   /** A message from this peer has arrived. */

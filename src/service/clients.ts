@@ -1,7 +1,7 @@
 import type { ClientAddress } from "../node/ports.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientRequest, ClientResult, ValueResult } from "../protocol/requests.ts";
-import type { Service } from "../node/service.ts";
+import { IS_WATCHED, type Service } from "../node/service.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
@@ -84,6 +84,11 @@ export class Clients implements Service {
   /** Whether a read waits for the decision of the current instance. */
   get wantDecision(): boolean {
     return this.node.reads.wantDecision;
+  }
+
+  /** @internal */
+  get [IS_WATCHED](): boolean {
+    return this.node.watchers[IS_WATCHED];
   }
 
   /** Records that a message arrived from this peer. */

@@ -1,6 +1,7 @@
 import { Groups } from "../state/store/groups.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientAddress } from "../node/ports.ts";
+import { IS_WATCHED } from "../node/service.ts";
 import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../protocol/requests.ts";
 import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
 import type { UpdateResult } from "../state/sessions.ts";
@@ -65,12 +66,8 @@ export class Watchers {
     return this.#watches.size;
   }
 
-  /**
-   * Whether anybody waits for a change, including the clients of the HTTP service.
-   *
-   * @internal
-   */
-  get isAwaited(): boolean {
+  /** @internal */
+  get [IS_WATCHED](): boolean {
     return this.#forUpdates.waiting + this.#forChanges.waiting > 0;
   }
 

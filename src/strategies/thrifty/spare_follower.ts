@@ -1,7 +1,8 @@
+import type { Chain } from "../../node/chain.ts";
 import type { Effect, Input } from "../../node/ports.ts";
+import { IS_WATCHED } from "../../node/service.ts";
 import type { PaxosMessage } from "../../paxos/messages.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import type { ChainMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Constructor } from "../constructor.ts";
 import { LoadDetector } from "./load_detector.ts";
@@ -12,7 +13,7 @@ const AFTER_CLIENT_MS = 1000;
 const AFTER_GAP_MS = 10_000;
 
 /** The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients. */
-export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): B {
+export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
   return class SpareFollower extends Base {
     readonly #load = new LoadDetector(this);
     #mayLagFromMs = -Infinity;
@@ -31,15 +32,16 @@ export function SpareFollower<B extends Constructor<ReplicatedValue>>(Base: B): 
       this.#mayLagFromMs = Math.max(this.#mayLagFromMs, this.env.now() + ms);
     }
 
-    override receive(from: string, message: PeerMessage): void {
+    override isCurrent(from: string, message: ChainMessage): boolean {
       if (message.type === "accept" && message.decidedId !== undefined && from !== this.name) {
         this.#load.countRound();
-        if (this.watchers.isAwaited) this.#keepUpFor(AFTER_CLIENT_MS);
+        if (this.clients[IS_WATCHED]) this.#keepUpFor(AFTER_CLIENT_MS);
       }
-      super.receive(from, message);
-      if (!this.#mayLag || !("proposalId" in message) || message.instanceNumber <= this.instanceNumber) return;
-      if (message.type === "accept") this.#keepUpFor(AFTER_GAP_MS);
-      if (message.type === "prepare") this.#earlyPrepare = [from, message];
+      if (this.#mayLag && message.instanceNumber > this.instanceNumber) {
+        if (message.type === "accept") this.#keepUpFor(AFTER_GAP_MS);
+        if (message.type === "prepare") this.#earlyPrepare = [from, message];
+      }
+      return super.isCurrent(from, message);
     }
 
     /** A spare follower is behind when the leader dies. The successor should not have to repeat its prepare. */

@@ -1,6 +1,6 @@
-import type { Effect } from "../../node/ports.ts";
+import type { Chain } from "../../node/chain.ts";
+import type { Effect, Input } from "../../node/ports.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Constructor } from "../constructor.ts";
 import { HeldRequests, type Send } from "./held_requests.ts";
 import { LoadDetector } from "./load_detector.ts";
@@ -23,7 +23,7 @@ const MAX_LAG_MS = 25;
  *
  * Source: Moraru, Andersen and Kaminsky, *There Is More Consensus in Egalitarian Parliaments*, SOSP 2013.
  */
-export function Thrifty<B extends Constructor<ReplicatedValue>>(Base: B): B {
+export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
   return class Thrifty extends SpareFollower(Base) {
     readonly #load = new LoadDetector(this);
     /** By peer; empty without load. */
@@ -34,9 +34,9 @@ export function Thrifty<B extends Constructor<ReplicatedValue>>(Base: B): B {
     #timed: Send | "idle" | null = null;
     #hasTimedOut = false;
 
-    override receive(from: string, message: PeerMessage): void {
-      if (from !== this.name) this.#heard(from, message);
-      super.receive(from, message);
+    override step(input: Input): void {
+      if (input.kind === "message") this.#heard(input.from, input.message);
+      super.step(input);
     }
 
     #heard(from: string, message: PeerMessage): void {
@@ -46,7 +46,7 @@ export function Thrifty<B extends Constructor<ReplicatedValue>>(Base: B): B {
       const isNeeded = message.type === "position"
         ? message.voter !== null && this.polls.isOpen(message.poll)
         : message.type === "accepted" && message.instanceNumber === this.instanceNumber && this.promisedEarlier;
-      if (!isNeeded) return;
+      if (!isNeeded || !this.voters.includes(from)) return;
       this.#load.countRound();
       if (this.#quorum[0] === from) return;
       this.#quorum = [from, ...this.#quorum.filter((name) => name !== from)].slice(0, this.quorumSize - 1);
