@@ -143,8 +143,11 @@ Deno.test("nothing is held without load, on slow links, or for a follower that h
     // As with release 0.4.
     (cluster) => {
       for (const node of cluster.nodes) {
-        const receive = node.receive.bind(node);
-        node.receive = (from, message) => receive(from, { ...message, mayLag: false } as typeof message);
+        const step = node.step.bind(node);
+        node.step = (input) => {
+          if (input.kind === "message") Reflect.deleteProperty(input.message, "mayLag");
+          step(input);
+        };
       }
     },
   ];
