@@ -1,5 +1,5 @@
 // The real client and nodes at a range of network latencies, on a virtual clock.
-import { MasterNode, PlainNode } from "../../src/mod.ts";
+import { MasterLease, MasterNode, PlainNode } from "../../src/mod.ts";
 import { REACH_MS } from "../../src/service/health.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { scaledTest } from "../permissions.ts";
@@ -11,9 +11,9 @@ const COMMITS = 60;
 /** Without it, a distant node that learns a decision answers in the same instant as the local one that proposed it. */
 const TIE_BREAK_MS = 0.001;
 
-function stableCluster(hasMaster: boolean, roundTripMs: number, seed = 1): VirtualCluster {
+function stableCluster(hasMaster: boolean, roundTripMs: number, seed = 1, masterClass = MasterNode): VirtualCluster {
   const cluster = new VirtualCluster({
-    nodeClass: hasMaster ? MasterNode : PlainNode,
+    nodeClass: hasMaster ? masterClass : PlainNode,
     latencyMs: roundTripMs / 2,
     seed,
   });
@@ -26,8 +26,10 @@ for (const hasMaster of [false, true]) {
     const who = `a ${isNear ? "local" : "remote"} client ${hasMaster ? "with" : "without"} a master`;
     scaledTest(`commits by ${who} take the minimum round trips and few datagrams at any latency`, async (scale) => {
       let fastDatagrams: number | undefined;
-      for (const roundTripMs of scale([0.1, 200], ROUND_TRIPS_MS)) {
-        const cluster = stableCluster(hasMaster, roundTripMs);
+      for (const roundTripMs of [0.1, ...scale([0.1, 200], ROUND_TRIPS_MS)]) {
+        // The first run is the baseline. It lacks `Thrifty`, which saves datagrams only on a fast network.
+        const masterClass = fastDatagrams === undefined ? MasterLease(PlainNode) : MasterNode;
+        const cluster = stableCluster(hasMaster, roundTripMs, 1, masterClass);
         const near = isNear ? cluster.masters[0] ?? "A" : null;
         using client = new VirtualClient(cluster, (node) => node === near ? 0 : roundTripMs / 2 + TIE_BREAK_MS);
         const minimumMs = ((hasMaster ? 1 : 2) + (isNear ? 0 : 1)) * roundTripMs;

@@ -42,7 +42,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
     #heard(from: string, message: PeerMessage): void {
       const held = this.#held.get(from);
       // Any other message than a vote may be on behalf of a client.
-      if (held !== undefined && message.type !== "position") held.mayLag = "mayLag" in message && message.mayLag;
+      if (held !== undefined && message.type !== "position") held.mayLag = "mayLag" in message && !!message.mayLag;
       const isNeeded = message.type === "position"
         ? message.voter !== null && this.polls.isOpen(message.poll)
         : message.type === "accepted" && message.instanceNumber === this.instanceNumber && this.promisedEarlier;
