@@ -1,6 +1,6 @@
 import type { Chain } from "../../node/chain.ts";
 import { POSITION_HEARD } from "../../node/inbound.ts";
-import type { PositionMessage } from "../../protocol/messages.ts";
+import type { ChainMessage, PositionMessage } from "../../protocol/messages.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Constructor } from "../constructor.ts";
 import type { Lease } from "./lease.ts";
@@ -25,6 +25,12 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       if (this.#isOnlyRenewal(entry)) this.#idleAt = this.instanceNumber + 1;
       this.#poll = null;
       super.learn(entry);
+    }
+
+    /** A late candidate may have collected higher promises. A renewal through the chain finds that out before a write has to. */
+    override isCurrent(from: string, message: ChainMessage): boolean {
+      if (message.type === "prepare" && from !== this.name && this.#poll === null) this.#idleAt = -1;
+      return super.isCurrent(from, message);
     }
 
     #isOnlyRenewal(entry: Entry | null): boolean {
