@@ -7,9 +7,6 @@ import type { Cursor, Digest, InstanceChanges, Page } from "../state/store/chang
 import type { Entry, Holder, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../chain/messages.ts";
 import type { Flow } from "./chunks.ts";
-import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
-
-export type * from "./positions.ts";
 
 /** The sender's position in the chain. */
 export interface Place extends BasePosition {
@@ -257,6 +254,34 @@ export interface JoinMessage extends Typed<"join"> {
   readonly for?: Applicant;
   /** The sender's current instance, if its store has a quota. The answer then has only later changes. */
   readonly instanceNumber?: number;
+}
+
+/** Asks a node for its position. */
+export interface PositionRequestMessage extends Typed<"position_request"> {
+  /** A number that identifies the poll. */
+  readonly poll: number;
+  /** Whether the sender is a master that is shutting down and needs a successor. */
+  readonly wantsTicket?: boolean;
+}
+
+/** The position of a node. */
+export interface Position {
+  /** Its current instance. */
+  readonly instanceNumber: number;
+  /** The storage ID with which it votes there; `null` if it has no vote. */
+  readonly voter: string | null;
+  /** Whether it has accepted a proposal there. */
+  readonly hasAccepted: boolean;
+  /** Whether the node reaches a majority. Not exchanged with protocol version 1 nodes. */
+  readonly hasQuorum?: boolean;
+}
+
+/** Answers a request for the position. */
+export interface PositionMessage extends Position, Typed<"position"> {
+  /** The number of the poll. */
+  readonly poll: number;
+  /** For a leadership transfer: a nonce whose issue time the sender records. */
+  readonly ticket?: number;
 }
 
 /** Any message between nodes. */

@@ -166,12 +166,11 @@ export const peerMessage: Shape = variant("type", {
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },
       { ...instance, for: openRecord({ name, version: whole(1) }) },
     ),
-  position_request: (type) =>
-    message({ ...type, poll: whole() }, { wantsTicket: flag, extension: openRecord({ ...instance, number: whole() }) }),
+  position_request: (type) => message({ ...type, poll: whole() }, { wantsTicket: flag }),
   position: (type) =>
     message(
       { ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
-      { hasQuorum: flag, ticket: whole(), extended: whole() },
+      { hasQuorum: flag, ticket: whole() },
     ),
 });
 
