@@ -1,11 +1,11 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../state/entry.ts";
 import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
-import { jsonBytes, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
+import { MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../state/limits.ts";
 import { isRenewal, type Step } from "../state/store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "./answers.ts";
 import type { Verdict } from "./failover.ts";
-import { LARGE_BYTES, writeTimeoutMs } from "./large_writes.ts";
+import { LARGE_BYTES, largeBytesOf, writeTimeoutMs } from "./large_writes.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";
 import type { Router } from "./router.ts";
@@ -39,7 +39,7 @@ export async function proposeUpdate(
     ...(RESTORES in options && { restores: true as const }),
     ...(quota !== undefined && { quota }),
   };
-  const bytes = jsonBytes(command);
+  const bytes = largeBytesOf(command);
   const sizeError = steps ? stepsTooLarge(steps, bytes) : tooLarge(bytes);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
   if (!await router.sessions.acquire(timeoutMs)) {
