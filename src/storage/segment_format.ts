@@ -10,11 +10,14 @@ const MAX_HEADER_BYTES = 48;
 /** The copies share no disk block, so one bad block cannot damage both. */
 const BLOCK_BYTES = 4096;
 const [SPACE, NEWLINE] = [0x20, 0x0a];
-const decoder = new TextDecoder();
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 /** Returns the content of a segment file, in `scratch`. */
 export function encodeSegment(segment: Segment, scratch: Scratch = new Scratch()): Uint8Array {
-  return fileOf(Buffer.from(JSON.stringify(segment)), scratch);
+  const text = JSON.stringify(segment);
+  // ASCII needs no buffer of its own, which would bring the next major garbage collection forward.
+  const body = scratch.take(2 * (MAX_HEADER_BYTES + text.length + BLOCK_BYTES)).subarray(-text.length);
+  return fileOf(encoder.encodeInto(text, body).read === text.length ? body : encoder.encode(text), scratch);
 }
 
 /** Returns the first intact copy in a file or in its first half; `null` if there is none. */
@@ -39,6 +42,7 @@ export function repairedSegment(file: Uint8Array): Uint8Array | null {
   return Buffer.compare(repaired, file) === 0 ? file : repaired;
 }
 
+/** `body` may lie in the second half of `scratch`. */
 function fileOf(body: Uint8Array, scratch: Scratch): Uint8Array {
   const header = Buffer.from(`{"bytes":${body.length},"checksum":"${checksumOf(body)}"}\n`);
   const half = Math.ceil((header.length + body.length + 1) / BLOCK_BYTES) * BLOCK_BYTES;

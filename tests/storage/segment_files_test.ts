@@ -5,6 +5,7 @@ import { decodeState, type NodeState } from "../../src/node/node_state.ts";
 import { Stage } from "../../src/node/transfer/stage.ts";
 import { StateError } from "../../src/platform/errors.ts";
 import { segmentDirectory, SegmentStore } from "../../src/storage/segment_files.ts";
+import { Scratch } from "../../src/storage/scratch.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "../../src/storage/segment_format.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -218,5 +219,19 @@ systemTest("on a real disk, segments are private and belong to the owner of the 
     assertEquals(found.map((file) => [file.mode! & 0o777, file.uid]), [[0o700, uid], [0o600, uid]]);
   } finally {
     Deno.removeSync(directory, { recursive: true });
+  }
+});
+
+Deno.test("a segment encodes to an intact file at every length around a block boundary, in a reused buffer", () => {
+  const scratch = new Scratch();
+  const ascii = { ...SEGMENT, changes: [] };
+  const room = 4096 - JSON.stringify(ascii).length;
+  for (let length = room - 100; length < room + 20; length++) {
+    for (const key of ["k".repeat(length), `${"k".repeat(length)}é`, "€".repeat(length)]) {
+      const segment: Segment = { ...ascii, page: { ...ascii.page, next: `k${key}` } };
+      const file = encodeSegment(segment, scratch);
+      assertEquals(decodeSegment(file), segment);
+      assertEquals(repairedSegment(file) === file, true);
+    }
   }
 });
