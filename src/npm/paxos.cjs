@@ -25,9 +25,16 @@ findBundle(importMap).then((bundle) => {
   const full = [...start, main];
   // Deno checks whether each import is in an npm package. Only `--node` files need that.
   const short = [...bundle === null ? start : start.map(tuneForStart), "--no-npm", bundle ?? main];
-  if (process.platform !== "win32") bypassNode(process.argv[1], shellScript(short, full));
-  run(keepNohup([...bundledCommands.includes(process.argv[2]) ? short : full, ...process.argv.slice(2)]));
+  const serve = full.map(tuneForServing);
+  if (process.platform !== "win32") bypassNode(process.argv[1], shellScript(short, serve, full));
+  const args = process.argv.slice(2);
+  run(keepNohup([...args[0] === "serve" ? serve : bundledCommands.includes(args[0]) ? short : full, ...args]));
 });
+
+/** Only `serve` gets all flags, because they slow the simulator down. */
+function tuneForServing(flag) {
+  return flag.startsWith("--v8-flags=") ? `--v8-flags=${require("./v8_flags.json").join()}` : flag;
+}
 
 /**
  * Deno caches a module's bytecode before running it, so lazily compiled functions would be compiled at every start. A
@@ -70,10 +77,11 @@ function bypassNode(link, text) {
   }
 }
 
-function shellScript(short, full) {
+function shellScript(short, serve, full) {
   const quoted = (word) => `'${word.replaceAll("'", `'\\''`)}'`;
   const exec = (command) => `exec ${command.map(quoted).join(" ")} "$@"`;
-  return `#!/bin/sh\ncase "$1" in ${bundledCommands.join(" | ")}) ${exec(short)} ;; esac\n${exec(full)}\n`;
+  const cases = `${bundledCommands.join(" | ")}) ${exec(short)} ;; serve) ${exec(serve)} ;;`;
+  return `#!/bin/sh\ncase "$1" in ${cases} esac\n${exec(full)}\n`;
 }
 
 /** Node.js resets the disposition that `nohup` sets. Without a terminal, assume that it was set. */

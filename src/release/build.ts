@@ -2,7 +2,7 @@
 // builds the named ones, by default all five, and their checksums.
 import { bundlePage } from "../cli/lab/page.ts";
 import { bundleUi } from "../cli/serve/ui_files.ts";
-import { ENVIRONMENT, HEAP_FLAG, HOST_LIMITS } from "../cli/shared/self.ts";
+import { ENVIRONMENT, HOST_LIMITS, V8_FLAGS } from "../cli/shared/self.ts";
 import { currentCommit } from "../cli/version.ts";
 import { COMMIT } from "../version.ts";
 
@@ -57,7 +57,7 @@ async function compile(name: string, target: string): Promise<void> {
     // The cache has a predictable name in the shared temp folder, where another user could plant bytecode.
     "--no-code-cache",
     "--unstable-net",
-    HEAP_FLAG,
+    V8_FLAGS,
     // Clients may use any port, and files may be anywhere.
     "--allow-net",
     "--allow-read",

@@ -11,7 +11,7 @@
 // `--profile` prints where the nodes of the full store spend their time, which slows them down, and skips the pauses.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { HEAP_FLAG } from "../../src/cli/shared/self.ts";
+import { V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { until } from "../support/until.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
@@ -68,8 +68,8 @@ function parseOptions() {
 }
 
 const options = parseOptions();
-// Nodes that are started as a `program` would lack the heap flag.
-if (!Deno.env.has("DENO_V8_FLAGS")) Deno.env.set("DENO_V8_FLAGS", HEAP_FLAG.replace("--v8-flags=", ""));
+// Nodes that are started as a `program` would lack the V8 flags.
+if (!Deno.env.has("DENO_V8_FLAGS")) Deno.env.set("DENO_V8_FLAGS", V8_FLAGS.replace("--v8-flags=", ""));
 
 await using running = new AsyncDisposableStack();
 for (const signal of ["SIGINT", "SIGTERM"] as const) {

@@ -18,7 +18,7 @@ import { EtcdConnection } from "./etcd_connection.ts";
 import { Profile } from "./profile.ts";
 import { cpuMsOf } from "./systems.ts";
 import { formatRatio, formatTable, median, rounded, type Table, writeTable } from "./table.ts";
-import { passHeapFlagToPrograms } from "./versions.ts";
+import { passV8FlagsToPrograms } from "./versions.ts";
 
 const MODES = [{ name: "Default", flags: [] }, { name: "`--master`", flags: ["--master"] }];
 const BANK = { machine: fromFileUrl(new URL("../machine/examples/bank.ts", import.meta.url)) };
@@ -163,6 +163,6 @@ function report(heading: string, table: Table): void {
 
 const options = parseOptions();
 await enterPrivateNetwork();
-if (options.profile) passHeapFlagToPrograms();
+if (options.profile) passV8FlagsToPrograms();
 if (options.only !== "many") report("### Ten hot accounts", await hotAccounts());
 if (options.only !== "hot") report("### A million accounts", await manyAccounts());

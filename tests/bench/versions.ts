@@ -15,7 +15,7 @@ interface Comparison {
 }
 
 /** Nodes that are started as a `program` would lack the V8 flags of `paxos serve`. */
-export function passHeapFlagToPrograms(): void {
+export function passV8FlagsToPrograms(): void {
   const flag = selfCommand(["serve"]).args.find((arg) => arg.startsWith("--v8-flags="))!;
   Deno.env.set("DENO_V8_FLAGS", flag.replace("--v8-flags=", ""));
 }

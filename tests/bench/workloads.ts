@@ -29,7 +29,7 @@ import {
 } from "./rounds.ts";
 import { cpuMsOf } from "./systems.ts";
 import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
-import { passHeapFlagToPrograms, printComparisons, serverOf } from "./versions.ts";
+import { passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 function parseOptions() {
   try {
@@ -278,7 +278,7 @@ function reportEtcd(): void {
   writeSpeedSummary();
 }
 
-if (options.profile) passHeapFlagToPrograms();
+if (options.profile) passV8FlagsToPrograms();
 await measureCold("put, 1 client, cold", ONE_WRITER);
 await measureCold("put, 64 clients, cold", MANY_WRITERS);
 await measureWarm();

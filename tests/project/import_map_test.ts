@@ -2,8 +2,9 @@ import deno from "../../deno.json" with { type: "json" };
 import npm from "../../package.json" with { type: "json" };
 import globalMap from "../../src/npm/global_import_map.json" with { type: "json" };
 import localMap from "../../src/npm/local_import_map.json" with { type: "json" };
+import npmFlags from "../../src/npm/v8_flags.json" with { type: "json" };
 import map from "../../src/npm_import_map.json" with { type: "json" };
-import { HEAP_FLAG, selfCommand } from "../../src/cli/shared/self.ts";
+import { selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
@@ -54,9 +55,13 @@ Deno.test("every task that loads modules uses the npm import map", () => {
   }
 });
 
-Deno.test("tasks and child processes start nodes with the heap flag", () => {
-  for (const { command: task } of [deno.tasks.paxos, deno.tasks.serve]) assert(task.includes(` ${HEAP_FLAG} `), task);
-  assert(selfCommand(["serve", "A"]).args.includes(HEAP_FLAG));
+Deno.test("tasks, the npm launcher and child processes start nodes with the V8 flags", () => {
+  const { serve, paxos } = deno.tasks;
+  assert(serve.command.includes(` ${V8_FLAGS} `), serve.command);
+  // This task also runs the simulator, which is slower with the other flags.
+  assert(paxos.command.includes(` ${V8_FLAGS.split(",", 2).join()} `), paxos.command);
+  assertEquals(`--v8-flags=${npmFlags.join()}`, V8_FLAGS);
+  assert(selfCommand(["serve", "A"]).args.includes(V8_FLAGS));
 });
 
 Deno.test("the program, deno.json and package.json have the same version", () => {

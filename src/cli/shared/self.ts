@@ -17,8 +17,17 @@ export const ENVIRONMENT: readonly string[] = Object.keys(ENVIRONMENT_VARIABLES)
 /** What a node asks the operating system, to warn if it cannot hold the quota. It also runs without this permission. */
 export const HOST_LIMITS = "statfs,systemMemoryInfo";
 
-/** Keeps the heap small. Otherwise a busy node would use far more memory than it needs. */
-export const HEAP_FLAG = "--v8-flags=--max-semi-space-size=4,--heap-growing-percent=25";
+export const V8_FLAGS: string = "--v8-flags=" + [
+  // Without these, a busy node would use far more memory than it needs.
+  "--max-semi-space-size=4",
+  "--heap-growing-percent=25",
+  // V8 would take requests that wait for a commit for long-lived, and allocate them in the old generation.
+  "--no-allocation-site-pretenuring",
+  // A write runs hundreds of functions once each, which would stay unoptimized for thousands of writes.
+  "--invocation-count-for-turbofan=40",
+  "--invocation-count-for-maglev=100",
+  "--minimum-invocations-after-ic-update=100",
+].join();
 
 const ROOT = new URL("../../../", import.meta.url);
 
@@ -47,7 +56,7 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
       "--no-config",
       "--unstable-lazy-dynamic-imports",
       "--unstable-net",
-      HEAP_FLAG,
+      V8_FLAGS,
       ...permissions,
       // Deno 2.9.0 takes this flag only once.
       `--allow-sys=osUptime,${HOST_LIMITS}`,

@@ -1,6 +1,6 @@
 // A user's project, set up as in guides/install.md. Its files reach the checkout only through the package's entry points.
 import { relative } from "node:path";
-import { HEAP_FLAG } from "../../../src/cli/shared/self.ts";
+import { V8_FLAGS } from "../../../src/cli/shared/self.ts";
 import importMap from "../../../src/npm_import_map.json" with { type: "json" };
 import { fromFileUrl, join } from "../../../src/platform/paths.ts";
 import type { Program } from "../../support/paxos_process.ts";
@@ -24,5 +24,5 @@ export async function createProject(directory: string, secondVersion: string): P
 }
 
 export function programIn(directory: string, module: string): Program {
-  return ["run", "-A", "--quiet", "--unstable-net", HEAP_FLAG, `--config=${join(directory, "deno.json")}`, module];
+  return ["run", "-A", "--quiet", "--unstable-net", V8_FLAGS, `--config=${join(directory, "deno.json")}`, module];
 }
