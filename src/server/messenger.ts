@@ -22,12 +22,6 @@ const MAX_BURST = 4096;
 /** Microtask ticks within which a socket delivers an already queued datagram. */
 const RECEIVE_TICKS = 4;
 
-/**
- * After this many bursts of a single request, only one in this many waits for others. Two in a row wait, because the first may
- * be the last request of its turn.
- */
-const LONE_BURSTS = 8;
-
 /** Sends and receives a node's messages. */
 export class Messenger {
   readonly traffic: Traffic = {
@@ -40,8 +34,6 @@ export class Messenger {
   readonly #responses: ResponseBatcher;
   /** The inputs that wait to be delivered together. */
   #burst: Input[] = [];
-  /** How many bursts in a row have had a single request. */
-  #loneBursts = 0;
   #requestDatagrams = 0;
   #received: (inputs: readonly Input[]) => void = () => {};
 
@@ -65,7 +57,7 @@ export class Messenger {
       const inputs = this.inbound.accept(bytes, from, connection);
       if (this.#burst.length === 0 && inputs.length > 0) {
         if (connection === null) deliverSoon();
-        else this.#gather();
+        else setImmediate(this.#deliver);
       }
       if (connection === null && inputs[0]?.kind === "request") this.#requestDatagrams++;
       if (this.#burst.push(...inputs) >= MAX_BURST) this.#deliver();
@@ -79,24 +71,8 @@ export class Messenger {
     return (request) => {
       if (log.showsMessages) log.received(LOCAL, request);
       // The requests of one event loop turn share a save or a poll.
-      if (this.#burst.push({ kind: "request", from, request }) === 1) this.#gather();
+      if (this.#burst.push({ kind: "request", from, request }) === 1) setImmediate(this.#deliver);
     };
-  }
-
-  /**
-   * Waits one event loop turn for the requests of other connections. That only delays a lone client, so after several
-   * waits in vain, just a few requests wait, to notice when others arrive.
-   */
-  #gather(): void {
-    queueMicrotask(() => {
-      const [burst, { length }] = [this.#burst, this.#burst];
-      this.#loneBursts = length > 1 ? 0 : this.#loneBursts + 1;
-      if (this.#loneBursts > LONE_BURSTS && this.#loneBursts % (2 * LONE_BURSTS) > 1) return this.#deliver();
-      setImmediate(() => {
-        if (burst.length > length) this.#loneBursts = 0;
-        this.#deliver();
-      });
-    });
   }
 
   readonly #deliver = (): void => {

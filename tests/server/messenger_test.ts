@@ -250,24 +250,3 @@ Deno.test("a node flooded with datagrams asks its peers to use TCP, and honours 
   }
   assertEquals(lines[0], `\n${from("A", sync)}\n`);
 });
-
-Deno.test("a lone client stops waiting for others, and batching resumes when a second one arrives", async () => {
-  const { messenger } = new Fixture();
-  const sizes: number[] = [];
-  await messenger.run((inputs) => sizes.push(inputs.length));
-  const send = messenger.connect(() => {});
-  /** Returns the sizes of the bursts that are delivered before the turn ends, and of those after it. */
-  const turn = async (clients: number) => {
-    for (let client = 0; client < clients; client++) {
-      send({ operation: "open", requestId: `${client}` });
-      await null;
-    }
-    const early = sizes.splice(0);
-    await new Promise((resolve) => setImmediate(resolve));
-    return [early, sizes.splice(0)];
-  };
-  for (let count = 0; count < 8; count++) assertEquals(await turn(1), [[], [1]]);
-  assertEquals(await turn(1), [[1], []]);
-  for (let count = 0; count < 8; count++) await turn(2);
-  for (let count = 0; count < 20; count++) assertEquals(await turn(2), [[], [2]]);
-});
