@@ -39,8 +39,8 @@ export async function proposeUpdate(
     ...(RESTORES in options && { restores: true as const }),
     ...(quota !== undefined && { quota }),
   };
-  const bytes = largeBytesOf(command);
-  const sizeError = steps ? stepsTooLarge(steps, bytes) : tooLarge(bytes);
+  const largeBytes = largeBytesOf(command);
+  const sizeError = steps ? stepsTooLarge(steps, largeBytes) : tooLarge(largeBytes);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
   if (!await router.sessions.acquire(timeoutMs)) {
     const reason = `${MAX_OUTSTANDING} proposals from this client are in flight: retry when some have finished`;
@@ -64,14 +64,19 @@ export async function proposeUpdate(
       session = [...tag, 1];
     }
     // A node of 0.1 cannot receive so large a request, so it could not refuse it either.
-    const mayBeTooLarge = bytes > MAX_COMMAND_BYTES && router.tracker.id === undefined;
+    const mayBeTooLarge = largeBytes > MAX_COMMAND_BYTES && router.tracker.id === undefined;
     // After a redirect, the update would cross the link a second time.
-    const mayBeRedirected = bytes >= LARGE_BYTES &&
+    const mayBeRedirected = largeBytes >= LARGE_BYTES &&
       ![router.lastWriter, router.exchange.options.local?.name].includes(nodes[0]);
     const status = mayBeTooLarge || mayBeRedirected ? await firstStatus(router, nodes, untilMs) : null;
     // Nodes from 0.2 on report their protocol version.
     if (mayBeTooLarge && status !== null && status.rules === undefined) {
-      return { outcome: "not_chosen", reason: tooLarge(bytes, MAX_COMMAND_BYTES)!, cause: "too_large", node: null };
+      return {
+        outcome: "not_chosen",
+        reason: tooLarge(largeBytes, MAX_COMMAND_BYTES)!,
+        cause: "too_large",
+        node: null,
+      };
     }
     const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
     if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;

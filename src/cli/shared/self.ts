@@ -17,11 +17,12 @@ export const ENVIRONMENT: readonly string[] = Object.keys(ENVIRONMENT_VARIABLES)
 /** What a node asks the operating system, to warn if it cannot hold the quota. It also runs without this permission. */
 export const HOST_LIMITS = "statfs,systemMemoryInfo";
 
+/** Tunes V8 for running a node. */
 export const V8_FLAGS: string = "--v8-flags=" + [
   // Without these, a busy node would use far more memory than it needs.
   "--max-semi-space-size=4",
   "--heap-growing-percent=25",
-  // V8 would take requests that wait for a commit for long-lived, and allocate them in the old generation.
+  // V8 would treat requests that wait for a commit as long-lived, and allocate them in the old generation.
   "--no-allocation-site-pretenuring",
   // A write runs hundreds of functions once each, which would stay unoptimized for thousands of writes.
   "--invocation-count-for-turbofan=40",
