@@ -1,8 +1,19 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
 import type { Parts } from "./parts.ts";
 import { type ChainMessage, isTransfer, type PeerMessage } from "../protocol/messages.ts";
+import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { ClientRequest } from "../protocol/requests.ts";
+
+/** Hooks for the polls that extend a lease. An override of `receive` would lengthen the path of every vote. */
+export const CONFIRM_EXTENSION: unique symbol = Symbol("confirm extension");
+export const POSITION_HEARD: unique symbol = Symbol("position heard");
+
+interface PollHooks {
+  /** Returns whether it has answered the request. */
+  [CONFIRM_EXTENSION]?(from: string, message: PositionRequestMessage): boolean;
+  [POSITION_HEARD]?(from: string, message: PositionMessage): void;
+}
 
 /** The single entry point for requests from clients. */
 export function serve(node: Parts, from: ClientAddress, request: ClientRequest): void {
@@ -34,7 +45,7 @@ export function reasonToDrop(node: Parts, from: string, message: PeerMessage): s
 
 /** Routes a synchronization, membership or poll message to its part. */
 export function route(
-  node: Parts,
+  node: Parts & PollHooks,
   from: string,
   message: Exclude<PeerMessage, ChainMessage>,
 ): void {
@@ -54,10 +65,12 @@ export function route(
     case "join":
       return node.voter.receiveJoin(from, message);
     case "position_request":
+      if (node[CONFIRM_EXTENSION]?.(from, message)) return;
       return node.polls.receiveRequest(from, message);
     case "position":
       node.polls.receiveAnswer(from, message);
       node.quorumCheck.receivePosition(from, message);
+      node[POSITION_HEARD]?.(from, message);
       return node.clients.redirectAll();
   }
 }

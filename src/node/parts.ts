@@ -304,12 +304,15 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   sendHead(to: string, answers: string | null, slice: Slice | undefined): void {
-    const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember } } = this;
+    const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember, hasVote } } = this;
+    const [snapshot, lease] = [state.head(), this.leaseView()];
+    const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
     const content = {
       instanceNumber,
-      snapshot: state.head(),
-      lease: this.leaseView(),
+      snapshot,
+      lease,
       answers,
+      ...(hasExpired && { hasVote }),
       ...(slice && { slice }),
     };
     this.out.send(to, { type: "snapshot", ...content, ...(hasLeftFounding && !wasMember && { memory: storageId }) });

@@ -7,6 +7,9 @@ import type { Cursor, Digest, InstanceChanges, Page } from "../state/store/chang
 import type { Entry, Holder, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../chain/messages.ts";
 import type { Flow } from "./chunks.ts";
+import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
+
+export type * from "./positions.ts";
 
 /** The sender's position in the chain. */
 export interface Place extends BasePosition {
@@ -158,6 +161,8 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
   readonly snapshot: Snapshot;
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;
+  /** With a lease that has expired: the sender votes, so no master has extended the lease without its knowledge. Since release 0.5. */
+  readonly hasVote?: boolean;
   /** The storage ID whose `join` this answers; `null` if this is not an answer. */
   readonly answers: string | null;
   /** The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be admitted. */
@@ -254,34 +259,6 @@ export interface JoinMessage extends Typed<"join"> {
   readonly for?: Applicant;
   /** The sender's current instance, if its store has a quota. The answer then has only later changes. */
   readonly instanceNumber?: number;
-}
-
-/** Asks a node for its position. */
-export interface PositionRequestMessage extends Typed<"position_request"> {
-  /** A number that identifies the poll. */
-  readonly poll: number;
-  /** Whether the sender is a master that is shutting down and needs a successor. */
-  readonly wantsTicket?: boolean;
-}
-
-/** The position of a node. */
-export interface Position {
-  /** Its current instance. */
-  readonly instanceNumber: number;
-  /** The storage ID with which it votes there; `null` if it has no vote. */
-  readonly voter: string | null;
-  /** Whether it has accepted a proposal there. */
-  readonly hasAccepted: boolean;
-  /** Whether the node reaches a majority. Not exchanged with protocol version 1 nodes. */
-  readonly hasQuorum?: boolean;
-}
-
-/** Answers a request for the position. */
-export interface PositionMessage extends Position, Typed<"position"> {
-  /** The number of the poll. */
-  readonly poll: number;
-  /** For a leadership transfer: a nonce whose issue time the sender records. */
-  readonly ticket?: number;
 }
 
 /** Any message between nodes. */

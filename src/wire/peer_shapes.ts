@@ -159,6 +159,7 @@ export const peerMessage: Shape = variant("type", {
   snapshot: (type) =>
     message({ ...type, ...instance, snapshot: wholeOrHead, lease: leaseView, answers: orNull(name) }, {
       memory: name,
+      hasVote: flag,
       slice,
     }),
   join: (type) =>
@@ -166,11 +167,12 @@ export const peerMessage: Shape = variant("type", {
       { ...type, memory: name, address: text(300), instead: orNull(text(100)) },
       { ...instance, for: openRecord({ name, version: whole(1) }) },
     ),
-  position_request: (type) => message({ ...type, poll: whole() }, { wantsTicket: flag }),
+  position_request: (type) =>
+    message({ ...type, poll: whole() }, { wantsTicket: flag, extension: openRecord({ ...instance, number: whole() }) }),
   position: (type) =>
     message(
       { ...type, ...instance, poll: whole(), voter: orNull(name), hasAccepted: flag },
-      { hasQuorum: flag, ticket: whole() },
+      { hasQuorum: flag, ticket: whole(), extended: whole() },
     ),
 });
 

@@ -13,7 +13,7 @@ import { Host, type HostOptions } from "../world/host.ts";
 import { type Bug, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
 /** Plants a bug by replacing the node's `Lease`. */
-function withLease(
+export function withLease(
   leaseClass: typeof Lease,
   control: Subject = WITH_MASTER,
 ): Pick<Bug, "slip" | "subject" | "control"> {

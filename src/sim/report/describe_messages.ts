@@ -57,6 +57,7 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
       return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";
     case "position_request":
       if (message.poll === RELEASE_PROBE.poll) return "poll for a heartbeat";
+      if (message.extension !== undefined) return "poll to extend the lease";
       return message.wantsTicket ? "poll for a successor" : "poll";
     case "position": {
       const { instanceNumber, voter, hasAccepted } = message;

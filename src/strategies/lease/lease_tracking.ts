@@ -1,5 +1,6 @@
 import type { Chain } from "../../node/chain.ts";
-import type { SnapshotMessage } from "../../protocol/messages.ts";
+import { CONFIRM_EXTENSION } from "../../node/inbound.ts";
+import type { PositionRequestMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../constructor.ts";
 import { Lease } from "./lease.ts";
 
@@ -17,11 +18,28 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
       return holder === null || holder.node === this.name ? null : holder.node;
     }
 
+    /** Confirms a `LeaseExtension`. An ordinary answer to the poll refuses it. */
+    [CONFIRM_EXTENSION](from: string, { extension }: PositionRequestMessage): boolean {
+      if (extension?.instanceNumber !== this.instanceNumber) return false;
+      const { lease, out, polls: { position } } = this;
+      const holder = lease.holder(this.env.now());
+      if (position.hasAccepted || holder?.node !== from || holder.windowMs === undefined) return false;
+      lease.restore({ ...lease.save(), known: { holder, untilMs: this.env.now() + holder.windowMs } });
+      out.send(from, { type: "position", poll: 0, ...position, extended: extension.number });
+      if (from !== this.name && this.leaseStatus().mode === "master") {
+        out.put({ kind: "lease", change: "renewed", holder: from, forMs: holder.windowMs });
+      }
+      return true;
+    }
+
     override catchUp(from: string, message: SnapshotMessage): void {
       const nowMs = this.env.now();
-      const { instanceNumber, lease, snapshot } = message;
-      if (instanceNumber > this.instanceNumber) this.lease.skipped(lease, nowMs, snapshot.leaseWindowMs);
-      else if (instanceNumber === this.instanceNumber) this.lease.hear(lease, nowMs);
+      const { instanceNumber, snapshot: { leaseWindowMs }, hasVote } = message;
+      // Only voters hear of extensions, so nobody else can release this node from one.
+      const mayBeExtended = !hasVote && leaseWindowMs !== undefined && this.lease.view(nowMs) !== "none";
+      const view = message.lease === "none" && mayBeExtended ? "unknown" : message.lease;
+      if (instanceNumber > this.instanceNumber) this.lease.skipped(view, nowMs, leaseWindowMs);
+      else if (instanceNumber === this.instanceNumber) this.lease.hear(view, nowMs);
       super.catchUp(from, message);
     }
   };

@@ -9,6 +9,7 @@ import type { Constructor } from "../constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
 import { GroupCommit } from "../group_commit.ts";
 import type { Lease } from "./lease.ts";
+import { LeaseExtension } from "./lease_extension.ts";
 import { LeaseTracking } from "./lease_tracking.ts";
 import { SingleRoundTrip } from "../single_round_trip.ts";
 
@@ -35,7 +36,7 @@ const CANDIDACY_ROUND_TRIPS = 3;
  * itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need clocks that are accurate to 2.5 %.
  */
 export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Constructor<Leasing> {
-  const Tracking = LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base)));
+  const Tracking = LeaseExtension(LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))));
   return class MasterLease extends GroupCommit(Tracking, ({ lease, env }) => lease.isRenewalDue(env.now()))
     implements Leasing {
     #wasMaster = false;
