@@ -113,11 +113,7 @@ Deno.test("a follower's console shows the master's first lease, and the message 
   take(follower);
   cluster.propose(master!, "x");
   cluster.run(100);
-  assertShows(take(follower), [
-    '<- ... accept ... "x"...',
-    "<- ... sync, is at ...; ... chose ...",
-    "chosen 9 lease for ..., x",
-  ]);
+  assertShows(take(follower), ['<- ... accept ... "x"...', "<- ... sync, is at ...; ... chose ...", "chosen 9 x"]);
 });
 
 Deno.test("the console and explain show a condition, and that the update had no effect", () => {

@@ -25,6 +25,8 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
     #isExtended = false;
     #poll: { readonly gainMs: number; readonly missing: Set<string> } | null = null;
     #polls = 0;
+    /** The peers that have not confirmed the latest poll, even after its instance. */
+    #unconfirmed = new Set<string>();
 
     override learn(entry: Entry): void {
       if (this.#isOnlyRenewal(entry)) {
@@ -36,10 +38,12 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       super.learn(entry);
     }
 
-    /** The first entry after an extension renews the lease, because it may admit a voter that has not heard of the extension. */
+    /** A membership change renews an extended lease, because a new voter has not heard of the extension. */
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
-      if (entry !== null && this.#isExtended) this.lease.restore({ ...this.lease.save(), renewFromMs: this.env.now() });
+      if (entry?.members !== undefined && this.#isExtended) {
+        this.lease.restore({ ...this.lease.save(), renewFromMs: this.env.now() });
+      }
       return entry;
     }
 
@@ -68,17 +72,23 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       const gainMs = this.env.now() + lease.masterWindowMs - lease.save().masterUntilMs;
       this.#polls++;
       this.#poll = { gainMs, missing: new Set(voters) };
+      const hasFailed = this.#unconfirmed.size > 0;
+      this.#unconfirmed = new Set(this.peers);
       this.#ask(voters);
+      // This poll will probably fail too, and waiting for that could cost the lease.
+      if (hasFailed) super.offer();
     }
 
     #ask(names: readonly string[]): void {
       const extension = { instanceNumber: this.instanceNumber, number: this.#polls };
-      for (const name of names) this.out.send(name, { type: "position_request", poll: 0, extension });
+      // It leaves before the save, as an accept does. Nobody would confirm it after that accept.
+      for (const name of names) this.out.send(name, { type: "position_request", poll: 0, extension }, true);
       this.expectReplies(names.filter((name) => name !== this.name));
       this.out.setTimer("extension", TIMEOUT * this.lease.windowMs);
     }
 
     [POSITION_HEARD](from: string, message: PositionMessage): void {
+      if (message.extended === this.#polls) this.#unconfirmed.delete(from);
       const poll = this.#poll;
       // Late confirmations count too: in a latency spike, they arrive before the votes for the renewal that followed.
       if (poll === null || message.poll !== 0 || !this.isMaster) return;

@@ -7,6 +7,8 @@ import { Lease } from "./lease.ts";
 /** The part that `Following` and `MasterLease` share: a `Lease` that restricts voting and is updated from snapshots. */
 export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constructor<{ readonly lease: Lease }> {
   return class LeaseTracking extends Base {
+    /** The last extension that this node has confirmed. */
+    #confirmed = "";
     readonly lease: Lease = new Lease(this.settings.leaseWindowMs);
 
     override get leaseGuard(): Lease {
@@ -24,8 +26,12 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
       const { lease, out, polls: { position } } = this;
       const holder = lease.holder(this.env.now());
       if (position.hasAccepted || holder?.node !== from || holder.windowMs === undefined) return false;
-      lease.restore({ ...lease.save(), known: { holder, untilMs: this.env.now() + holder.windowMs } });
       out.send(from, { type: "position", poll: 0, ...position, extended: extension.number });
+      // The master counts from its first request, so a repetition need not delay its successor.
+      const id = `${extension.instanceNumber} ${extension.number}`;
+      if (id === this.#confirmed) return true;
+      this.#confirmed = id;
+      lease.restore({ ...lease.save(), known: { holder, untilMs: this.env.now() + holder.windowMs } });
       if (from !== this.name && this.leaseStatus().mode === "master") {
         out.put({ kind: "lease", change: "renewed", holder: from, forMs: holder.windowMs });
       }

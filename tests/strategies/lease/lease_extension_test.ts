@@ -98,17 +98,17 @@ for (const skipped of [0, 1]) {
   });
 }
 
-Deno.test("the first entry after an extension renews the lease (L13)", () => {
+Deno.test("an admission after an extension renews the lease (L13)", () => {
   for (let ms = 0; ms < WINDOW_MS / 3; ms += 50) {
-    const { cluster, master } = idleCluster();
+    const { cluster } = idleCluster();
     cluster.run(ms);
     const renews: boolean[] = [];
     cluster.isLost = (_from, _to, message) => {
-      if (message.type === "accept") renews.push(message.value.lease !== undefined);
+      if (message.type === "accept" && message.value.members) renews.push(message.value.lease !== undefined);
       return false;
     };
-    cluster.propose(master, "x");
-    cluster.run(5);
+    cluster.start("D", { join: true });
+    cluster.runUntil(() => renews.length > 0);
     assertEquals(renews[0], true);
   }
 });
@@ -129,6 +129,17 @@ Deno.test("an idle master keeps its lease in a latency spike", () => {
       cluster.delayMs = () => cluster.nowMs < untilMs ? delayMs : 1;
       assertStaysMaster(cluster, master, 3 * WINDOW_MS);
     }
+  }
+});
+
+Deno.test("an idle master keeps its lease in a latency spike while a member cannot confirm", () => {
+  for (const delayMs of [220, 330]) {
+    const { cluster, master, others } = idleCluster();
+    cluster.crash(others[0]!);
+    cluster.run(1000);
+    const untilMs = cluster.nowMs + 3000;
+    cluster.delayMs = () => cluster.nowMs < untilMs ? delayMs : 1;
+    assertStaysMaster(cluster, master, 3 * WINDOW_MS);
   }
 });
 
@@ -167,12 +178,12 @@ Deno.test("an idle master is replaced within one window and an election", () => 
   }
 });
 
-Deno.test("an idle master that receives nothing is replaced within two windows and an election", () => {
+Deno.test("an idle master that receives nothing is replaced within a window of its first failed poll", () => {
   for (let seed = 1; seed <= 14; seed++) {
     const { cluster, master } = idleCluster({ seed });
     cluster.run(50 * seed);
     cluster.isLost = (_from, to) => to === master;
-    assert(cluster.runUntil(() => cluster.masters.some((name) => name !== master), 2 * WINDOW_MS + 120));
+    assert(cluster.runUntil(() => cluster.masters.some((name) => name !== master), 4 / 3 * WINDOW_MS + 120));
   }
 });
 
