@@ -12,17 +12,26 @@ const root = join(__dirname, "../..");
 const folder = join(__dirname, "bundle");
 const entry = join(folder, "main.js");
 
-/** Returns the bundle's main file, after building it if necessary. Returns `null` if the source must run instead. */
+/**
+ * Returns the bundle's main file, after building it if necessary. It is `null` if the source must run instead, and
+ * `error` says why if a build has failed.
+ */
 exports.findBundle = async function (importMap) {
   // A linked checkout changes, so its bundle would become stale.
-  if (basename(join(root, "../..")) !== "node_modules") return null;
-  // The installation may be read-only or lack esbuild, or another process may finish first.
-  if (!fs.existsSync(entry)) await build(require(importMap).imports).catch(() => {});
-  return fs.existsSync(entry) ? entry : null;
+  if (basename(join(root, "../..")) !== "node_modules") return { bundle: null };
+  try {
+    if (!fs.existsSync(entry)) await build(require(importMap).imports);
+  } catch (error) {
+    // The installation may be read-only or lack esbuild, or another process may finish first.
+    if (!fs.existsSync(entry)) return { bundle: null, error };
+  }
+  return { bundle: entry };
 };
 
 async function build(imports) {
   const outdir = `${folder}.${process.pid}`;
+  // A read-only installation gets here at every start, and should not pay for loading esbuild.
+  fs.accessSync(__dirname, fs.constants.W_OK);
   const esbuild = require("esbuild");
   const setup = ({ onResolve }) => {
     onResolve({ filter: /^@std\// }, ({ path }) => ({ path: join(__dirname, imports[path]) }));

@@ -21,12 +21,17 @@ const importMap = join(__dirname, map);
 const start = [deno, ...flags.split(" "), "--no-config", `--import-map=${importMap}`];
 const main = join(root, "main.ts");
 
-findBundle(importMap).then((bundle) => {
+findBundle(importMap).then(({ bundle, error }) => {
   const full = [...start, main];
   // Deno checks whether each import is in an npm package. Only `--node` files need that.
   const short = [...bundle === null ? start : start.map(tuneForStart), "--no-npm", bundle ?? main];
   const serve = full.map(tuneForServing);
-  if (process.platform !== "win32") bypassNode(process.argv[1], shellScript(short, serve, full));
+  const isSetUp = process.platform !== "win32" && bypassNode(process.argv[1], shellScript(short, serve, full));
+  if (isSetUp && error) {
+    const [reason] = error.message.split("\n");
+    console.error(`warning: commands will start slowly, because bundling them failed: ${reason}.`);
+    console.error("To try again, remove paxos, and install it with its optional dependencies.");
+  }
   const args = process.argv.slice(2);
   run(keepNohup([...args[0] === "serve" ? serve : bundledCommands.includes(args[0]) ? short : full, ...args]));
 });
@@ -60,20 +65,22 @@ function findDeno() {
 
 /**
  * Node.js takes longer to start than paxos, so the first run points npm's symlink to a shell script that executes Deno
- * directly. This needs write access to the installation.
+ * directly. This needs write access to the installation. Returns whether it has done so.
  */
 function bypassNode(link, text) {
   const script = join(__dirname, "paxos.sh");
   try {
     const folder = fs.realpathSync(dirname(link));
-    if (resolve(folder, fs.readlinkSync(link)) !== __filename) return;
+    if (resolve(folder, fs.readlinkSync(link)) !== __filename) return false;
     const [newScript, newLink] = [`${script}.${process.pid}`, `${link}.${process.pid}`];
     fs.writeFileSync(newScript, text, { mode: 0o755 });
     fs.renameSync(newScript, script);
     fs.symlinkSync(relative(folder, script), newLink);
     fs.renameSync(newLink, link);
+    return true;
   } catch {
     // The next start goes through Node.js again.
+    return false;
   }
 }
 

@@ -100,6 +100,10 @@ systemTest("a project's installation builds its bundle when it can, and otherwis
   Deno.renameSync(esbuild, `${esbuild}.away`);
   const help = await launch(installed);
   assertEquals(built(installed), []);
+  Deno.symlinkSync(`${installed}/${npm.bin.paxos}`, `${project}/link`);
+  const throughLink = () => output(project, "sh", "-c", "./link kv --help 2>&1");
+  assertMatch(await throughLink(), /^warning: commands will start slowly.*esbuild/);
+  assertEquals(await throughLink(), help);
   Deno.renameSync(`${esbuild}.away`, esbuild);
 
   // The source of a checkout may change.
