@@ -2,7 +2,7 @@ import type { Chain } from "../../node/chain.ts";
 import type { Effect, Input } from "../../node/ports.ts";
 import { IS_WATCHED } from "../../node/service.ts";
 import type { PaxosMessage } from "../../paxos/messages.ts";
-import type { ChainMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import type { ChainMessage } from "../../protocol/messages.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Constructor } from "../constructor.ts";
 import { LoadDetector } from "./load_detector.ts";
@@ -26,6 +26,7 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     override step(input: Input): void {
       if (input.kind === "request" && input.request.operation !== "status") this.#keepUpFor(AFTER_CLIENT_MS);
       super.step(input);
+      this.#answerEarlyPrepare();
     }
 
     #keepUpFor(ms: number): void {
@@ -45,11 +46,13 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     }
 
     /** A spare follower is behind when the leader dies. The successor should not have to repeat its prepare. */
-    override catchUp(from: string, message: SnapshotMessage): void {
-      super.catchUp(from, message);
+    #answerEarlyPrepare(): void {
       const early = this.#earlyPrepare;
+      if (early === null || early[1].instanceNumber > this.instanceNumber) return;
       this.#earlyPrepare = null;
-      if (early?.[1].instanceNumber === this.instanceNumber) this.receive(...early);
+      if (early[1].instanceNumber === this.instanceNumber) {
+        super.step({ kind: "message", from: early[0], message: early[1] });
+      }
     }
 
     override addressed(message: PaxosMessage<Entry>): ChainMessage {
