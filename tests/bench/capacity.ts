@@ -11,13 +11,13 @@
 // `--profile` prints where the nodes of the full store spend their time, which slows them down, and skips the pauses.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { until } from "../support/until.ts";
 import { type Contestant, etcdContestant, paxosContestant } from "./contestants.ts";
 import { CLIENTS, DataSet, KEY_OVERHEAD_BYTES, keyOf } from "./data_set.ts";
 import { Profile } from "./profile.ts";
 import { medianOf, takeTurns, UNITS } from "./rounds.ts";
+import { passV8FlagsToPrograms } from "./versions.ts";
 import { cpuMsOf } from "./systems.ts";
 import { figure, median } from "./table.ts";
 
@@ -68,8 +68,7 @@ function parseOptions() {
 }
 
 const options = parseOptions();
-// Nodes that are started as a `program` would lack the V8 flags.
-if (!Deno.env.has("DENO_V8_FLAGS")) Deno.env.set("DENO_V8_FLAGS", V8_FLAGS.replace("--v8-flags=", ""));
+if (!Deno.env.has("DENO_V8_FLAGS")) passV8FlagsToPrograms();
 
 await using running = new AsyncDisposableStack();
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
