@@ -3,7 +3,7 @@ import { type ClientRequest, type ClientResponse, OPEN_ID } from "../protocol/re
 import { clientRequest } from "../wire/client_shapes.ts";
 import { CallTimers } from "./call_timers.ts";
 import { Downloads } from "./downloads.ts";
-import { InFlightMap } from "./in_flight_map.ts";
+import { InFlightMap } from "../state/in_flight_map.ts";
 import type { ExchangeOptions, Link, Pending } from "./link.ts";
 import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
 import { isInFlightOverTcp } from "./transmitter.ts";

@@ -1,9 +1,10 @@
 import { judgeValue, nodeTimeoutMs } from "../client/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../client/client.ts";
-import { InFlightMap } from "../client/in_flight_map.ts";
-import { entryOf } from "../client/kv/encoding.ts";
+import { InFlightMap } from "../state/in_flight_map.ts";
+import { entryWith } from "../client/kv/encoding.ts";
 import type { LocalNode } from "../client/local_node.ts";
 import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
+import { encodeText } from "../platform/bytes.ts";
 import { platform } from "../platform/platform.ts";
 
 /** A read is late at the second check after its start. */
@@ -142,5 +143,7 @@ function textOf(response: ClientResponse): GetOutcome | null {
 function listingOf(response: ClientResponse): KvReadOutcome<KvListing> | null {
   if (response.result !== "listed") return null;
   const { rows, revision, nodeInstanceNumber } = response;
-  return { outcome: "value", entries: rows.map(entryOf), revision, nodeInstanceNumber, node: response.node };
+  // A buffer for each value would burden the garbage collector.
+  const entries = rows.map((row) => entryWith(row, encodeText));
+  return { outcome: "value", entries, revision, nodeInstanceNumber, node: response.node };
 }

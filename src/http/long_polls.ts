@@ -1,3 +1,4 @@
+import { InFlightMap } from "../state/in_flight_map.ts";
 import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import type { UpdatesResult } from "../protocol/requests.ts";
 import type { NodeView, Target } from "./node_view.ts";
@@ -40,7 +41,7 @@ export class LongPolls {
   /** The function that ends each pending poll. */
   readonly #pending = new Set<() => void>();
   readonly #queuedReads = new Map<string, { readonly start: () => void; readonly result: Promise<unknown> }>();
-  readonly #activeReads = new Map<string, number>();
+  readonly #activeReads = new InFlightMap<string, number>();
   #activeCount = 0;
 
   constructor(

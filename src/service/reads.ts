@@ -1,6 +1,7 @@
 import type { Poll } from "../node/peers/polls.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { LeasesRequest, ListRequest } from "../protocol/requests.ts";
+import { InFlightMap } from "../state/in_flight_map.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";
@@ -29,7 +30,7 @@ export const MAX_POLLS = 16;
  */
 export class Reads {
   /** Pending reads by request ID. */
-  #waiting = new Map<string, Read>();
+  readonly #waiting = new InFlightMap<string, Read>();
   /** The open polls, the newest last, each with its reads. A poll serves only reads that arrived before it began. */
   #polls = new Map<Poll, Set<Read>>();
   #withoutPoll = new Set<Read>();

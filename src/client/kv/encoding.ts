@@ -2,7 +2,7 @@
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import type { Row } from "../../state/store/steps.ts";
 import type { KvEntry } from "./types.ts";
-import { keyValueOf } from "../../state/store/row.ts";
+import { attributesOf, keyValueOf } from "../../state/store/row.ts";
 
 /** Leaves room for the key and the other fields of the update. */
 const MAX_TEXT_BYTES = MAX_UPDATE_BYTES - 10_000;
@@ -28,9 +28,17 @@ export function textOf(bytes: Uint8Array): string | null {
   }
 }
 
+/** The entry's bytes have a buffer of their own, which the caller may keep or transfer. */
 export function entryOf(row: Row): KvEntry {
-  const { value, binary, ...metadata } = keyValueOf(row);
-  return { ...metadata, text: binary ? null : value, bytes: binary ? fromBase64(value) : encoder.encode(value) };
+  return entryWith(row, (text) => encoder.encode(text));
+}
+
+/** Like `entryOf`, with another function that encodes text as UTF-8. */
+export function entryWith(row: Row, encode: (text: string) => Uint8Array): KvEntry {
+  const { key, value, revision, createRevision, instanceNumber } = keyValueOf(row);
+  const { binary, ...attributes } = attributesOf(row);
+  const bytes = binary ? fromBase64(value) : encode(value) as Uint8Array<ArrayBuffer>;
+  return { key, revision, createRevision, instanceNumber, ...attributes, text: binary ? null : value, bytes };
 }
 
 /** Node.js 20 lacks the native functions. The fallbacks would block a node for too long with a large value. */

@@ -1,4 +1,4 @@
-import { InFlightMap } from "../../client/in_flight_map.ts";
+import { InFlightMap } from "../../state/in_flight_map.ts";
 import type { Token, TokenSource } from "../../security/token.ts";
 import { RequestError } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
