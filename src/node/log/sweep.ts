@@ -73,8 +73,10 @@ export class Sweep {
         const segment = number === next - 1 ? last! : read(segmentName(this.generation, number));
         const isNeeded = notCoveredAfter(segment, last!);
         segment.changes.forEach((record, index) => add(record, segment.weights[index]!, record[1].filter(isNeeded)));
-        replay(segment.page.rows.filter(isNeeded));
-        replay(segment.page.leases);
+        const { rows, leases } = segment.page;
+        // Later pages cover one end of this page, or nothing of it.
+        replay(rows.length > 0 && isNeeded(rows[0]!) && isNeeded(rows.at(-1)!) ? rows : rows.filter(isNeeded));
+        replay(leases);
         this.#addSegment(segment);
       }
       for (const record of tail) {
