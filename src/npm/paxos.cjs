@@ -43,7 +43,7 @@ function tuneForServing(flag) {
 
 /**
  * Deno caches a module's bytecode before running it, so lazily compiled functions would be compiled at every start. A
- * young generation that starts at its full size saves garbage collections.
+ * young generation that starts large saves garbage collections.
  */
 function tuneForStart(flag) {
   return flag.startsWith("--v8-flags=") ? `${flag},--no-lazy,--min-semi-space-size=4` : flag;

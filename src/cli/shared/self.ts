@@ -20,7 +20,7 @@ export const HOST_LIMITS = "statfs,systemMemoryInfo";
 /** Tunes V8 for running a node. */
 export const V8_FLAGS: string = "--v8-flags=" + [
   // Without these, a busy node would use far more memory than it needs.
-  "--max-semi-space-size=4",
+  "--max-semi-space-size=8",
   "--heap-growing-percent=25",
   // V8 would treat requests that wait for a commit as long-lived, and allocate them in the old generation.
   "--no-allocation-site-pretenuring",
