@@ -71,12 +71,15 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       if (isHopeless || this.env.now() - this.#idleSinceMs > MAX_IDLE_MS) return super.offer();
       const gainMs = this.env.now() + lease.masterWindowMs - lease.save().masterUntilMs;
       this.#polls++;
+      const silent = this.peers.filter((name) => this.#unconfirmed.has(name));
+      if (silent.length > 0) {
+        // A poll would probably fail again, and waiting for that could cost the lease. Only find out whether they are back.
+        this.#ask(silent);
+        return super.offer();
+      }
       this.#poll = { gainMs, missing: new Set(voters) };
-      const hasFailed = this.#unconfirmed.size > 0;
       this.#unconfirmed = new Set(this.peers);
       this.#ask(voters);
-      // This poll will probably fail too, and waiting for that could cost the lease.
-      if (hasFailed) super.offer();
     }
 
     #ask(names: readonly string[]): void {

@@ -143,6 +143,23 @@ Deno.test("an idle master keeps its lease in a latency spike while a member cann
   }
 });
 
+Deno.test("the poll of a new master binds the followers, although its number has been used before (L13)", () => {
+  const { cluster } = withMaster();
+  const masterAfterFirstPoll = () => {
+    let isConfirmed = false;
+    cluster.isLost = (_from, _to, message) => {
+      isConfirmed ||= "extended" in message && message.extended === 1;
+      return false;
+    };
+    assert(cluster.runUntil(() => isConfirmed));
+    cluster.run(10);
+    return cluster.masters[0]!;
+  };
+  restartAs(cluster, masterAfterFirstPoll(), MasterNode);
+  cluster.isolate(masterAfterFirstPoll());
+  runWatched(cluster, 2 * WINDOW_MS);
+});
+
 Deno.test("repeated confirmations of an earlier poll extend nothing (L13)", () => {
   const { cluster, master } = idleCluster();
   const confirmations = new Map<string, PeerMessage>();
