@@ -118,6 +118,14 @@ Deno.test("either follower succeeds a thrifty leader without a retransmission", 
   }
 });
 
+Deno.test("a spare follower answers a prepare that has overtaken its burst", () => {
+  const { cluster, leader, quick, spare } = busy();
+  cluster.isLost = (from, to, { type }) => type === "snapshot" || (from === spare && to === leader);
+  const { instanceNumber } = cluster.node(leader);
+  cluster.send(quick, spare, { type: "prepare", instanceNumber, proposalId: { number: 1000, node: quick } });
+  assert(cluster.runUntil(() => cluster.trace.some((line) => line.includes(`${spare} -> ${quick} promise`)), 40));
+});
+
 Deno.test("a stream of reads polls one peer, and the other when that is silent", () => {
   const { cluster, leader, quick, spare, count } = idle();
   const read = (times: number, withinMs: number) => {
