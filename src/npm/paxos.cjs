@@ -28,7 +28,7 @@ findBundle(importMap).then(({ bundle, error }) => {
   const serve = full.map(tuneForServing);
   const isSetUp = process.platform !== "win32" && bypassNode(process.argv[1], shellScript(short, serve, full));
   if (isSetUp && error) {
-    const [reason] = error.message.split("\n");
+    const [reason] = (error.errors?.[0]?.text ?? error.message).split("\n");
     console.error(`warning: commands will start slowly, because bundling them failed: ${reason}.`);
     console.error("To try again, remove paxos, and install it with its optional dependencies.");
   }
