@@ -23,6 +23,8 @@ import { OwnFiles } from "../storage/disk_space.ts";
 import { segmentDirectory } from "../storage/segment_files.ts";
 import type { StateStore } from "../storage/state_store.ts";
 
+/** The heap limit includes 24 MiB of young generation, which holds no keys. The margins of `spareInHeap` cover only half. */
+const UNUSABLE_HEAP_BYTES = 12 * 2 ** 20;
 /** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
 const AMPLE_BYTES = 1_000_000_000;
 
@@ -85,7 +87,7 @@ export class HostGauge {
       freeDiskBytes: disk && this.#freeBytes,
       spare: {
         disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0) : Infinity,
-        heap: heapBytes ? spareInHeap(heapBytes, sample, weight) : Infinity,
+        heap: heapBytes ? spareInHeap(heapBytes - UNUSABLE_HEAP_BYTES, sample, weight) : Infinity,
         memory: memoryBytes ? spareInMemory(memoryBytes, otherBytes, sample, weight) : Infinity,
       },
     };
