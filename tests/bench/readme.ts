@@ -10,7 +10,9 @@ export function speedSummary(): string {
   const [many, cold] = [row("put, 64 clients")!, row("put, 1 client, cold")];
   return `- **Speed:** On two cores, 64 clients commit ${many.rate} writes per second, ${many.ratio} times as many ` +
     `as with ${/\| (etcd \d+\.\d+)/.exec(page)![1]}. A single client gets ${row("put, 1 client")!.ratio} times ` +
-    `etcd's rate${cold ? `, and ${cold.ratio} times on a fresh cluster` : ""}. Over HTTP, 64 clients write at ` +
+    `etcd's rate${
+      cold ? ` on a warm cluster, and ${cold.ratio} times on a fresh one` : ""
+    }. Over HTTP, 64 clients write at ` +
     `${row("PUT, 64 clients")!.ratio} times Consul's rate, and read at ${row("GET, 64 clients")!.ratio} times ` +
     `([method and all figures](${PAGE})).`;
 }

@@ -136,6 +136,9 @@ async function failover(system: Contestant): Promise<Figures> {
   return { "no writes after `kill -9`, ms": tookMs };
 }
 
+/** An idle master decides an instance about once a minute, which a shorter measurement would miss. */
+const IDLE_MS = 62_000;
+
 async function idle(system: Contestant, stored: string): Promise<Figures> {
   const written = () =>
     sum(system.pids().map((pid) => Number(/^write_bytes: (\d+)/m.exec(Deno.readTextFileSync(`/proc/${pid}/io`))![1])));
@@ -147,9 +150,9 @@ async function idle(system: Contestant, stored: string): Promise<Figures> {
     await sleep(2000);
   }
   const before = written();
-  await sleep(6000);
+  await sleep(IDLE_MS);
   return {
-    [`${stored}idle disk writes, kB/s`]: (written() - before) / 6000,
+    [`${stored}idle disk writes, kB/s`]: (written() - before) / IDLE_MS,
     "memory of the largest node, MB": Math.max(
       ...(await resourceUsage(system.pids()))!.map((use) => use.memoryBytes / 1e6),
     ),
