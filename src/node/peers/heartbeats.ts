@@ -167,7 +167,10 @@ export class Heartbeats {
     setBounded(this.#received, from, { hello, atMs: this.node.env.now() }, MAX_KNOWN);
     const isFar = this.roundTrips.hear(from, hello);
     this.topics.hear(from, hello);
-    if (hello.asks || isFar) this.#send(from, REPEAT_INTERVALS * this.node.settings.syncIntervalMs);
+    const pauseMs = REPEAT_INTERVALS * this.node.settings.syncIntervalMs;
+    // The peer is back. Without a fresh heartbeat, it would not count this node's room, or would let the last one expire.
+    const hasBackedOff = (this.#sent.get(from)?.pauseMs ?? 0) > pauseMs;
+    if (hello.asks || isFar || hasBackedOff) this.#send(from, pauseMs);
   }
 
   #send(name: string, pauseMs: number, asks = false): void {
