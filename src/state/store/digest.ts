@@ -3,29 +3,10 @@ import type { StoredLease } from "./changes.ts";
 
 const PRIME = 0x9e3779b1;
 
-/** From this length on, copying a text and reading words is faster than `charCodeAt`. */
-const MIN_COPIED_LENGTH = 96;
-const copy = new Uint8Array(16_384);
-const words = new DataView(copy.buffer);
-const encoder = new TextEncoder();
-
-/** Returns whether the text is ASCII and now in `copy`. */
-function copyAscii(text: string): boolean {
-  if (text.length < MIN_COPIED_LENGTH || text.length > copy.length) return false;
-  const { read, written } = encoder.encodeInto(text, copy);
-  return read === text.length && written === read;
-}
-
 /** Every step is reversible, so a change of one character always changes the hash. Two characters per step halve the time. */
 export function addText(hash: number, text: string): number {
   const { length } = text;
   let at = 1;
-  if (copyAscii(text)) {
-    for (; at + 2 < length; at += 4) {
-      const word = words.getInt32(at - 1, true);
-      hash = addWord(addWord(hash, word & 0xff | (word & 0xff00) << 8), word >> 16 & 0xff | word >> 8 & 0xff0000);
-    }
-  }
   for (; at < length; at += 2) hash = addWord(hash, text.charCodeAt(at - 1) | text.charCodeAt(at) << 16);
   return addWord(at === length ? addWord(hash, text.charCodeAt(at - 1)) : hash, length);
 }
