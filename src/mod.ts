@@ -130,9 +130,7 @@ export const FollowingNodeBase: typeof PlainNode & Constructor<Followed> & Const
 export class FollowingNode extends FollowingNodeBase {}
 
 /** The base class of `MasterNode`. It is exported so that the type has a name. */
-export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = LeadershipTransfer(
-  Thrifty(MasterLease(PlainNode)),
-);
+export const MasterNodeBase: typeof PlainNode & Constructor<Leasing> = LeadershipTransfer(MasterLease(PlainNode));
 
 /** A node with leases. Only the master proposes updates, in one round trip. It also answers reads alone. */
 export class MasterNode extends MasterNodeBase {}

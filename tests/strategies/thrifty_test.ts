@@ -1,5 +1,5 @@
 // Under load, a leader asks only a quorum at once.
-import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import { DEFAULT_SETTINGS, FollowingNode, MasterNode, Thrifty } from "../../src/mod.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { Storm } from "../../src/sim/storm.ts";
 import { assert, assertEquals } from "../assert.ts";
@@ -35,73 +35,82 @@ function assertAnswered(cluster: VirtualCluster, answers: Answers, withinMs: num
   assertEquals(answers[0]?.result, result);
 }
 
-for (const nodeClass of [FollowingNode, MasterNode]) {
-  const test = (title: string, run: () => void) => Deno.test(`${title} (${nodeClass.name})`, run);
+Deno.test("a spare follower saves and answers once for many accepts, and needs no snapshot", () => {
+  for (const nodes of [["A", "B", "C"], ["A", "B", "C", "D", "E"]]) {
+    const { cluster, leader, quick, spare, count, lag } = busy({ nodes });
+    assert(!cluster.runUntil(() => lag() > 26, 100));
+    assert(5 * count(`${spare} saves`) < count(`${quick} saves`));
+    assert(5 * count(`${spare} -> ${leader}`) < count(`${quick} -> ${leader}`));
+    cluster.answered = () => {};
+    cluster.run(13);
+    assertEquals([lag(), count("snapshot"), count("prepare")], [0, 0, 0]);
+  }
+});
 
-  test("a spare follower saves and answers once for many accepts, and needs no snapshot", () => {
-    for (const nodes of [["A", "B", "C"], ["A", "B", "C", "D", "E"]]) {
-      const { cluster, leader, quick, spare, count, lag } = busy({ nodeClass, nodes });
-      assert(!cluster.runUntil(() => lag() > 26, 100));
-      assert(5 * count(`${spare} saves`) < count(`${quick} saves`));
-      assert(5 * count(`${spare} -> ${leader}`) < count(`${quick} -> ${leader}`));
+Deno.test("a silent quorum delays one write by a few milliseconds", () => {
+  const { cluster, quick, writer, count } = busy();
+  const rate = writer.rate(50);
+  cluster.crash(quick);
+  assert(writer.rate(50) > 0.85 * rate);
+  assertEquals(count("wakes up to thrifty"), 1);
+});
+
+Deno.test("a slow follower leaves the quorum although it answers in time", () => {
+  const { cluster, quick, writer } = busy();
+  const rate = writer.rate(50);
+  cluster.delayMs = (_, to) => to === quick ? 2 : 0.1;
+  cluster.run(50);
+  assert(writer.rate(50) > 0.9 * rate);
+});
+
+Deno.test("a follower keeps up while it has a watcher, even of another key", () => {
+  const { cluster, spare, lag } = busy();
+  const node = cluster.node(spare);
+  const cancel = node.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
+  cluster.run(30);
+  assert(!cluster.runUntil(() => lag() > 2, 100));
+  cancel!();
+  cluster.saveMs = 5;
+  assert(cluster.runUntil(() => lag() > 3, 1100));
+});
+
+Deno.test("a read at the spare follower does not wait for the next burst", () => {
+  const { cluster, spare } = busy();
+  assertAnswered(cluster, cluster.get(spare, { key: "k0" }), 6, "value");
+});
+
+Deno.test("a follower that has missed an accept gets no more bursts", () => {
+  const { cluster, spare, lag } = busy();
+  const missed = cluster.node(spare).instanceNumber + 3;
+  cluster.isLost = (_, to, message) => to === spare && message.type === "accept" && message.instanceNumber === missed;
+  cluster.run(60);
+  assert(!cluster.runUntil(() => lag() > 2, 100));
+});
+
+Deno.test("storms with the fault `load` hold requests back, and break no invariant", () => {
+  let timeouts = 0;
+  for (let seed = 1; seed <= 12; seed++) {
+    const subject = { nodeClass: FollowingNode, faults: ["load"], stormMs: MASTER_STORM_MS } as const;
+    const storm = new Storm({ seed, forks: [] }, subject, (event) => {
+      if (event.kind === "timer" && event.name === "thrifty") timeouts++;
+    });
+    assertEquals(storm.run().violation, null);
+  }
+  assert(timeouts > 0);
+});
+
+Deno.test("a busy master is replaced when its lease ends, even with Thrifty added", () => {
+  for (const nodeClass of [MasterNode, Thrifty(MasterNode)]) {
+    for (let seed = 1; seed <= 8; seed++) {
+      const { cluster, leader } = idle({ nodeClass, seed });
+      new ClosedLoop(cluster, [leader], 1);
+      cluster.run(100 + 7 * seed);
       cluster.answered = () => {};
-      cluster.run(13);
-      assertEquals([lag(), count("snapshot"), count("prepare")], [0, 0, 0]);
+      cluster.crash(leader);
+      assert(cluster.runUntil(() => cluster.masters.length > 0, DEFAULT_SETTINGS.leaseWindowMs + 200), `seed ${seed}`);
     }
-  });
-
-  test("a silent quorum delays one write by a few milliseconds", () => {
-    const { cluster, quick, writer, count } = busy({ nodeClass });
-    const rate = writer.rate(50);
-    cluster.crash(quick);
-    assert(writer.rate(50) > 0.85 * rate);
-    assertEquals(count("wakes up to thrifty"), 1);
-  });
-
-  test("a slow follower leaves the quorum although it answers in time", () => {
-    const { cluster, quick, writer } = busy({ nodeClass });
-    const rate = writer.rate(50);
-    cluster.delayMs = (_, to) => to === quick ? 2 : 0.1;
-    cluster.run(50);
-    assert(writer.rate(50) > 0.9 * rate);
-  });
-
-  test("a follower keeps up while it has a watcher, even of another key", () => {
-    const { cluster, spare, lag } = busy({ nodeClass });
-    const node = cluster.node(spare);
-    const cancel = node.watchers.subscribe({ key: "quiet" }, node.instanceNumber, () => {});
-    cluster.run(30);
-    assert(!cluster.runUntil(() => lag() > 2, 100));
-    cancel!();
-    cluster.saveMs = 5;
-    assert(cluster.runUntil(() => lag() > 3, 1100));
-  });
-
-  test("a read at the spare follower does not wait for the next burst", () => {
-    const { cluster, spare } = busy({ nodeClass });
-    assertAnswered(cluster, cluster.get(spare, { key: "k0" }), 6, "value");
-  });
-
-  test("a follower that has missed an accept gets no more bursts", () => {
-    const { cluster, spare, lag } = busy({ nodeClass });
-    const missed = cluster.node(spare).instanceNumber + 3;
-    cluster.isLost = (_, to, message) => to === spare && message.type === "accept" && message.instanceNumber === missed;
-    cluster.run(60);
-    assert(!cluster.runUntil(() => lag() > 2, 100));
-  });
-
-  test("storms with the fault `load` hold requests back, and break no invariant", () => {
-    let timeouts = 0;
-    for (let seed = 1; seed <= 12; seed++) {
-      const subject = { nodeClass, faults: ["load"], stormMs: MASTER_STORM_MS } as const;
-      const storm = new Storm({ seed, forks: [] }, subject, (event) => {
-        if (event.kind === "timer" && event.name === "thrifty") timeouts++;
-      });
-      assertEquals(storm.run().violation, null);
-    }
-    assert(timeouts > 0);
-  });
-}
+  }
+});
 
 Deno.test("a write at the spare follower does not wait for the next burst", () => {
   const { cluster, spare, count } = busy();

@@ -58,8 +58,9 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     override addressed(message: PaxosMessage<Entry>): ChainMessage {
       const addressed = super.addressed(message);
       if (message.type !== "accepted") return addressed;
+      // A follower that catches up after a master has died cannot tell when the lease ends, and waits for a whole window.
       this.#mayLag = message.proposalId.node !== this.name && this.#load.isUnderLoad &&
-        this.env.now() >= this.#mayLagFromMs;
+        this.env.now() >= this.#mayLagFromMs && this.otherMaster === null;
       if (!this.#mayLag) return addressed;
       this.#votes++;
       return Object.assign(addressed, { mayLag: true });
