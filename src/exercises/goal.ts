@@ -12,14 +12,17 @@ export interface Goal {
   readonly hint: string;
   /** The parts of the nodes under test. */
   readonly parts: readonly PartName[];
-  plans(): Iterable<Plan>;
+  /** The same for every seed. Tight limits belong here, because with enough seeds any random backoff is unlucky once. */
+  plans?(): Iterable<Plan>;
+  /** Random runs, which a correct answer passes whatever the seed. */
+  storms?(seed: number): Iterable<Plan>;
   /** Lets a run end early. */
   isOver?(run: Run): boolean;
   /** Judges a run that has broken no safety rule. */
   problem(run: Run): Problem | null;
   /** Adds what the goal knows about a violation of safety. */
   explain?(run: Run, violation: Problem): Problem;
-  /** Measures a run. The verdict shows the highest cost of all runs. */
+  /** Measures a run of a goal without storms. The verdict shows the highest cost of all runs. */
   readonly cost?: { of(run: Run): number; describe(cost: number): string };
 }
 
@@ -40,9 +43,32 @@ const STORIES_COMPARED = 5;
 /** Bound the time for a goal's storms, and for shrinking one. The shipped parts need less than half of the first. */
 const [MAX_STORM_EVENTS, MAX_SHRINK_EVENTS] = [400_000, 60_000];
 
-/** Runs the goal's plans with these answers, and shipped parts for the rest. */
-export function grade(goal: Goal, answers: Answers, takeOutput: Candidate["takeOutput"] = () => []): Grade {
+export const MAX_SEED: number = 2 ** 32 - 1;
+
+/**
+ * Grades these answers, with shipped parts for the rest. A `seed` from 1 to `MAX_SEED` draws other storms. The usual ones follow them, so
+ * that no seed is more lenient than none.
+ */
+export function grade(
+  goal: Goal,
+  answers: Answers,
+  takeOutput: Candidate["takeOutput"] = () => [],
+  seed: number = 0,
+): Grade {
+  if (!Number.isInteger(seed) || seed < 0 || seed > MAX_SEED) {
+    throw new RangeError(`the seed is ${seed}: use an integer from 0 to ${MAX_SEED}`);
+  }
   const candidate = { Node: compose(goal.parts, answers), takeOutput };
+  let total = gradePlans(goal, goal.plans?.() ?? [], candidate);
+  for (const series of new Set([seed, 0])) {
+    if (total.failure !== null || goal.storms === undefined) break;
+    const { runs, failure } = gradePlans(goal, goal.storms(series), candidate);
+    total = { runs: total.runs + runs, cost: null, failure };
+  }
+  return total;
+}
+
+function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Grade {
   const attempt = (plan: Plan) => {
     const run = new Simulation(plan, candidate).run(goal.isOver);
     return { run, problem: problemOf(goal, run) };
@@ -50,7 +76,7 @@ export function grade(goal: Goal, answers: Answers, takeOutput: Candidate["takeO
   const failures: Failure[] = [];
   let harmless: Failure | null = null;
   let [runs, cost, events] = [0, 0, 0];
-  for (const plan of goal.plans()) {
+  for (const plan of plans) {
     const { run, problem } = attempt(plan);
     runs++;
     cost = Math.max(cost, run.thrown ?? run.violation ? Infinity : goal.cost?.of(run) ?? Infinity);

@@ -89,9 +89,12 @@ export function lose(type: string, from: string, to: string, nth = 0): MessageSt
   return { kind: "lose", from, to, type, nth, byMs: 0 };
 }
 
-/** Returns the plans of seeds 1 to `count`. */
-export function* seeded(count: number, draw: (random: Random) => Plan): Iterable<Plan> {
-  for (let seed = 1; seed <= count; seed++) yield { ...draw(new Random(seed)), seed };
+/** Draws `count` plans. No two series share a seed. */
+export function* seeded(count: number, draw: (random: Random) => Plan, series: number = 0): Iterable<Plan> {
+  for (let i = 1; i <= count; i++) {
+    const seed = series * 2 ** 20 + i;
+    yield { ...draw(new Random(seed)), seed };
+  }
 }
 
 export interface StormOptions {

@@ -110,10 +110,10 @@ export const LEASE_GOALS: readonly Goal[] = [
     hint:
       "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
     parts: WITH_LEASE,
-    *plans() {
-      yield* narrowUsurpations();
-      yield* seeded(150, usurpation);
-      yield* seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS));
+    plans: narrowUsurpations,
+    *storms(seed) {
+      yield* seeded(150, usurpation, seed);
+      yield* seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed);
     },
     problem: () => null,
     explain: explainOverlap,
@@ -123,7 +123,7 @@ export const LEASE_GOALS: readonly Goal[] = [
     rule: "after a storm there is a master again",
     hint: "When a lease ends, no message arrives. Which timer wakes the node, also after a restart or a snapshot?",
     parts: WITH_LEASE,
-    plans: () => seeded(60, (random) => leaseStorm(random, 3 * MINUTE_MS)),
+    storms: (seed) => seeded(60, (random) => leaseStorm(random, 3 * MINUTE_MS), seed),
     isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null,
     problem: masterless,
   },

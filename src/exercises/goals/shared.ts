@@ -15,9 +15,13 @@ export function safe(parts: readonly PartName[], storms: number, hint: string): 
     rule: "no instance chooses two values, whatever is lost, late or restarted",
     hint,
     parts,
-    *plans() {
-      yield* seeded(storms / 2, (random) => storm(random, { spanMs: STORM_SPAN_MS, targets: NODES, untilMs: 4000 }));
-      yield* seeded(storms / 2, (random) => splitVote(random, 4000));
+    *storms(seed) {
+      yield* seeded(
+        storms / 2,
+        (random) => storm(random, { spanMs: STORM_SPAN_MS, targets: NODES, untilMs: 4000 }),
+        seed,
+      );
+      yield* seeded(storms / 2, (random) => splitVote(random, 4000), seed);
     },
     isOver: isSettled,
     problem: () => null,
@@ -31,7 +35,7 @@ export function finishes(parts: readonly PartName[], hint: string): Goal {
     rule: "after a storm, every client gets its answer and every node learns it",
     hint,
     parts,
-    plans: () => seeded(300, (random) => storm(random, weather)),
+    storms: (seed) => seeded(300, (random) => storm(random, weather), seed),
     isOver: isSettled,
     problem: (run) => unanswered(run) ?? unlearned(run),
   };
