@@ -2,6 +2,7 @@
 import { explanationJson, explanationLines } from "../../src/cli/explain/explanation.ts";
 import { HIDDEN_NOTICE } from "../../src/cli/serve/idle_filter.ts";
 import { nodeLog } from "../../src/cli/serve/node_log.ts";
+import { START_NOTICE } from "../../src/cli/serve/start_filter.ts";
 import { eventFields, logLine } from "../../src/http/event_json.ts";
 import { LiveCluster } from "../../src/lab/model/live.ts";
 import { MasterNode, PlainNode } from "../../src/mod.ts";
@@ -18,12 +19,12 @@ import { hasLines } from "../support/doc_steps.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
 /** Starts a new cluster. `take` removes and returns the lines of a node. */
-function loggedCluster(Base: typeof PlainNode = PlainNode) {
+function loggedCluster(Base: typeof PlainNode = PlainNode, { verbose = false, names = "ABC", forMs = 10_000 } = {}) {
   const lines = new Map(["A", "B", "C"].map((name) => [name, [] as string[]]));
   class LoggedNode extends Base {
     readonly #log: NodeLog = nodeLog(
-      { name: this.name, format: "text", quiet: false, print: (line) => lines.get(this.name)!.push(line) },
-      new FakeSystem(),
+      { name: this.name, format: "text", quiet: false, verbose, print: (line) => lines.get(this.name)!.push(line) },
+      Object.assign(new FakeSystem(), { now: () => this.env.now() }),
     );
 
     override step(input: Input): void {
@@ -47,8 +48,8 @@ function loggedCluster(Base: typeof PlainNode = PlainNode) {
     }
   }
   const cluster = new VirtualCluster({ nodeClass: LoggedNode, founded: false });
-  for (const name of lines.keys()) cluster.start(name);
-  cluster.run(10_000);
+  for (const name of names) cluster.start(name);
+  cluster.run(forMs);
   const take = (name: string) => lines.get(name)!.splice(0);
   const clear = () => lines.forEach((_, name) => take(name));
   return { cluster, take, clear };
@@ -58,12 +59,34 @@ function assertShows(lines: readonly string[], wanted: readonly string[]): void 
   assert(hasLines(lines, wanted), lines.join("\n"));
 }
 
-Deno.test("the console says once what it hides, and shows the round of instance 0", () => {
-  const { take } = loggedCluster();
-  const consoles = ["A", "B", "C"].map(take);
-  for (const lines of consoles) assertEquals(lines.filter((line) => line === HIDDEN_NOTICE).length, 1);
+Deno.test("the start of new nodes takes a few lines, also if one starts late", () => {
+  for (const nodeClass of [PlainNode, MasterNode]) {
+    const { cluster, take } = loggedCluster(nodeClass, { names: "AB" });
+    cluster.start("C");
+    cluster.run(10_000);
+    for (const lines of ["A", "B", "C"].map(take)) {
+      assertEquals(lines.filter((line) => line.includes("--verbose")), [HIDDEN_NOTICE, START_NOTICE]);
+      assertEquals(lines.filter((line) => /^(->|<-)/.test(line)), []);
+      assert(lines.length <= 10, lines.join("\n"));
+    }
+  }
+});
+
+Deno.test("a proposal right after the start shows both phases at the proposer and at a follower", () => {
+  const { cluster, take } = loggedCluster(PlainNode, { forMs: 1000 });
+  cluster.propose("A", "x");
+  cluster.run(100);
+  assertShows(take("A"), ["-> B prepare ...", "<- B promise ...", '-> B accept ... "x"...', "chosen 1 x"]);
+  const follower = take("B");
+  assertShows(follower, ["<- A prepare ...", "-> A promise ...", '<- A accept ... "x"...', "chosen 1 x"]);
+  assertEquals(follower.filter((line) => /\d\.[ABC] @0/.test(line)), []);
+});
+
+Deno.test("a verbose console shows the admission", () => {
+  const text = ["A", "B", "C"].flatMap(loggedCluster(PlainNode, { verbose: true }).take).join("\n");
+  assertMatch(text, /^-> . join /m);
   for (const type of ["prepare", "promise", "accept", "accepted"]) {
-    assertMatch(consoles.flat().join("\n"), new RegExp(`^-> . ${type} \\S+ @0\\b`, "m"));
+    assertMatch(text, new RegExp(`^-> . ${type} .*"instanceNumber":0\\b`, "m"));
   }
 });
 

@@ -1,5 +1,6 @@
 // Collects what the demo's nodes print, so that it appears under the step or command that caused it.
 import { HIDDEN_NOTICE } from "../serve/idle_filter.ts";
+import { START_NOTICE } from "../serve/start_filter.ts";
 import { counted } from "../shared/counted.ts";
 
 export interface Line {
@@ -19,8 +20,8 @@ export class Consoles {
 
   /** For `LocalOptions.printed`. */
   readonly add = (node: string, text: string): void => {
-    // The notice names a flag that the demo lacks.
-    if (text === HIDDEN_NOTICE) return;
+    // The notices name a flag that the demo lacks.
+    if (text === HIDDEN_NOTICE || text === START_NOTICE) return;
     if (this.#lines.push({ node, text }) > MAX_LINES) this.#lines.shift();
     this.#lastAtMs = performance.now();
   };

@@ -16,6 +16,7 @@ import { escapeForTerminal } from "../shared/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
 import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
+import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { TransferFilter } from "./transfer_filter.ts";
 import { describeTransfer } from "../../service/capacity.ts";
 
@@ -52,25 +53,29 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   const idle = format === "text" && !verbose ? new IdleFilter() : null;
   const messageText = verbose ? fullText : summaryOf;
   const transfers = new TransferFilter(() => timers.now());
-  const writeSent = (to: string, message: Message) =>
-    write("sent", () => ({ to, message: loggedMessage(message) }), () => `-> ${to} ${messageText(message)}`, messages);
-  const writeReceived = (from: string, message: Message) => {
-    const text = () => `<- ${from} ${messageText(message)}`;
-    write("received", () => ({ from, message: loggedMessage(message) }), text, messages);
-  };
+  const start = new StartFilter(() => timers.now());
+  const writeMessage = (direction: "sent" | "received", peer: string, message: Message) =>
+    start.pass(message, () => {
+      if (!messages.allows()) return;
+      const [key, arrow] = direction === "sent" ? ["to", "->"] : ["from", "<-"];
+      const fields = () => ({ [key]: peer, message: loggedMessage(message) });
+      write(direction, fields, () => `${arrow} ${peer} ${messageText(message)}`, messages);
+    });
   return {
     showsMessages: !quiet,
     sent(to, message) {
+      start.observe(message);
       if (idle?.hidesSent(to, message)) return;
       const cause = idle?.takeCause("received", to, message);
-      if (cause && messages.allows()) writeReceived(to, cause);
-      if (messages.allows()) writeSent(to, message);
+      if (cause) writeMessage("received", to, cause);
+      writeMessage("sent", to, message);
     },
     received(from, message) {
+      start.observe(message);
       if (idle?.hidesReceived(from, message)) return;
       const cause = idle?.takeCause("sent", from, message);
-      if (cause && messages.allows()) writeSent(from, cause);
-      if (messages.allows()) writeReceived(from, message);
+      if (cause) writeMessage("sent", from, cause);
+      writeMessage("received", from, message);
     },
     event(original) {
       const isProgress = transfers.shows(original);
@@ -82,7 +87,11 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
       if (isDecision && (quiet || !decisions.allows())) return;
       const budget = isDecision && format === "text" ? decisions : undefined;
       write(event.kind, () => eventFields(event), () => eventText(event), budget);
-      if (event.kind === "listening" && idle !== null && !quiet) print(HIDDEN_NOTICE);
+      if (event.kind !== "listening" || idle === null || quiet) return;
+      print(HIDDEN_NOTICE);
+      if (event.instanceNumber > 0) return;
+      start.begin();
+      print(START_NOTICE);
     },
   };
 }
