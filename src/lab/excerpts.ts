@@ -39,6 +39,14 @@ const SOURCES: Readonly<Record<string, readonly Source[]>> = {
   // The command line reads its starter files here too: JSR refuses text imports, and rewrites the imports of source files.
   exercises: ["1_acceptor", "2_resolution", "3_synchronization", "4_skipping", "5_lease"]
     .map((name) => [`exercises/starters/${name}.ts`]),
+  // What the starter files import, for the learner's editor.
+  types: [
+    ...["acceptor", "core", "instance", "learner", "messages", "proposal_id", "proposer"].map((name) =>
+      `paxos/${name}`
+    ),
+    ...["chain", "hooks", "invariant", "messages", "outbox", "ports", "questions"].map((name) => `chain/${name}`),
+    "strategies/constructor",
+  ].map((name) => [`${name}.ts`]),
 };
 
 /** Cuts out all excerpts. `read` returns the text of a path in the project. Throws if a method is gone. */

@@ -8,35 +8,8 @@ import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows }
 import { CORRECT, edited } from "../exercises/lazy_answers.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
+import { Folder, NAMES } from "./exercise_folder.ts";
 import { paxos } from "./fake_terminal.ts";
-
-const NAMES = Object.keys(CORRECT) as (keyof typeof CORRECT)[];
-
-/** A temporary folder of answers. */
-class Folder implements Disposable {
-  readonly path = Deno.makeTempDirSync({ prefix: "paxos exercises " });
-  #count = 0;
-
-  pathOf(name: keyof typeof CORRECT): string {
-    return `${this.path}/${NAMES.indexOf(name) + 1}_${name}.ts`;
-  }
-
-  async run(...args: string[]): Promise<{ code: number; text: string; errors: string }> {
-    const { code, printed, noted } = await paxos(["exercise", ...args, "--dir", this.path]);
-    return { code, text: printed.join("\n"), errors: noted.join("\n") };
-  }
-
-  /** Grades a variant of the correct answer. Each gets a new file, because a module is loaded only once. */
-  grade(name: keyof typeof CORRECT, from: string | RegExp, to: string, ...args: string[]) {
-    const [path, source] = [`${this.path}/try${this.#count++}.ts`, edited(CORRECT[name], [[from, to]])];
-    Deno.writeTextFileSync(path, source);
-    return this.run(name, path, ...args).then((result) => ({ ...result, path, source }));
-  }
-
-  [Symbol.dispose](): void {
-    Deno.removeSync(this.path, { recursive: true });
-  }
-}
 
 for (const [index, name] of NAMES.entries()) {
   longTest(`exercise ${name} writes a starter file that misses a goal, and never replaces it`, async () => {
@@ -136,7 +109,7 @@ systemTest("an answer with an endless loop is stopped with a plain error", async
   const [exercise, path] = [EXERCISES[1]!, folder.pathOf("resolution")];
   Deno.writeTextFileSync(path, edited(CORRECT.resolution, [["super.decisionWanted();", "while (true);"]]));
   const [answer, { log }] = [await loadAnswer(exercise, path), console];
-  assertThrows(() => gradeSafely(exercise.goals[0]!, [answer], 100), ConfigurationError, "endless loop");
+  assertThrows(() => gradeSafely(exercise.goals[0]!, [answer], 0, 100), ConfigurationError, "endless loop");
   assertEquals(console.log, log);
 });
 

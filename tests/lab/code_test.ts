@@ -14,7 +14,7 @@ import { longTest, systemTest } from "../permissions.ts";
 const read = (path: string) => Deno.readTextFileSync(new URL(`../../${path}`, import.meta.url));
 
 systemTest("every lesson has excerpts, and each is a few whole lines of its file", () => {
-  const { exercises: _, ...excerpts } = extractExcerpts(read);
+  const { exercises: _, types: _types, ...excerpts } = extractExcerpts(read);
   assertEquals(Object.keys(excerpts), LESSONS.map(({ id }) => id));
   for (const { path, line, text } of Object.values(excerpts).flat()) {
     const lines = text.trimEnd().split("\n").map((code) => code.trim());

@@ -15,7 +15,7 @@ import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped } from "../shared/self.ts";
-import { blame, DEFAULT_DIRECTORY, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
+import { answerDirectory, blame, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
 
 type State = DurableState<Entry, readonly Entry[]>;
 
@@ -51,13 +51,13 @@ export const serve: Command = command({
   const missing = (only ?? EXERCISES.slice(0, answers.length === 0 ? 1 : 0))
     .find((one) => !answers.some(({ exercise }) => exercise === one));
   if (missing !== undefined) {
-    const where = given.dir ?? DEFAULT_DIRECTORY;
+    const where = answerDirectory(given.dir);
     throw new ConfigurationError(`${where} has no answer to exercise ${missing.number}. See: paxos exercise`);
   }
   const parts = partsOf(answers);
   const Node = compose(parts.lease === undefined ? WITH_SKIPPING : WITH_LEASE, parts);
   const socket = listen(ports.get(name)!, name);
-  const path = join(given.dir ?? DEFAULT_DIRECTORY, "state", `${name}.json`);
+  const path = join(answerDirectory(given.dir), "state", `${name}.json`);
   const say = (line: string) => terminal.print(escapeForTerminal(line));
   const send = (port: number, data: unknown) =>
     // Paxos tolerates lost messages.

@@ -1,13 +1,17 @@
 import { COMBINED_GOALS, type Exercise, EXERCISES } from "../../exercises/catalog.ts";
-import type { Goal } from "../../exercises/goal.ts";
+import { type Goal, MAX_SEED } from "../../exercises/goal.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
+import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { answerPath, DIRECTORY, exists, findExercise, loadAnswer, loadAnswers } from "./files.ts";
-import { starterOf, writeStarter } from "./files.ts";
+import { answerDirectory, starterOf, writeStarter } from "./files.ts";
+import { gradeAsJson } from "./json_report.ts";
+import { writeProject } from "./project.ts";
 import { slipsOf } from "./slips.ts";
+import { printResults } from "./text_report.ts";
 import { judge } from "./verdict.ts";
 
 const ALL = "all";
@@ -19,19 +23,21 @@ const main = command({
   options: {
     ...DIRECTORY,
     "goal NAME": "grade only this goal",
+    "seed N": "add random runs from this seed to the usual ones",
+    json: "print the verdict as one JSON object",
     lab: "open the story of a failure in the lab",
     starter: "print the starter file, and exit",
   },
   help: [
-    "Without EXERCISE, lists the five exercises. With a number or a name, writes its starter file, or grades the file " +
+    "Without EXERCISE, lists the exercises. With a number or a name, writes its starter file, or grades the file " +
     "if it exists. `all` grades your answers together. Types are not checked, and what you print with console.log " +
-    "appears in the story of a failure. To start over, delete the file.",
-    "Exits with code 1 if a goal is missed, and with 2 if the file has a mistake such as a thrown error, or a goal takes over 30 s.",
+    "appears in the story of a failure. To start over, delete the file. With --json or --seed, a missing file is an error.",
+    "Exits with code 1 if a goal is missed, and with 2 if the file has a mistake such as a thrown error, or a goal takes over 30 s of CPU time.",
   ],
   examples: {
     "paxos exercise 1": "write the first starter file; the next time, grade it",
     "paxos exercise 2 --goal finishes --lab": "step through that failure in the browser",
-    "paxos exercise resolution ada.ts": "grade another file",
+    "paxos exercise 2 ada.ts --seed 7 --json": "grade a submission with a seed of your own",
     "paxos exercise serve A": "run your answers as a real node",
   },
 }, async (given, terminal) => {
@@ -39,8 +45,17 @@ const main = command({
   const say = (line: string) => terminal.print(escapeForTerminal(asTyped(line)));
   const suffix = dir === undefined ? "" : ` --dir ${quoted(dir)}`;
   if (dir === "") throw new UsageError("--dir is empty: name a folder");
+  const seed = given.seed === undefined ? undefined : integerInRange("--seed", given.seed, 0, MAX_SEED);
+  // Writing a starter file exits with code 0, which a teacher's script would take for a pass.
+  const mustGrade = given.json || seed !== undefined;
+  if (given.json && (given.lab || given.starter)) {
+    throw new UsageError("--json only grades: leave out --lab and --starter");
+  }
   if (word === undefined || word === ALL) {
-    if (given.starter || file !== undefined) throw new UsageError("--starter and FILE need one exercise, from 1 to 5");
+    if (given.starter || file !== undefined) {
+      throw new UsageError(`--starter and FILE need one exercise, from 1 to ${EXERCISES.length}`);
+    }
+    if (word === undefined && mustGrade) throw new UsageError(`--json and --seed need an exercise, or ${ALL}`);
     if (word === undefined) return list(dir, suffix, terminal);
   }
   const exercise = word === ALL ? null : findExercise(word);
@@ -50,28 +65,37 @@ const main = command({
     terminal.print(await starterOf(exercise), "");
     return EXIT.done;
   }
-  if (exercise !== null && file === undefined && !exists(path!)) {
+  if (exercise !== null && file === undefined && !mustGrade && !exists(path!)) {
+    const advice = await writeProject(answerDirectory(dir));
     await writeStarter(exercise, path!);
     say(`Wrote ${path}. It explains the task, and lists the goals.`);
+    advice.forEach(say);
     say(`Edit it, then grade it: paxos exercise ${exercise.number}${suffix}`);
     return EXIT.done;
   }
 
-  const answers = exercise === null ? await loadAnswers(dir) : [await loadAnswer(exercise, path!)];
-  if (answers.length === 0) {
+  const load = async () => {
+    const answers = exercise === null ? await loadAnswers(dir) : [await loadAnswer(exercise, path!)];
+    if (answers.length > 0) return answers;
     throw new ConfigurationError(`There are no answers yet. Begin with: paxos exercise 1${suffix}`);
+  };
+  if (given.json) {
+    const files = path === null ? EXERCISES.map((one) => answerPath(dir, one)).filter(exists) : [path];
+    return await gradeAsJson({ exercise: exercise?.name ?? ALL, files, goals, seed, load }, terminal);
   }
+  const answers = await load();
   const title = exercise === null ? "Your answers together" : `Exercise ${exercise.number}, ${exercise.name}`;
   say(`${title}: ${answers.map(({ path }) => path).join(", ")}`);
   terminal.print("");
-  const { missed, story, error } = judge(title, goals, answers, terminal);
+  const { missed, story, error } = printResults(judge(title, goals, answers, seed), terminal);
   for (const slip of story === null ? [] : answers.flatMap(slipsOf)) terminal.print(escapeForTerminal(`Check ${slip}`));
   if (story !== null && given.lab) {
     const [{ lab }, { encodeStory }] = await Promise.all([import("../lab/lab.ts"), import("../../lab/link.ts")]);
     await lab.run(["--run", await encodeStory(story)], terminal);
   }
   if (error !== null) throw error;
-  const again = `paxos exercise ${word}${file === undefined ? "" : ` ${quoted(file)}`}${suffix}`;
+  const again = `paxos exercise ${word}${file === undefined ? "" : ` ${quoted(file)}`}${suffix}` +
+    (seed === undefined ? "" : ` --seed ${seed}`);
   if (missed.length > 0) {
     const first = given.goal === undefined ? "" : ` --goal ${quoted(missed[0]!.name)}`;
     if (!given.lab) say(`To step through this run in the lab: ${again}${first} --lab`);

@@ -12,8 +12,22 @@ import { findInSources, formatPlace } from "../user_code/user_sources.ts";
 /** Matches comments and strings. */
 const NOT_CODE = /\/\/.*|\/\*[^]*?\*\/|(["'`]).*?\1/g;
 
-export const DEFAULT_DIRECTORY = "paxos-exercises";
-export const DIRECTORY = { "dir DIR": `the folder of your answers (default: ${DEFAULT_DIRECTORY})` } as const;
+const DEFAULT_DIRECTORY = "paxos-exercises";
+export const DIRECTORY = {
+  "dir DIR": `the folder of your answers (default: ${DEFAULT_DIRECTORY}, or the current one if it has answers)`,
+} as const;
+/** Lies beside the answers. */
+export const TYPES_DIRECTORY = ".paxos-types";
+
+/** What starter files import. An installation from JSR has no import map. */
+export const LIBRARY: string = import.meta.url.startsWith("file:") ? "@paxos/paxos" : `jsr:@paxos/paxos@${VERSION}`;
+
+/** Returns the folder of the answers. `given` is the value of `--dir`. */
+export function answerDirectory(given: string | undefined): string {
+  if (given !== undefined || exists(DEFAULT_DIRECTORY)) return given ?? DEFAULT_DIRECTORY;
+  const signs = [TYPES_DIRECTORY, ...EXERCISES.map((exercise) => answerPath(".", exercise))];
+  return signs.some(exists) || Deno.cwd().split(/[\\/]/).at(-1) === DEFAULT_DIRECTORY ? "." : DEFAULT_DIRECTORY;
+}
 
 /** Finds an exercise by its number or name. */
 export function findExercise(text: string): Exercise {
@@ -24,7 +38,7 @@ export function findExercise(text: string): Exercise {
 }
 
 export function answerPath(directory: string | undefined, { number, name }: Exercise): string {
-  return join(directory ?? DEFAULT_DIRECTORY, `${number}_${name}.ts`);
+  return join(answerDirectory(directory), `${number}_${name}.ts`);
 }
 
 /** Anything but a clear "no" counts as yes, so that loading the file reports the problem. */
@@ -43,11 +57,9 @@ export async function starterOf({ number, goals }: Exercise): Promise<string> {
   const { text } = (await loadExcerpts()).exercises![number - 1]!;
   const width = Math.max(...goals.map((goal) => goal.name.length));
   const list = goals.map((goal) => `//   ${goal.name.padEnd(width)}  ${goal.rule}\n`).join("");
-  // An installation from JSR has no import map.
-  const library = import.meta.url.startsWith("file:") ? "@paxos/paxos" : `jsr:@paxos/paxos@${VERSION}`;
   return asTyped(text.replaceAll("\r\n", "\n").replace(/^\/\/ deno-lint-ignore-file.*\n/, ""))
     .replace(/^(?=import )/m, () => `//\n// Goals:\n${list}`)
-    .replaceAll('from "@paxos/paxos', `from "${library}`);
+    .replaceAll('from "@paxos/paxos', `from "${LIBRARY}`);
 }
 
 /** Never replaces a file. */

@@ -1,0 +1,33 @@
+import { cpuUsage } from "node:process";
+import { runInNewContext } from "node:vm";
+
+/** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
+const SLACK = 1.25;
+/** Bounds how much longer the next attempt may take. A process that was suspended has used almost no CPU time. */
+const MAX_GROWTH = 8;
+
+/** Returns the CPU time of this process, in milliseconds. */
+function processCpuMs(): number {
+  const { user, system } = cpuUsage();
+  return (user + system) / 1000;
+}
+
+/**
+ * Returns the result of `run`, or `null` if it needs more CPU time than `limitMs`. Only elapsed time can interrupt a
+ * loop, so on a busy host `run` is started again with a longer timeout. It must be repeatable.
+ */
+export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => number = processCpuMs): T | null {
+  for (let timeoutMs = SLACK * limitMs;;) {
+    const startMs = cpuMs();
+    try {
+      const result: T = runInNewContext("run()", { run }, { timeout: Math.ceil(timeoutMs), displayErrors: false });
+      return cpuMs() - startMs > limitMs ? null : result;
+    } catch (error) {
+      // It is an `Error` of the new context, which `instanceof` does not recognize.
+      if ((error as { code?: unknown } | null)?.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    }
+    const usedMs = cpuMs() - startMs;
+    if (usedMs > limitMs) return null;
+    timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
+  }
+}

@@ -1,0 +1,61 @@
+// Prints the goals, and the story of a failure.
+import type { Goal } from "../../exercises/goal.ts";
+import type { Story, StoryEvent } from "../../exercises/story.ts";
+import { wrap } from "../help.ts";
+import { type Colours, colours, escapeForTerminal } from "../shared/escape.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import type { GoalResult } from "./verdict.ts";
+
+export interface Verdict extends Pick<GoalResult, "story" | "error"> {
+  readonly missed: readonly Goal[];
+}
+
+/** Prints a line for each goal, and then the story of an error or of the first missed goal. */
+export function printResults(results: Iterable<GoalResult>, terminal: Terminal): Verdict {
+  const colour = colours(terminal.isInteractive, terminal.env("NO_COLOR"));
+  const row = (name: string, runs: string, ...costs: string[]) =>
+    `${name.padEnd(21)}  ${runs.padStart(4)}  ${costs.map((cost) => cost.padEnd(16)).join("")}`.trimEnd();
+  terminal.print(colour.dim(`        ${row("GOAL", "RUNS", "YOURS", "SHIPPED")}`));
+  const missed: GoalResult[] = [];
+  for (const result of results) {
+    const { goal, runs, cost, shippedCost, story } = result;
+    const costs = goal.cost === undefined ? [] : [cost, shippedCost];
+    const line = row(goal.name, String(runs), ...costs.map((one) => one === null ? "-" : goal.cost!.describe(one)));
+    terminal.print(`${story === null ? colour.green("met   ") : colour.red("MISSED")}  ${line}`);
+    if (story !== null) missed.push(result);
+  }
+  if (missed.length === 0) return { missed: [], story: null, error: null };
+  const { goal, story, error } = missed.find(({ error }) => error !== null) ?? missed[0]!;
+  for (const line of storyLines(story!, error === null ? goal : null, colour)) terminal.print(line);
+  return { missed: missed.map(({ goal }) => goal), story, error };
+}
+
+/** Without a goal, the story leads to an error, which the caller reports. */
+function storyLines({ events, verdict }: Story, goal: Goal | null, colour: Colours): string[] {
+  const down = new Set<string>();
+  const shown = events.filter((event) => {
+    if (event.kind === "crash") down.add(event.node);
+    if (event.kind === "restart") down.delete(event.node);
+    // The lab also shows the messages that changed nothing.
+    if (event.kind !== "message" || event.isCause || event.effect !== "") return true;
+    return event.isLost
+      ? !down.has(event.node) && !/^(accepted|sync)/.test(event.label)
+      : event.label.startsWith("snapshot");
+  });
+  const heads = shown.map((event) => escapeForTerminal(headOf(event)));
+  const width = Math.max(...heads.map(({ length }) => length));
+  const lines = shown.map(({ atMs, effect, isCause }, index) => {
+    const text = `${`${Math.round(atMs)} ms`.padStart(9)}  ${heads[index]!.padEnd(width)}  ${
+      escapeForTerminal(effect)
+    }`;
+    return isCause ? colour.red(`! ${text.trimEnd()}`) : `  ${text.trimEnd()}`;
+  });
+  if (goal === null) return ["", "The events that led to the error:", "", ...lines, ""];
+  const [what, hint] = [verdict.slice(0, -1).join(" "), `Hint: ${verdict.at(-1)}`].map(escapeForTerminal);
+  return ["", wrap(`Missed "${goal.name}": ${goal.rule}.`), "", ...lines, "", wrap(what!), wrap(hint!), ""];
+}
+
+function headOf(event: StoryEvent): string {
+  if (event.kind !== "message") return `${event.label.startsWith("(") ? " " : event.node}       ${event.label}`;
+  return `${event.node} <- ${event.from}  ${event.label}${event.isLost ? " is LOST" : ""}`;
+}

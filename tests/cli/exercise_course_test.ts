@@ -1,0 +1,69 @@
+// What a teacher's script relies on.
+import { withinCpuTime } from "../../src/cli/exercise/cpu_limit.ts";
+import { CORRECT } from "../exercises/lazy_answers.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { longTest, systemTest } from "../permissions.ts";
+import { Folder } from "./exercise_folder.ts";
+
+const AT = "super.decisionWanted();";
+
+systemTest("exercise --json has one shape for a pass, a miss, a thrown error and a syntax error", async () => {
+  using folder = new Folder();
+  const cases = [[`${AT} `, 0, true], ["return;", 1, false], ["throw new Error('no');", 2, false], [
+    "((",
+    2,
+    null,
+  ]] as const;
+  for (const [to, exitCode, met] of cases) {
+    const { code, text, path } = await folder.grade("resolution", AT, to, "--goal", "messages", "--json");
+    const { goals: [goal], error, ...rest } = JSON.parse(text);
+    assertEquals(rest, { exercise: "resolution", files: [path], seed: 0, passed: met === true });
+    assertEquals(Object.keys(goal), ["name", "rule", "met", "runs", "cost", "shipped_cost", "problem", "hint"]);
+    assertEquals([code, goal.met, error !== null, goal.problem !== null], [
+      exitCode,
+      met,
+      exitCode === 2,
+      met === false,
+    ]);
+  }
+});
+
+systemTest("with --json or --seed, a missing answer fails instead of getting a starter file", async () => {
+  using folder = new Folder();
+  for (const exercise of ["1", "all"]) {
+    const { code, text } = await folder.run(exercise, "--json");
+    assertEquals([code, JSON.parse(text).passed], [2, false]);
+  }
+  for (const args of ["1 --seed 1", "1 --seed x", "--json", "1 --json --lab", "1 --json --starter"]) {
+    assertEquals((await folder.run(...args.split(" "))).code, 2, args);
+  }
+  assertEquals([...Deno.readDirSync(folder.path)], []);
+});
+
+systemTest("what an answer prints while it is loaded stays out of the JSON", async () => {
+  using folder = new Folder();
+  Deno.writeTextFileSync(folder.pathOf("resolution"), `${CORRECT.resolution}console.log("hello");`);
+  const { text, errors } = await folder.run("2", "--goal", "messages", "--json");
+  assertEquals([JSON.parse(text).passed, errors], [true, "hello"]);
+});
+
+longTest("a seed changes the runs, repeats them, and appears in the suggested commands", async () => {
+  using folder = new Folder();
+  await folder.run("2");
+  const run = async (seed: string) => (await folder.run("2", "--goal", "finishes", "--seed", seed)).text;
+  const [first, again, other] = [await run("7"), await run("7"), await run("8")];
+  assertEquals(again, first);
+  assert(other.replace("--seed 8", "--seed 7") !== first);
+  assertMatch(first, /--seed 7 .*--lab/);
+});
+
+systemTest("a goal that times out is repeated unless it has used up its CPU time", () => {
+  for (const [cpuPerAttemptMs, expected] of [[1, "done"], [21, null]] as const) {
+    let [attempts, readings] = [0, 0];
+    const run = () => {
+      if (++attempts === 1) { while (true); }
+      return "done";
+    };
+    assertEquals(withinCpuTime(20, run, () => cpuPerAttemptMs * readings++), expected);
+  }
+});
