@@ -2,6 +2,7 @@
 import type { AcceptorState } from "../paxos/acceptor.ts";
 import type { PaxosInstance } from "../paxos/instance.ts";
 import type { ProposalMessage } from "../paxos/messages.ts";
+import { type Counter, installCounter } from "./counter.ts";
 import { ExerciseChain } from "./exercise_chain.ts";
 import type { PartName, Strategy } from "./parts.ts";
 
@@ -22,6 +23,7 @@ type Rule = (...args: unknown[]) => unknown;
 /** Throws a `MalformedAnswer`, or whatever the file's code throws. */
 export function partOf(name: PartName, exports: Exports): Strategy {
   if (name === "acceptor") return rolesOf(exports);
+  if (name === "counting") return countingOf(exports);
   const strategy = exports.default as Strategy;
   const isMixin = typeof strategy === "function" && !/^class\b/.test(Function.prototype.toString.call(strategy));
   const prototype: unknown = isMixin ? strategy(ExerciseChain)?.prototype : null;
@@ -41,34 +43,60 @@ export function partOf(name: PartName, exports: Exports): Strategy {
     };
 }
 
-/** Replaces three methods of each instance's roles, whichever classes the other strategies have given them. */
+/** Changes the roles of each instance, whichever classes the other strategies have given them. */
+function changingRoles(change: (instance: PaxosInstance<unknown>) => void): Strategy {
+  return (Base) =>
+    class Roles extends Base {
+      override createInstance(state?: AcceptorState<unknown>): PaxosInstance<unknown> {
+        const instance = super.createInstance(state);
+        change(instance);
+        return instance;
+      }
+    };
+}
+
+function countingOf(exports: Exports): Strategy {
+  const Given = exports.default as new (quorumSize: number) => Counter;
+  const sample = typeof Given === "function" && Given.prototype !== undefined ? new Given(2) : null;
+  for (const method of ["prepare", "receivePromise", "receiveAccepted"] as const) {
+    if (typeof sample?.[method] === "function") continue;
+    throw new MalformedAnswer(`its default export must be a class with the method ${method}`);
+  }
+  const checked = (method: keyof Counter, result: unknown): boolean => {
+    if (typeof result === "boolean") return result;
+    throw new MalformedAnswer(`${method} returned ${JSON.stringify(result)}. Return true or false`, method);
+  };
+  return changingRoles((instance) => {
+    const counter = new Given(instance.quorumSize);
+    installCounter(instance, {
+      prepare: (proposalId) => counter.prepare(proposalId),
+      receivePromise: (from, promise) => checked("receivePromise", counter.receivePromise(from, promise)),
+      receiveAccepted: (from, vote) => checked("receiveAccepted", counter.receiveAccepted(from, vote)),
+    });
+  });
+}
+
 function rolesOf(exports: Exports): Strategy {
   const [receivePrepare, receiveAccept, safeValue] = ROLE_FUNCTIONS.map((name) => {
     if (typeof exports[name] === "function") return exports[name] as Rule;
     throw new MalformedAnswer(`it must export the function ${name}`);
   }) as [Rule, Rule, Rule];
-  return (Base) =>
-    class Roles extends Base {
-      override createInstance(state?: AcceptorState<unknown>): PaxosInstance<unknown> {
-        const instance = super.createInstance(state);
-        const { acceptor, proposer } = instance;
-        Object.assign(acceptor, {
-          receivePrepare: (prepare: unknown) => checkReply("receivePrepare", receivePrepare(acceptor, prepare)),
-          receiveAccept: (accept: unknown) => checkReply("receiveAccept", receiveAccept(acceptor, accept)),
-        });
-        Object.assign(proposer, {
-          safeValue() {
-            const value = safeValue([...proposer.promises.values()], proposer.proposedValue);
-            if (value !== undefined) return value;
-            throw new MalformedAnswer(
-              "safeValue returned undefined. Return a reported value, or ownValue",
-              "safeValue",
-            );
-          },
-        });
-        return instance;
-      }
-    };
+  return changingRoles(({ acceptor, proposer }) => {
+    Object.assign(acceptor, {
+      receivePrepare: (prepare: unknown) => checkReply("receivePrepare", receivePrepare(acceptor, prepare)),
+      receiveAccept: (accept: unknown) => checkReply("receiveAccept", receiveAccept(acceptor, accept)),
+    });
+    Object.assign(proposer, {
+      safeValue() {
+        const value = safeValue([...proposer.promises.values()], proposer.proposedValue);
+        if (value !== undefined) return value;
+        throw new MalformedAnswer(
+          "safeValue returned undefined. Return a reported value, or ownValue",
+          "safeValue",
+        );
+      },
+    });
+  });
 }
 
 /** The fields of each reply besides its type. */

@@ -1,11 +1,13 @@
-// The five exercises, in the order in which they build a node.
+// The exercises. Their numbers are part of the names of the answers' files, so a new one goes last.
 import type { Goal } from "./goal.ts";
 import { ACCEPTOR_GOALS } from "./goals/acceptor.ts";
+import { COUNTING_GOALS } from "./goals/counting.ts";
 import { LEASE_GOALS } from "./goals/lease.ts";
 import { RESOLUTION_GOALS } from "./goals/resolution.ts";
+import { safe } from "./goals/shared.ts";
 import { SKIPPING_GOALS } from "./goals/skipping.ts";
 import { SYNCHRONIZATION_GOALS } from "./goals/synchronization.ts";
-import type { PartName } from "./parts.ts";
+import { type PartName, WITH_SKIPPING } from "./parts.ts";
 
 export interface Exercise {
   readonly number: number;
@@ -20,11 +22,14 @@ export const EXERCISES: readonly Exercise[] = [
   { number: 3, name: "synchronization", summary: "catch up on missed instances", goals: SYNCHRONIZATION_GOALS },
   { number: 4, name: "skipping", summary: "skip phase 1 with earlier promises", goals: SKIPPING_GOALS },
   { number: 5, name: "lease", summary: "elect one master although clocks drift", goals: LEASE_GOALS },
+  { number: 6, name: "counting", summary: "count promises and votes to a quorum", goals: COUNTING_GOALS },
 ];
 
 /** Answers that each work beside the shipped parts can still disturb each other, for instance by sharing a timer's name. */
 export const COMBINED_GOALS: readonly Goal[] = [
-  ...SKIPPING_GOALS.filter(({ name }) => ["safe", "finishes", "one round trip", "survives a duel"].includes(name)),
+  // Three nodes, because the answers to exercises 2, 3 and 5 may rely on their names.
+  safe(WITH_SKIPPING, 1500, ""),
+  ...SKIPPING_GOALS.filter(({ name }) => ["finishes", "one round trip", "survives a duel"].includes(name)),
   ...LEASE_GOALS.filter(({ name }) => ["one master", "recovers in time"].includes(name)),
 ].map((goal) => ({
   ...goal,

@@ -45,18 +45,24 @@ class RecentEntries implements ReplicatedState<Entry, readonly Entry[]> {
   }
 }
 
+export interface ExerciseOptions extends BaseOptions {
+  /** `NODES` by default. */
+  readonly voters?: readonly string[];
+}
+
 /** The passive node that the exercises extend. It proposes its clients' values in order, and answers when each is chosen. */
 export class ExerciseChain extends BaseChain<Entry, readonly Entry[]> {
   /** Only a lease strategy defines this. Without one, every node takes requests. */
   declare readonly isMaster?: boolean;
   #waiting: { readonly client: string; readonly value: string }[] = [];
 
-  constructor(options: BaseOptions) {
+  constructor(options: ExerciseOptions) {
     super(options, new RecentEntries());
   }
 
   override get voters(): readonly string[] {
-    return NODES;
+    // The base constructor asks before a field of this class could be set.
+    return (this.options as ExerciseOptions).voters ?? NODES;
   }
 
   override nextEntry(): Entry | null {

@@ -20,6 +20,8 @@ export interface Goal {
   isOver?(run: Run): boolean;
   /** Judges a run that has broken no safety rule. */
   problem(run: Run): Problem | null;
+  /** Judges the runs together, if each has passed. The problem refers to the first. */
+  compare?(runs: readonly Run[]): Problem | null;
   /** Adds what the goal knows about a violation of safety. */
   explain?(run: Run, violation: Problem): Problem;
   /** Measures a run of a goal without storms. The verdict shows the highest cost of all runs. */
@@ -40,8 +42,8 @@ export interface Grade {
 
 /** How many failing storms are shrunk, to tell the shortest story. */
 const STORIES_COMPARED = 5;
-/** Bound the time for a goal's storms, and for shrinking one. The shipped parts need less than half of the first. */
-const [MAX_STORM_EVENTS, MAX_SHRINK_EVENTS] = [400_000, 60_000];
+/** Bound the work for a goal's storms, and for shrinking one. The shipped parts need less than half of the first. */
+const [MAX_STORM_WORK, MAX_SHRINK_WORK] = [4_000_000, 300_000];
 
 export const MAX_SEED: number = 2 ** 32 - 1;
 
@@ -74,23 +76,27 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Gr
     return { run, problem: problemOf(goal, run) };
   };
   const failures: Failure[] = [];
+  const compared: Run[] = [];
   let harmless: Failure | null = null;
-  let [runs, cost, events] = [0, 0, 0];
+  let [runs, cost, work] = [0, 0, 0];
   for (const plan of plans) {
     const { run, problem } = attempt(plan);
     runs++;
     cost = Math.max(cost, run.thrown ?? run.violation ? Infinity : goal.cost?.of(run) ?? Infinity);
     if (problem?.isHarmless) harmless ??= { run, problem };
     else if (problem !== null) failures.push({ run, problem });
-    events += run.events.length;
-    if (plan.isStorm && events > MAX_STORM_EVENTS) break;
-    if (failures.length > 0 && run.events.length > MAX_SHRINK_EVENTS / 10) break;
+    work += run.work;
+    if (goal.compare !== undefined) compared.push(run);
+    if (plan.isStorm && work > MAX_STORM_WORK) break;
+    if (failures.length > 0 && run.work > MAX_SHRINK_WORK / 10) break;
     // Scenarios continue after a failure, so that the cost covers all of them.
     if (failures.length >= (plan.isStorm ? STORIES_COMPARED : cost === Infinity ? 1 : Infinity)) break;
   }
   const found = failures.length === 0 && harmless !== null ? [harmless] : failures;
+  const common = found.length === 0 && goal.compare?.(compared);
+  if (common) found.push({ run: compared[0]!, problem: common });
   const [failure = null] = found[0]?.run.plan.isStorm
-    ? found.map((one) => shrink(one, attempt)).sort((a, b) => lengthOf(a) - lengthOf(b))
+    ? found.map((one) => shrink(one, attempt)).sort((a, b) => difficultyOf(a) - difficultyOf(b))
     : found;
   return { runs, cost: Number.isFinite(cost) ? cost : null, failure };
 }
@@ -103,21 +109,26 @@ function problemOf(goal: Goal, run: Run): Problem | null {
   return wrongStep ?? goal.problem(run);
 }
 
-function lengthOf({ run, problem: { untilMs = Infinity } }: Failure): number {
-  return run.events.filter(({ atMs }) => atMs <= untilMs).length + 10 * run.plan.steps.length;
+/** How hard the story is to follow. A reader suspects every oddity, so one that the failure does not need is costly. */
+function difficultyOf(
+  { run: { events, plan, requests }, problem: { untilMs = Infinity, hasTwoValues } }: Failure,
+): number {
+  const oddities = [plan.lastNumber, requests.some(({ value }) => value === "")].filter(Boolean).length;
+  return events.filter(({ atMs }) => atMs <= untilMs).length + 10 * plan.steps.length + 50 * oddities +
+    (hasTwoValues ? 0 : 200);
 }
 
 /** Leaves out ever smaller groups of steps, as long as the run still fails in the same way. */
 function shrink(failure: Failure, attempt: (plan: Plan) => { run: Run; problem: Problem | null }): Failure {
   const kindOf = ({ run, problem }: Failure) =>
-    `${run.thrown !== null} ${run.violation !== null} ${problem.isHarmless}`;
-  let budget = MAX_SHRINK_EVENTS;
+    `${run.thrown !== null} ${run.violation !== null} ${problem.isHarmless} ${problem.hasTwoValues}`;
+  let budget = MAX_SHRINK_WORK;
   for (let size = Math.ceil(failure.run.plan.steps.length / 2); size > 0 && budget > 0;) {
     const before = failure;
     for (let start = 0; start < failure.run.plan.steps.length && budget > 0;) {
       const { plan } = failure.run;
       const { run, problem } = attempt({ ...plan, steps: plan.steps.toSpliced(start, size) });
-      budget -= run.events.length;
+      budget -= run.work;
       if (problem !== null && kindOf({ run, problem }) === kindOf(failure)) failure = { run, problem };
       else start += size;
     }

@@ -1,15 +1,16 @@
 import { BaseEffectLoop } from "../chain/effect_loop.ts";
 import type { Typed } from "../chain/messages.ts";
 import { BaseOutbox } from "../chain/outbox.ts";
-import type { BaseEnv, BaseInput, BaseOutside, DurableState } from "../chain/ports.ts";
+import type { BaseEffect, BaseEnv, BaseInput, BaseOutside, DurableState } from "../chain/ports.ts";
 import { MalformedAnswer } from "./answer.ts";
 import { type Entry, type ExerciseChain, SETTINGS } from "./exercise_chain.ts";
 import type { NodeClass } from "./parts.ts";
+import type { Plan } from "./plan.ts";
 import type { Message } from "./run.ts";
 
 type State = DurableState<Entry, readonly Entry[]>;
 
-/** Far more than a node sends and offers for one input, unless it is in a loop. */
+/** Far more than a node calls its host for one input, unless it is in a loop. */
 const MAX_ACTIONS = 1000;
 
 /** What a simulated host needs from the simulation. */
@@ -25,16 +26,29 @@ export class Host {
   #loop: BaseEffectLoop<State> | null = null;
   #disk: State;
   #actions = 0;
+  /** How often the node has called its host in the whole run. */
+  work: number = 0;
 
-  constructor(readonly name: string, readonly env: BaseEnv, readonly surroundings: HostEnvironment, lastNumber = 0) {
+  constructor(
+    readonly name: string,
+    readonly env: BaseEnv,
+    readonly surroundings: HostEnvironment,
+    readonly plan: Plan,
+  ) {
+    const { lastNumber = 0 } = plan;
     const promisedId = lastNumber === 0 ? null : { number: lastNumber, node: name };
     this.#disk = { instanceNumber: 0, snapshot: [], acceptor: { promisedId, acceptedId: null, acceptedValue: null } };
   }
 
   start(Node: NodeClass): void {
-    const node = new Node({ name: this.name, env: this.env, settings: SETTINGS });
     const [act, { surroundings }] = [() => this.#act(), this];
+    const env = { now: () => (act(), this.env.now()), random: () => (act(), this.env.random()) };
+    const node = new Node({ name: this.name, env, settings: SETTINGS, voters: this.plan.nodes });
     const out = new class extends BaseOutbox {
+      override put(effect: BaseEffect): void {
+        act();
+        super.put(effect);
+      }
       override send(to: string, message: Typed, beforeSave?: boolean): void {
         act();
         if (!node.voters.includes(to) || typeof message?.type !== "string") {
@@ -63,6 +77,11 @@ export class Host {
     this.node = this.#loop = null;
   }
 
+  get isMaster(): boolean {
+    this.#actions = 0;
+    return Boolean(this.node?.isMaster);
+  }
+
   push(input: BaseInput): void {
     this.handle(() => this.#loop?.push(input));
   }
@@ -74,7 +93,11 @@ export class Host {
   }
 
   #act(): void {
+    this.work++;
     if (++this.#actions <= MAX_ACTIONS) return;
-    throw new MalformedAnswer(`${this.name} sent or offered ${MAX_ACTIONS} times for one input, so it is in a loop`);
+    throw new MalformedAnswer(
+      `${this.name} used this.out, this.env or offerSoon ${MAX_ACTIONS} times for one input, so it is in a loop. ` +
+        "Time stands still while your code runs: wait with this.out.setTimer",
+    );
   }
 }

@@ -1,5 +1,4 @@
 // Tells a failed run as a short story.
-import { NODES } from "./exercise_chain.ts";
 import type { Failure } from "./goal.ts";
 import type { Run, RunEvent } from "./run.ts";
 import type { Story, StoryEvent } from "./story.ts";
@@ -32,8 +31,8 @@ export function storyOf(title: string, { run, problem }: Failure, hint: string):
   });
   // After a wrong step, the faults only set the scene.
   const named = run.wrongStep === null && causes.size > 0 ? faults.slice(0, MAX_FAULTS) : [];
-  const verdict = [...setting(run), ...named.map(describeFault), problem.text, hint];
-  return { title, verdict: verdict.filter((sentence) => sentence !== ""), nodes: NODES, events };
+  const verdict = [...setting(run), ...named.map(describeFault), problem.text, problem.hint ?? hint];
+  return { title, verdict: verdict.filter((sentence) => sentence !== ""), nodes: run.plan.nodes, events };
 }
 
 /** Returns what the node did, in the order in which it happened. */
@@ -44,7 +43,8 @@ function effectOf({ sent, notes, instanceNumber = Infinity }: RunEvent, hasSyncs
   );
   // An answer may leave before the save that the decision waits for.
   const isAnswer = (note: string) => Number(note.startsWith("answers"));
-  return [...new Set([...early!, ...notes.toSorted((a, b) => isAnswer(a) - isAnswer(b)), ...later!])].join(", ");
+  const phases = [early!, notes.toSorted((a, b) => isAnswer(a) - isAnswer(b)), later!];
+  return phases.flatMap((phase) => [...new Set(phase)]).join(", ");
 }
 
 /** Returns the last prepare or accept that an outage swallowed, or the last nack, as a list of at most one. */
@@ -68,8 +68,16 @@ function relevant(events: readonly RunEvent[], causes: ReadonlySet<number>): Run
   }).reverse();
 }
 
-function abridge(events: readonly RunEvent[], causes: ReadonlySet<number>): RunEvent[] {
-  if (events.length <= FIRST_EVENTS + 2 * LAST_EVENTS) return [...events];
+/** Whether it is a message that changed nothing. A lost prepare or accept still explains who has not voted. */
+function isIdle(event: RunEvent): boolean {
+  return event.kind === "message" && event.sent.length + event.notes.length === 0 &&
+    !(event.fault !== null && ["prepare", "accept"].includes(event.message.type));
+}
+
+function abridge(all: readonly RunEvent[], causes: ReadonlySet<number>): RunEvent[] {
+  const fits = ({ length }: readonly RunEvent[]) => length <= FIRST_EVENTS + 2 * LAST_EVENTS;
+  const events = fits(all) ? all : all.filter((event) => causes.has(event.index) || !isIdle(event));
+  if (fits(events)) return [...events];
   const told: RunEvent[] = [];
   let skipped: RunEvent[] = [];
   for (const [position, event] of events.entries()) {
@@ -90,15 +98,16 @@ function abridge(events: readonly RunEvent[], causes: ReadonlySet<number>): RunE
   return told;
 }
 
-/** Returns what is unusual about the network and the clocks. */
-function setting({ plan: { latencyMs, clockRates = [] } }: Run): string[] {
+/** Returns what is unusual about the cluster, the network and the clocks. */
+function setting({ plan: { nodes, latencyMs, clockRates = [] } }: Run): string[] {
   const clocks = clockRates.flatMap((rate, index) => {
     const percent = `${round(Math.abs(rate - 1) * 100)} %`;
     return rate === 1
       ? []
-      : [`${NODES[index]}'s ${index === 0 ? "clock " : ""}runs ${percent} ${rate < 1 ? "slow" : "fast"}`];
+      : [`${nodes[index]}'s ${index === 0 ? "clock " : ""}runs ${percent} ${rate < 1 ? "slow" : "fast"}`];
   });
   return [
+    nodes.length === 3 ? "" : `There are ${nodes.length} nodes.`,
     latencyMs === 5 ? "" : `Each message takes ${describeTime(latencyMs)}.`,
     clocks.length === 0 ? "" : `${clocks.join(", ")}.`,
   ];
@@ -107,7 +116,13 @@ function setting({ plan: { latencyMs, clockRates = [] } }: Run): string[] {
 function describeFault(event: RunEvent): string {
   if (event.kind !== "message") return "";
   const late = `arrived ${describeTime(event.atMs - event.sentMs)} after it was sent`;
-  const fate = event.isLost ? "was lost" : event.fault === "late" ? late : "was the last refusal";
+  const fate = event.isLost
+    ? "was lost"
+    : event.fault === "late"
+    ? late
+    : event.fault === "duplicate"
+    ? "arrived twice"
+    : "was the last refusal";
   return `The message "${describeMessage(event.message)}" from ${event.from} to ${event.node} ${fate}.`;
 }
 

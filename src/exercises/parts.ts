@@ -1,20 +1,19 @@
-// Composes a node from the five parts, each either a learner's answer or the shipped one.
+// Composes a node from its parts, each either a learner's answer or the shipped one.
 import type { BaseChain } from "../chain/chain.ts";
-import type { BaseOptions } from "../chain/ports.ts";
 import type { Constructor } from "../strategies/constructor.ts";
 import { Resolution } from "../strategies/resolution.ts";
 import { SingleRoundTrip } from "../strategies/single_round_trip.ts";
 import { Synchronization } from "../strategies/synchronization.ts";
-import { ExerciseChain } from "./exercise_chain.ts";
+import { ExerciseChain, type ExerciseOptions } from "./exercise_chain.ts";
 import { ShippedLease } from "./shipped_lease.ts";
 
 export type Strategy = (Base: Constructor<BaseChain>) => Constructor<BaseChain>;
 
-export type PartName = "acceptor" | "resolution" | "synchronization" | "skipping" | "lease";
+export type PartName = "acceptor" | "resolution" | "synchronization" | "skipping" | "lease" | "counting";
 
 export type Answers = Readonly<Partial<Record<PartName, Strategy>>>;
 
-export type NodeClass = new (options: BaseOptions) => ExerciseChain;
+export type NodeClass = new (options: ExerciseOptions) => ExerciseChain;
 
 /** From the innermost to the outermost. The roles come last, because they change the instances that the others create. */
 const SHIPPED: Readonly<Record<PartName, Strategy>> = {
@@ -23,10 +22,11 @@ const SHIPPED: Readonly<Record<PartName, Strategy>> = {
   skipping: SingleRoundTrip,
   lease: ShippedLease,
   acceptor: (Base) => Base,
+  counting: (Base) => Base,
 };
 
 /** The parts without which the chain does not work. */
-export const BASIC: readonly PartName[] = ["acceptor", "resolution", "synchronization"];
+export const BASIC: readonly PartName[] = ["acceptor", "counting", "resolution", "synchronization"];
 export const WITH_SKIPPING: readonly PartName[] = [...BASIC, "skipping"];
 export const WITH_LEASE: readonly PartName[] = [...WITH_SKIPPING, "lease"];
 

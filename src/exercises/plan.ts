@@ -5,6 +5,9 @@ import { NODES } from "./exercise_chain.ts";
 /** In place of a name: whichever node is master at that time. Without one, a client waits and a fault is skipped. */
 export const MASTER = "master";
 
+/** With three nodes, a quorum is a node and any one peer, which hides mistakes in counting and comparing replies. */
+export const FIVE_NODES: readonly string[] = [...NODES, "D", "E"];
+
 export interface RequestStep {
   readonly kind: "request";
   readonly atMs: number;
@@ -12,14 +15,20 @@ export interface RequestStep {
   readonly value: string;
 }
 
-/** A node crashes and restarts from its disk; all messages to and from it are lost; or those to it are held back until the end. */
+/**
+ * - `crash`: the node restarts from its disk at the end.
+ * - `isolate`: all messages to and from it are lost.
+ * - `stall`: the messages to it are held back until the end.
+ * - `late timers`: its timers are held back.
+ * - `pause`: all its inputs are held back while its clock runs on, as after SIGSTOP.
+ */
 export interface OutageStep {
-  readonly kind: "crash" | "isolate" | "stall";
+  readonly kind: "crash" | "isolate" | "stall" | "late timers" | "pause";
   readonly atMs: number;
   readonly node: string;
   readonly forMs: number;
-  /** Makes it begin this long after the first accept that leaves any node from `atMs` on, whenever an answer sends that. */
-  readonly afterAcceptMs?: number;
+  /** Makes it begin this long after the first message of this type that leaves any node from `atMs` on, whenever an answer sends that. */
+  readonly after?: { readonly type: string; readonly delayMs: number };
 }
 
 /** Befalls the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after the original. */
@@ -28,13 +37,14 @@ export interface MessageStep {
   readonly from: string;
   readonly to: string;
   readonly type: string;
-  readonly nth: number;
+  readonly nth: number | "all";
   readonly byMs: number;
 }
 
 export type Step = RequestStep | OutageStep | MessageStep;
 
 export interface Plan {
+  readonly nodes: readonly string[];
   /** Seeds the random numbers of the nodes. If it is odd, a crashing node has saved all its state, and otherwise only what it had to. */
   readonly seed: number;
   /** How long each message takes. */
@@ -50,12 +60,10 @@ export interface Plan {
 }
 
 const VALUES = ["tea", "coffee", "juice", "milk", "water", "cocoa", "cider", "soda"];
-const LINKS = NODES.flatMap((from) => NODES.filter((to) => to !== from).map((to) => [from, to] as const));
-const TYPES = ["prepare", "promise", "nack", "accept", "accepted", "sync", "snapshot"];
 
-/** Returns a plan on a network that takes 5 ms. */
+/** Returns a plan for three nodes on a network that takes 5 ms. */
 export function planOf(untilMs: number, steps: readonly Step[], more: Partial<Plan> = {}): Plan {
-  return { seed: 1, latencyMs: 5, steps, untilMs, ...more };
+  return { nodes: NODES, seed: 1, latencyMs: 5, steps, untilMs, ...more };
 }
 
 /** Returns a client's request for the `number`th value. No two numbers have the same value. */
@@ -81,12 +89,24 @@ export function stall(node: string, atMs: number, forMs: number): OutageStep {
   return { kind: "stall", atMs, node, forMs };
 }
 
-export function afterAccept(delayMs: number, outage: OutageStep): OutageStep {
-  return { ...outage, afterAcceptMs: delayMs };
+export function pause(node: string, atMs: number, forMs: number): OutageStep {
+  return { kind: "pause", atMs, node, forMs };
 }
 
-export function lose(type: string, from: string, to: string, nth = 0): MessageStep {
+export function after(type: string, delayMs: number, outage: OutageStep): OutageStep {
+  return { ...outage, after: { type, delayMs } };
+}
+
+export function lose(type: string, from: string, to: string, nth: MessageStep["nth"] = 0): MessageStep {
   return { kind: "lose", from, to, type, nth, byMs: 0 };
+}
+
+export function delay(type: string, from: string, to: string, byMs: number, nth: number = 0): MessageStep {
+  return { kind: "delay", from, to, type, nth, byMs };
+}
+
+export function duplicate(type: string, from: string, to: string, byMs: number): MessageStep {
+  return { kind: "duplicate", from, to, type, nth: 0, byMs };
 }
 
 /** Draws `count` plans. No two series share a seed. */
@@ -95,49 +115,4 @@ export function* seeded(count: number, draw: (random: Random) => Plan, series: n
     const seed = series * 2 ** 20 + i;
     yield { ...draw(new Random(seed)), seed };
   }
-}
-
-export interface StormOptions {
-  /** The time in which requests and outages begin. An outage lasts at most as long again. */
-  readonly spanMs: number;
-  /** The nodes that get requests and outages. */
-  readonly targets: readonly string[];
-  readonly untilMs: number;
-}
-
-/** Draws requests, outages, and faults of the first few messages of each type. */
-export function storm(random: Random, { spanMs, targets, untilMs }: StormOptions): Plan {
-  const steps: Step[] = [];
-  const time = () => Math.round(random.unit() ** 2 * spanMs);
-  for (let i = 0, count = 2 + random.below(5); i < count; i++) steps.push(request(i, random.pick(targets), time()));
-  for (let count = random.below(4); count > 0; count--) {
-    const kind = random.pick(["crash", "isolate"] as const);
-    steps.push({ kind, node: random.pick(targets), atMs: random.below(spanMs), forMs: 1 + time() });
-  }
-  const rate = random.pick([0.1, 0.3, 0.5]);
-  for (const [from, to] of LINKS) {
-    for (const type of TYPES) {
-      for (let nth = 0; nth < 4; nth++) {
-        if (!random.chance(rate)) continue;
-        const kind = random.pick(["lose", "lose", "delay", "delay", "duplicate"] as const);
-        steps.push({ kind, from, to, type, nth, byMs: 1 + Math.round(random.unit() ** 3 * spanMs) });
-      }
-    }
-  }
-  return planOf(untilMs, steps, { isStorm: true });
-}
-
-/** Draws proposals that begin together and lose most of their first messages, so that the acceptors hold different votes. */
-export function splitVote(random: Random, untilMs: number): Plan {
-  const steps: Step[] = random.shuffled(NODES).slice(random.below(2)).map((node, i) =>
-    request(i, node, random.below(12))
-  );
-  for (const [from, to] of LINKS) {
-    for (const [type, rate] of [["prepare", 0.4], ["accept", 0.7], ["accepted", 0.9]] as const) {
-      if (random.chance(rate)) steps.push(lose(type, from, to));
-    }
-  }
-  steps.push(crash(random.pick(NODES), 15 + random.below(15), 1 + random.below(700)));
-  // An answer that compares IDs as text ranks 9 above 10.
-  return planOf(untilMs, steps, { isStorm: true, lastNumber: random.pick([0, 8]) });
 }

@@ -1,7 +1,8 @@
 import { compareProposalIds, formatProposalId, type ProposalId, sameProposalId } from "../paxos/proposal_id.ts";
+import type { Miscount } from "./counter.ts";
 import type { Entry, ExerciseChain } from "./exercise_chain.ts";
 import type { Message, Problem, RunEvent } from "./run.ts";
-import { describeEntry, describeVote } from "./wording.ts";
+import { describeEntry, describeNodes, describeVote } from "./wording.ts";
 
 interface Proposal {
   readonly id: ProposalId;
@@ -33,7 +34,7 @@ export class Referee {
       if (text !== null) this.wrongStep ??= { text, causes: [event.index], untilMs: event.atMs, isHarmless: true };
     };
     if (message.type === "promise") blame(this.#promised(node.name, message));
-    if (message.type === "accept") blame(this.#proposed(node, message));
+    if (message.type === "accept") blame(this.#proposed(node, message, event));
     if (message.type !== "accepted") return;
     const proposal = this.#proposals.get(`${message.instanceNumber} ${formatProposalId(message.proposalId)}`);
     blame(this.#voted(node.name, message, proposal));
@@ -50,6 +51,16 @@ export class Referee {
         `but that instance has chosen ${chosen === undefined ? "nothing" : describeEntry(chosen.value)}.`,
       event,
     );
+  }
+
+  /** Blames the replies that the node of the last event has counted. */
+  miscounted({ message, type }: Miscount, events: readonly RunEvent[]): void {
+    const last = events.at(-1)!;
+    const counted = events.filter((event) =>
+      event.kind === "message" && !event.isLost && event.node === last.node && event.message.type === type &&
+      event.message.instanceNumber === last.instanceNumber
+    );
+    this.violate(`${message}.`, last, { causes: [...counted, last].map(({ index }) => index) });
   }
 
   /** Records the first violation, with the wrong step that preceded it. */
@@ -74,7 +85,11 @@ export class Referee {
     return `${name}'s promise of ${id} reported ${describeVote(promise)}, but the truth was ${describeVote(truth)}.`;
   }
 
-  #proposed({ name, paxos, quorumSize }: ExerciseChain, accept: Message & { type: "accept" }): string | null {
+  #proposed(
+    { name, paxos, quorumSize }: ExerciseChain,
+    accept: Message & { type: "accept" },
+    event: RunEvent,
+  ): string | null {
     const { proposalId, value, instanceNumber } = accept;
     const id = formatProposalId(proposalId);
     const said = `${name} proposed ${describeEntry(value)} under ${id}`;
@@ -86,8 +101,17 @@ export class Referee {
     const [highest] = [...paxos.proposer.promises.values()].sort((a, b) =>
       compareProposalIds(b.acceptedId, a.acceptedId)
     );
-    if (!highest?.acceptedId || isSame(highest.acceptedValue, value)) return null;
-    return `${said}, although a promise had reported ${describeVote(highest)}.`;
+    if (!highest?.acceptedId) return null;
+    if (!isSame(highest.acceptedValue, value)) {
+      return `${said}, although a promise had reported ${describeVote(highest)}.`;
+    }
+    // This ends the run, or the same value would be chosen in one instance after the other until the limit of events.
+    if (this.wrongStep === null && !this.#proposals.has(`${instanceNumber} ${formatProposalId(highest.acceptedId)}`)) {
+      const text = `${said} in instance ${instanceNumber}, because a promise reported ${describeVote(highest)}. ` +
+        "Nobody cast that vote in this instance.";
+      this.violate(text, event, { hint: "What a promise reported belongs to the instance in which it was given." });
+    }
+    return null;
   }
 
   #voted(name: string, vote: Message & { type: "accepted" }, proposal: Proposal | undefined): string | null {
@@ -103,8 +127,9 @@ export class Referee {
     const first = this.chosen.get(instanceNumber);
     if (first !== undefined && isSame(first.value, proposal.value)) return;
     event.notes.push(`${describeEntry(proposal.value)} is now chosen`);
-    if (first === undefined) this.chosen.set(instanceNumber, proposal);
-    else this.violate(`Instance ${instanceNumber} chose two values: ${tally(first)}, and ${tally(proposal)}.`, event);
+    if (first === undefined) return void this.chosen.set(instanceNumber, proposal);
+    const text = `Instance ${instanceNumber} chose two values: ${tally(first)}, and ${tally(proposal)}.`;
+    this.violate(text, event, { hasTwoValues: true });
   }
 
   #raise(name: string, id: ProposalId): ProposalId {
@@ -114,7 +139,7 @@ export class Referee {
 }
 
 function tally({ id, value, voters }: Proposal): string {
-  return `${[...voters].sort().join(" and ")} accepted ${describeEntry(value)} under ${formatProposalId(id)}`;
+  return `${describeNodes(voters)} accepted ${describeEntry(value)} under ${formatProposalId(id)}`;
 }
 
 function isSame(a: Entry | null, b: Entry | null): boolean {

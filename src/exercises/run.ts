@@ -8,7 +8,7 @@ export type Message = BaseMessage<Entry, readonly Entry[]>;
 
 /** An event before the node has handled it. `fault` is what the plan did to this very message, as opposed to an outage. */
 export type Occurrence =
-  | (StoryMessage & { readonly message: Message; readonly fault: "lost" | "late" | null })
+  | (StoryMessage & { readonly message: Message; readonly fault: "lost" | "late" | "duplicate" | null })
   | (StoryMark & { readonly label: string });
 
 export type RunEvent = Occurrence & {
@@ -44,6 +44,8 @@ export interface Sending {
 /** Why a run misses a goal. */
 export interface Problem {
   readonly text: string;
+  /** Replaces the goal's hint, if the run shows more exactly what to look at. */
+  readonly hint?: string;
   /** The indexes of the events to blame. By default, those are the messages that were lost or late. */
   readonly causes?: readonly number[];
   /** The part of the run that shows it. */
@@ -51,11 +53,15 @@ export interface Problem {
   readonly untilMs?: number;
   /** Whether it is a broken rule that has done no visible harm. A run that shows the harm makes a better story. */
   readonly isHarmless?: boolean;
+  /** Whether an instance chose two values, which is the clearest harm. */
+  readonly hasTwoValues?: boolean;
 }
 
 export interface Run {
   readonly plan: Plan;
   readonly nowMs: number;
+  /** The events, plus the calls of the nodes to their hosts. Limits count this, because real time depends on the load. */
+  readonly work: number;
   readonly events: readonly RunEvent[];
   readonly sendings: readonly Sending[];
   readonly requests: readonly Request[];

@@ -1,20 +1,21 @@
-// Runs three standalone chains through a plan, in virtual time. The server's simulator needs the server's chain.
+// Runs standalone chains through a plan, in virtual time. The server's simulator needs the server's chain.
 import { Random } from "../machine/random.ts";
 import { EventQueue } from "../sim/world/event_queue.ts";
-import { NODES, type Response } from "./exercise_chain.ts";
+import { Miscount } from "./counter.ts";
+import type { Response } from "./exercise_chain.ts";
 import { Host, type HostEnvironment } from "./host.ts";
 import type { NodeClass } from "./parts.ts";
 import { MASTER, type MessageStep, type OutageStep, type Plan, type RequestStep } from "./plan.ts";
 import { Referee } from "./referee.ts";
 import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } from "./run.ts";
-import { describeEffect, describeTime } from "./wording.ts";
+import { describeEffect, describeEntry, describeTime, MARKS } from "./wording.ts";
 
 /** About ten times what the longest plan takes with the shipped strategies. */
-const MAX_EVENTS = 20_000;
+const [MAX_EVENTS, MAX_WORK] = [20_000, 500_000];
 /** How often a client looks for a master. */
 const CLIENT_RETRY_MS = 100;
 /** The clocks differ by hours, so that an answer cannot compare the readings of two of them. */
-const CLOCK_OFFSETS_MS = [7_200_000, 0, 3_600_000];
+const CLOCK_OFFSETS_MS = [7_200_000, 0, 3_600_000, 14_400_000, 10_800_000];
 
 export interface Candidate {
   readonly Node: NodeClass;
@@ -34,24 +35,24 @@ export class Simulation implements Run {
   readonly #hosts: ReadonlyMap<string, Host>;
   readonly #messageFaults = new Map<string, MessageStep>();
   readonly #sentCounts = new Map<string, number>();
-  readonly #isolatedUntilMs = new Map<string, number>();
-  readonly #stalledUntilMs = new Map<string, number>();
-  readonly #awaitingAccept: OutageStep[] = [];
+  /** When each node's latest outage of each kind ends. */
+  readonly #outageEndsMs = new Map<string, Partial<Record<OutageStep["kind"], number>>>();
+  readonly #awaitingMessage = new Set<OutageStep>();
   /** The first instance after all those that a client has been told about. */
   #answeredInstances = 0;
 
   constructor(readonly plan: Plan, readonly candidate: Candidate) {
-    this.#hosts = new Map(NODES.map((name, index) => {
+    this.#hosts = new Map(plan.nodes.map((name, index) => {
       const [random, rate] = [new Random(plan.seed, index + 1), plan.clockRates?.[index] ?? 1];
       const env = { now: () => CLOCK_OFFSETS_MS[index]! + this.nowMs * rate, random: () => random.unit() };
-      return [name, new Host(name, env, this.#hostEnvironment(name, rate), plan.lastNumber)];
+      return [name, new Host(name, env, this.#hostEnvironment(name, rate), plan)];
     }));
-    for (const name of NODES) this.#after(0, () => this.#start(name, { kind: "note", label: "start" }));
+    for (const name of plan.nodes) this.#after(0, () => this.#start(name, { kind: "note", label: "start" }));
     for (const step of plan.steps) {
       if ("nth" in step) this.#messageFaults.set(`${step.from} ${step.to} ${step.type} ${step.nth}`, step);
       else if (step.kind === "request") this.#after(step.atMs, () => this.#request(step));
-      else if (step.afterAcceptMs === undefined) this.#after(step.atMs, () => this.#beginOutage(step));
-      else this.#after(step.atMs, () => this.#awaitingAccept.push(step));
+      else if (step.after === undefined) this.#after(step.atMs, () => this.#beginOutage(step));
+      else this.#after(step.atMs, () => this.#awaitingMessage.add(step));
     }
   }
 
@@ -63,12 +64,20 @@ export class Simulation implements Run {
     return this.#referee.wrongStep;
   }
 
+  get work(): number {
+    let work = this.events.length;
+    for (const host of this.#hosts.values()) work += host.work;
+    return work;
+  }
+
   get chosenCount(): number {
     return this.#referee.chosen.size;
   }
 
   get lagging(): string[] {
-    return NODES.filter((name) => (this.#hosts.get(name)!.node?.instanceNumber ?? Infinity) < this.chosenCount);
+    return this.plan.nodes.filter((name) =>
+      (this.#hosts.get(name)!.node?.instanceNumber ?? Infinity) < this.chosenCount
+    );
   }
 
   /** Runs to the end of the plan, a violation or an error, or until `isOver` holds. */
@@ -79,7 +88,7 @@ export class Simulation implements Run {
       if (this.violation !== null || this.thrown !== null || isOver?.(this)) return this;
     }
     this.nowMs = this.plan.untilMs;
-    this.#dispatch(NODES[0]!, { kind: "note", label: "end" }, () => {});
+    this.#dispatch(this.plan.nodes[0]!, { kind: "note", label: "end" }, () => {});
     return this;
   }
 
@@ -115,12 +124,15 @@ export class Simulation implements Run {
     } catch (error) {
       // The chain's own checks catch some wrong votes before the referee sees them.
       const [, rule] = error instanceof Error && /^invariant violated: (.*?)\. /.exec(error.message) || [];
-      if (rule === undefined) this.thrown = { error };
+      if (error instanceof Miscount) this.#referee.miscounted(error, this.events);
+      else if (rule === undefined) this.thrown = { error };
       else this.#referee.violate(`The chain stopped ${name}, which broke this rule: ${rule}.`, event);
     }
     for (const line of this.candidate.takeOutput()) event.notes.push(`prints: ${line}`);
-    if (this.events.length < MAX_EVENTS && this.sendings.length < MAX_EVENTS) return;
-    const text = `The nodes never come to rest: ${MAX_EVENTS} messages or timers in ${describeTime(this.nowMs)}.`;
+    if (this.events.length < MAX_EVENTS && this.sendings.length < MAX_EVENTS && this.work < MAX_WORK) return;
+    const text = `The nodes never come to rest: ${this.events.length} events and ${this.sendings.length} messages in ${
+      describeTime(this.nowMs)
+    }.`;
     this.#referee.violate(text, event, { causes: [] });
   }
 
@@ -131,36 +143,49 @@ export class Simulation implements Run {
   }
 
   #find(name: string): string | undefined {
-    return name === MASTER ? NODES.find((one) => this.#hosts.get(one)!.node?.isMaster) : name;
+    return name === MASTER ? this.plan.nodes.find((one) => this.#hosts.get(one)!.isMaster) : name;
   }
 
   #request(step: RequestStep): void {
     const [name, { value }] = [this.#find(step.node), step];
-    if (name === undefined || this.#hosts.get(name)!.node === null) {
+    if (name === undefined || this.#hosts.get(name)!.node === null || this.#remainingMs(name, "pause") > 0) {
       return this.#after(CLIENT_RETRY_MS, () => this.#request(step));
     }
     const from = String(this.requests.length);
     this.requests.push({ value, node: name, atMs: this.nowMs, tookMs: null, isAbandoned: false });
-    const occurrence = { kind: "request", label: `client: ${value}` } as const;
+    const occurrence = { kind: "request", label: `client: ${describeEntry(value)}` } as const;
     this.#dispatch(name, occurrence, (host) => host.push({ kind: "request", from, request: value }));
   }
 
   #beginOutage({ kind, node, forMs }: OutageStep): void {
     const name = this.#find(node);
-    if (name === undefined || this.#hosts.get(name)!.node === null || this.#isIsolated(name)) return;
-    if (kind === "stall") return void this.#stalledUntilMs.set(name, this.nowMs + forMs);
-    if (kind === "isolate") {
-      this.#isolatedUntilMs.set(name, this.nowMs + forMs);
-      this.#dispatch(name, { kind: "note", label: "cut off" }, () => {});
-      return this.#after(forMs, () => this.#dispatch(name, { kind: "note", label: "reconnected" }, () => {}));
+    if (name === undefined || this.#hosts.get(name)!.node === null) return;
+    if (this.#remainingMs(name, kind, "isolate", "pause") > 0) return;
+    if (kind !== "crash") {
+      this.#outageEndsMs.set(name, { ...this.#outageEndsMs.get(name), [kind]: this.nowMs + forMs });
+      if (kind === "stall") return;
+      const mark = (label: string) => this.#dispatch(name, { kind: "note", label }, () => {});
+      mark(MARKS[kind][0]);
+      return this.#after(forMs, () => mark(MARKS[kind][1]));
     }
     this.#dispatch(name, { kind: "crash", label: "crash" }, (host) => host.crash(this.plan.seed % 2 === 1));
     for (const request of this.requests) request.isAbandoned ||= request.node === name && request.tookMs === null;
     this.#after(forMs, () => this.#start(name, { kind: "restart", label: "restart" }));
   }
 
-  #isIsolated(name: string): boolean {
-    return this.nowMs < (this.#isolatedUntilMs.get(name) ?? 0);
+  /** Returns how much longer the node suffers an outage of one of these kinds. */
+  #remainingMs(name: string, ...kinds: OutageStep["kind"][]): number {
+    const endsMs = this.#outageEndsMs.get(name);
+    return endsMs === undefined ? 0 : Math.max(0, ...kinds.map((kind) => (endsMs[kind] ?? 0) - this.nowMs));
+  }
+
+  /** Schedules an input of a node. Outages of these kinds hold it back. */
+  #input(name: string, delayMs: number, kinds: OutageStep["kind"][], action: () => void): void {
+    this.#after(delayMs, () => {
+      const heldMs = this.#remainingMs(name, ...kinds);
+      if (heldMs > 0) this.#input(name, heldMs, kinds, action);
+      else action();
+    });
   }
 
   // What the nodes do.
@@ -185,7 +210,7 @@ export class Simulation implements Run {
       setTimer: (timer, delayMs, fire) => {
         timers.set(timer, fire);
         // Like a real timer, it takes at least a millisecond.
-        this.#after(Math.max(delayMs / clockRate, 1), () => {
+        this.#input(name, Math.max(delayMs / clockRate, 1), ["pause", "late timers"], () => {
           if (timers.get(timer) !== fire) return;
           this.#dispatch(name, { kind: "timer", label: `timer "${timer}"` }, (host) => host.handle(fire));
         });
@@ -202,29 +227,36 @@ export class Simulation implements Run {
     this.#sentCounts.set(link, nth + 1);
     const origin = { from, sentBy: this.#event.index, sentMs: this.nowMs };
     this.sendings.push({ atMs: this.nowMs, from, type: sent.type, sentBy: origin.sentBy });
-    for (const step of sent.type === "accept" ? this.#awaitingAccept.splice(0) : []) {
-      this.#after(step.afterAcceptMs!, () => this.#beginOutage(step));
+    for (const step of this.#awaitingMessage) {
+      if (step.after?.type !== sent.type) continue;
+      this.#awaitingMessage.delete(step);
+      this.#after(step.after.delayMs, () => this.#beginOutage(step));
     }
-    const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ?? {};
-    const isCut = this.#isIsolated(from) || this.#isIsolated(to);
+    const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ??
+      this.#messageFaults.get(`${link} all`) ?? {};
+    const isCut = this.#remainingMs(from, "isolate") + this.#remainingMs(to, "isolate") > 0;
     const text = JSON.stringify(sent);
-    const deliver = (delayMs: number) =>
-      this.#after(this.plan.latencyMs + delayMs, () => {
+    const deliver = (delayMs: number, lateness: "late" | "duplicate" = "late") =>
+      this.#input(to, this.plan.latencyMs + delayMs, ["pause"], () => {
         const message: Message = JSON.parse(text);
         const isLost = fate === "lose" || isCut || this.#hosts.get(to)!.node === null;
-        const fault = fate === "lose" ? "lost" : delayMs > 0 && !isLost ? "late" : null;
+        const isLate = delayMs > 0 || (this.nowMs > origin.sentMs + this.plan.latencyMs && sent.type !== "sync");
+        const fault = fate === "lose" ? "lost" : isLate && !isLost ? lateness : null;
         this.#dispatch(to, { kind: "message", ...origin, message, isLost, fault }, (host) => {
           if (!isLost) host.push({ kind: "message", from, message });
         });
       });
-    if (fate !== "delay") deliver(Math.max((this.#stalledUntilMs.get(to) ?? 0) - this.nowMs, 0));
-    if (fate === "delay" || fate === "duplicate") deliver(byMs);
+    deliver(fate === "delay" ? byMs : this.#remainingMs(to, "stall"));
+    if (fate === "duplicate") deliver(byMs, fate);
   }
 
-  /** A lease can end between events, but it begins only in one. So checking before and after each event misses no overlap. */
+  /**
+   * A lease can end between events, but it begins only in one. So checking before and after each event misses no overlap.
+   * A paused node is asked too: it could resume at any moment, and serve a read before its timers fire.
+   */
   #checkMasters(): void {
     const [event, last] = [this.#event, this.masters.at(-1)];
-    const masters = NODES.filter((name) => this.#hosts.get(name)!.node?.isMaster);
+    const masters = this.plan.nodes.filter((name) => this.#hosts.get(name)!.isMaster);
     const node = masters.find((name) => name !== last?.node) ?? masters[0] ?? null;
     if (node !== (last?.node ?? null)) {
       this.masters.push({ node, event });

@@ -4,8 +4,15 @@ import { formatProposalId } from "../paxos/proposal_id.ts";
 import type { Entry } from "./exercise_chain.ts";
 import type { Message } from "./run.ts";
 
+/** How a story marks the beginning and the end of an outage. */
+export const MARKS = {
+  "isolate": ["cut off", "reconnected"],
+  "pause": ["paused", "resumed"],
+  "late timers": ["timers are held up", "timers run again"],
+} as const;
+
 export function describeEntry(entry: Entry | null): string {
-  if (typeof entry === "string") return entry;
+  if (typeof entry === "string") return entry === "" ? '""' : entry;
   return typeof entry?.master === "string" ? `a lease for ${entry.master}` : `${JSON.stringify(entry)}`;
 }
 
@@ -52,6 +59,11 @@ type Vote = Pick<Message & { type: "promise" }, "acceptedId" | "acceptedValue">;
 
 export function describeVote({ acceptedId, acceptedValue }: Vote): string {
   return acceptedId === null ? "no vote" : `${describeEntry(acceptedValue)} under ${formatProposalId(acceptedId)}`;
+}
+
+/** Returns a text such as "A, B and C". */
+export function describeNodes(names: Iterable<string>): string {
+  return [...names].sort().join(", ").replace(/, (?=\w+$)/, " and ");
 }
 
 export function describeTime(ms: number): string {

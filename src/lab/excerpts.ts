@@ -37,7 +37,7 @@ const SOURCES: Readonly<Record<string, readonly Source[]>> = {
   leases: [["strategies/lease/lease.ts", "holder", "isMaster", "isRenewalDue"]],
   starter: [["lab/page/my_strategy.ts"]],
   // The command line reads its starter files here too: JSR refuses text imports, and rewrites the imports of source files.
-  exercises: ["1_acceptor", "2_resolution", "3_synchronization", "4_skipping", "5_lease"]
+  exercises: ["1_acceptor", "2_resolution", "3_synchronization", "4_skipping", "5_lease", "6_counting"]
     .map((name) => [`exercises/starters/${name}.ts`]),
   // What the starter files import, for the learner's editor.
   types: [

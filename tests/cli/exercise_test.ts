@@ -22,7 +22,11 @@ for (const [index, name] of NAMES.entries()) {
 
     Deno.writeTextFileSync(folder.pathOf(name), `${starter}// mine\n`);
     const goal = { resolution: "finishes", synchronization: "finishes", skipping: "one round", lease: "one master" };
-    const { code, text, errors } = await folder.run(name, "--goal", { acceptor: "safe", ...goal }[name]);
+    const { code, text, errors } = await folder.run(
+      name,
+      "--goal",
+      { acceptor: "safe", counting: "safe", ...goal }[name],
+    );
     assertEquals([code, errors], [1, ""]);
     assertMatch(text, /MISSED[^]*\d ms [^]*Hint: [^]*--lab/);
     assertEquals(Deno.readTextFileSync(folder.pathOf(name)), `${starter}// mine\n`);
@@ -139,7 +143,7 @@ systemTest("exercise shows what an answer prints only in the story, as text", as
 
 systemTest("exercise refuses invalid arguments without writing a file", async () => {
   using folder = new Folder();
-  const invalid = [["6"], ["0"], ["all"], ["--starter"], ["all", "x.ts"], ["1", "missing.ts"], ["1", "--goal", "fast"]];
+  const invalid = [["7"], ["0"], ["all"], ["--starter"], ["all", "x.ts"], ["1", "missing.ts"], ["1", "--goal", "fast"]];
   const serving = [["D"], ["A"], ["A", "--only", "7"], ["A", "--ports", "1,2"], ["A", "--ports", "5,5,6"]];
   for (const args of [...invalid, ...serving.map((rest) => ["serve", ...rest])]) {
     const { code, errors } = await folder.run(...args);

@@ -1,16 +1,15 @@
-import { partOf } from "../../src/exercises/answer.ts";
 import { COMBINED_GOALS, EXERCISES } from "../../src/exercises/catalog.ts";
-import { type Goal, grade } from "../../src/exercises/goal.ts";
+import { type Goal, grade, MAX_SEED } from "../../src/exercises/goal.ts";
 import { storyOf } from "../../src/exercises/narration.ts";
-import type { Answers, PartName } from "../../src/exercises/parts.ts";
+import { type Answers, BASIC, compose } from "../../src/exercises/parts.ts";
+import { planOf } from "../../src/exercises/plan.ts";
+import { Simulation } from "../../src/exercises/simulation.ts";
 import { decodeRunOrStory, encodeStory } from "../../src/lab/link.ts";
-import { assert, assertEquals, assertMatch } from "../assert.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { CORRECT, edited, LAZY } from "./lazy_answers.ts";
-
-async function load(name: PartName, source: string): Promise<Answers> {
-  return { [name]: partOf(name, await import(`data:text/typescript,${encodeURIComponent(source)}`)) };
-}
+import { load } from "./load.ts";
+import { UNUSUAL } from "./unusual_answers.ts";
 
 function failures(goals: readonly Goal[], answers: Answers): string[] {
   return goals.flatMap((goal) => {
@@ -26,8 +25,16 @@ for (const { name, goals } of EXERCISES) {
     assertEquals(failures(goals, await load(name, CORRECT[name])), []);
   });
 
+  for (const [, does, ...edits] of UNUSUAL.filter(([part]) => part === name)) {
+    longTest(`exercise ${name}: an answer that ${does} meets every goal`, async () => {
+      assertEquals(failures(goals, await load(name, edited(CORRECT[name], edits))), []);
+    });
+  }
+
   for (const [does, goalName, verdict, ...edits] of LAZY[name]) {
-    const test = name === "resolution" ? Deno.test : longTest;
+    const test = name === "resolution" || name === "counting" || /most common|empty value|with a timer/.test(does)
+      ? Deno.test
+      : longTest;
     test(`exercise ${name}: an answer that ${does} misses "${goalName}"`, async () => {
       const goal = goals.find((goal) => goal.name === goalName)!;
       const { failure } = grade(goal, await load(name, edited(CORRECT[name], edits)));
@@ -48,10 +55,53 @@ longTest("the correct answers meet the combined goals, unless two share a timer'
   assert(failures(COMBINED_GOALS.slice(-1), { ...answers, ...clashing }).length > 0);
 });
 
-Deno.test("a resolution that waits before its first prepare still meets the goal of taking over", async () => {
-  const answer = edited(CORRECT.resolution, [
-    ["=== null) this.#prepare();", '=== null) this.out.setTimer("retry", 5 + 10 * this.env.random());'],
-  ]);
-  const goals = EXERCISES[1]!.goals.filter(({ name }) => name === "takes over");
-  assertEquals([goals.length, failures(goals, await load("resolution", answer))], [1, []]);
+Deno.test("a seed draws other storms, the same each time, and the usual ones follow", () => {
+  const goal = EXERCISES[0]!.goals[0]!;
+  const plansOf = (seed?: number) => {
+    const plans: string[] = [];
+    const storms = (series: number) => Iterator.from(goal.storms!(series)).take(1);
+    grade(
+      { ...goal, storms, problem: ({ plan }) => (plans.push(JSON.stringify(plan.steps)), null) },
+      {},
+      undefined,
+      seed,
+    );
+    return plans;
+  };
+  assertEquals(plansOf(7), plansOf(7));
+  assertEquals(plansOf(7).slice(1), plansOf());
+  assertEquals(new Set([0, 7, 8, MAX_SEED].map((seed) => plansOf(seed)[0])).size, 4);
+  for (const seed of [-1, 0.5, NaN, MAX_SEED + 1]) assertThrows(() => plansOf(seed), RangeError);
+});
+
+Deno.test("promises that are copied unchanged end a run at once, with their own hint", async () => {
+  const answers = await load("skipping", edited(CORRECT.skipping, [[/\{ type: "promise".*\}/, "promises.get(name)"]]));
+  for (const goal of EXERCISES[3]!.goals.slice(0, 2)) {
+    const { failure } = grade(goal, answers);
+    assertMatch(storyOf("", failure!, goal.hint).verdict.at(-1)!, /belongs to the instance/);
+    assert(failure!.run.events.length < 100);
+  }
+});
+
+Deno.test("counted work stops an answer that waits in a loop, or never rests", async () => {
+  for (
+    const [code, reason] of [
+      ["for (const end = this.env.now() + 1; this.env.now() < end;);", /in a loop/],
+      ['while (true) this.out.setTimer("x", 1);', /in a loop/],
+      ['for (let i = 0; i < 500; i++) this.out.setTimer("x", 1);', /never come to rest: \d{3,4} events/],
+    ] as const
+  ) {
+    const answers = await load("resolution", edited(CORRECT.resolution, [["super.timerFired(name);", code]]));
+    const { run, problem } = grade(EXERCISES[1]!.goals[0]!, answers).failure!;
+    assertMatch(`${run.thrown?.error} ${problem.text}`, reason);
+  }
+});
+
+Deno.test("a pause holds back messages and timers, and late timers hold back only timers", () => {
+  for (const [kind, expected] of [["pause", [9000, 9000]], ["late timers", [5, 9000]]] as const) {
+    const plan = planOf(10_000, [{ kind, node: "A", atMs: 0, forMs: 9000 }]);
+    const { events } = new Simulation(plan, { Node: compose(BASIC, {}), takeOutput: () => [] }).run();
+    const firstMs = (input: string) => events.find((event) => event.node === "A" && event.kind === input)?.atMs;
+    assertEquals([firstMs("message"), firstMs("timer")], [...expected]);
+  }
 });

@@ -4,10 +4,11 @@ import resolution from "./answers/2_resolution.ts" with { type: "text" };
 import synchronization from "./answers/3_synchronization.ts" with { type: "text" };
 import skipping from "./answers/4_skipping.ts" with { type: "text" };
 import lease from "./answers/5_lease.ts" with { type: "text" };
+import counting from "./answers/6_counting.ts" with { type: "text" };
 
-export const CORRECT = { acceptor, resolution, synchronization, skipping, lease };
+export const CORRECT = { acceptor, resolution, synchronization, skipping, lease, counting };
 
-type Edit = readonly [text: string | RegExp, replacement: string];
+export type Edit = readonly [text: string | RegExp, replacement: string];
 type Lazy = readonly [does: string, goal: string, story: RegExp, ...edits: Edit[]];
 
 const REPREPARE: Edit = ["proposalId === null || this.#isRefused", "true"];
@@ -46,11 +47,24 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "compareProposalIds(b.acceptedId, a.acceptedId)",
       "JSON.stringify(b.acceptedId) < JSON.stringify(a.acceptedId) ? -1 : 1",
     ]],
+    ["takes the most common value", "safe", /5 nodes.*although a promise had reported.*chose two values/, [
+      "votes.sort((a, b) => ",
+      `const count = (vote) => votes.filter((other) => other.acceptedValue === vote.acceptedValue).length;
+      votes.sort((a, b) => count(b) - count(a) || `,
+    ]],
+    ["compares only two promises", "safe", /5 nodes.*although a promise had reported/, [
+      "promises.filter",
+      "promises.slice(0, 2).filter",
+    ]],
+    ["overlooks an empty value", "safe", /a promise had reported "" under.*chose two values/, [
+      "({ acceptedId }) => acceptedId !== null",
+      "({ acceptedValue }) => acceptedValue",
+    ]],
     ["ignores the node in an ID", "safe", /never lowers|after it had promised/, [
       /compareProposalIds\(proposalId, memory.promisedId\) < 0/g,
       "proposalId.number < (memory.promisedId?.number ?? 0)",
     ]],
-    ["refuses a repeated prepare", "answers twice", /"promise 1.A @0" from B to A was lost/, [
+    ["refuses a repeated prepare", "answers twice", /"promise 1.A @0" from B to A was lost.*is safe/, [
       "isTooLow = compareProposalIds(proposalId, memory.promisedId) < 0",
       "isTooLow = compareProposalIds(proposalId, memory.promisedId) <= 0",
     ]],
@@ -75,6 +89,21 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
     ["prepares at once after a nack", "survives a duel", /nack/, [
       "this.#isRefused = true;",
       "return this.#prepare();",
+    ]],
+    ["backs off without randomness", "varies its backoff", /A tried again after 75 ms/, ["this.env.random()", "0.5"]],
+    [
+      "is random only when it resends",
+      "varies its backoff",
+      /A tried again after 75 ms/,
+      ["this.env.random()", "0.5"],
+      [
+        /RESEND_MS\)/g,
+        "RESEND_MS + 50 * this.env.random())",
+      ],
+    ],
+    ["never resets its backoff", "resets its backoff", /After the first nack/, [
+      "[false, BACKOFF_MS]",
+      "[false, this.#backoffMs]",
     ]],
     ["prepares while idle", "silent when idle", /an idle minute had/, [" || !this.isDecisionNeeded", ""]],
     ["waits two seconds", "recovers in time", /the limit is 500 ms/, ["[200,", "[2000,"]],
@@ -111,6 +140,10 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "const peer of this.peers",
       "const peer of []",
     ]],
+    ["compares only with its last peer", "heals when idle", /B had still not learned/, [
+      "peer of this.peers",
+      "peer of this.peers.slice(1)",
+    ]],
     ["ignores a peer that is ahead", "helps a proposer", /A's client waited/, ["this.#isDue(`sync ${name}`)", "false"]],
     ["sends snapshots periodically", "quiet when idle", /snapshot/, [
       "this.#sendPosition(peer)",
@@ -127,9 +160,13 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "promises.keys()",
       "this.voters",
     ]],
-    ["carries the reported votes", "finishes", /still waited|never come to rest/, [
+    ["carries the reported votes", "finishes", /Nobody cast that vote.*belongs to the instance/, [
       /\{ type: "promise".*\}/,
       "promises.get(name)",
+    ]],
+    ["takes two promises for a quorum", "safe", /5 nodes.*no quorum had promised/, ["!leading", "promises.size < 2"], [
+      "promises.keys()",
+      "this.voters",
     ]],
     ["carries nothing", "one round trip", /coffee took 2 round trips/, ["!leading", "true"]],
     ["keeps a beaten ID", "hands over", /knew to be beaten/, [" || this.#isBeaten(proposalId)", ""]],
@@ -169,6 +206,15 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "entry.master !== this.name) this.#waitOneLease()",
       "entry.master !== this.name) this.#proposeFrom(entry.proposedAtMs + LEASE_MS)",
     ]],
+    ["ends its lease with a timer", "one master", /both master.*timers could not fire/, [
+      "this.env.now() < this.#masterUntilMs",
+      "this.#masterUntilMs > -Infinity",
+    ], [
+      "+ MASTER_MS;",
+      `+ MASTER_MS;
+      if (this.env.now() >= this.#masterUntilMs) this.#masterUntilMs = -Infinity;
+      else this.out.setTimer("end", this.#masterUntilMs - this.env.now());`,
+    ], ["super.timerFired(name);", 'super.timerFired(name); if (name === "end") this.#masterUntilMs = -Infinity;']],
     ["is never master", "finishes", /No node was master/, ["this.env.now() < this.#masterUntilMs", "false"]],
     ["waits two leases", "recovers in time", /next master came/, ["now() + LEASE_MS", "now() + 1.9 * LEASE_MS"]],
     ["renews at the last moment", "stays master", /no longer master/, ["LEASE_MS / 3", "MASTER_MS - 100"]],
@@ -177,6 +223,36 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "if (this.env.now() >= this.#proposeFromMs && !(this.isMaster && super.nextEntry()))",
     ]],
     ["renews all the time", "quiet when idle", /An idle minute had/, ["LEASE_MS / 3", "200"]],
+  ],
+  counting: [
+    ["counts a promise twice", "safe", /arrived twice.*promises for 1.A.*only A and B/, [
+      "promisers.add(from)",
+      "promisers.add({})",
+    ]],
+    ["counts a vote twice", "safe", /arrived twice.*votes for 1.A.*only A and B/, [
+      "voters.add(from)",
+      "voters.add({})",
+    ]],
+    ["counts a stale promise", "safe", /promises for 2.A.*only A had/, [/if \(!same.*/, ""]],
+    ["keeps the promises for an earlier ID", "safe", /quorum of promises/, ["this.#promisers.clear();", ""]],
+    ["adds up the votes for all IDs", "safe", /quorum of votes/, [
+      "formatProposalId(proposalId)",
+      "String(proposalId)",
+    ]],
+    ["adds up the votes for one number", "safe", /quorum of votes/, [
+      "formatProposalId(proposalId)",
+      "proposalId.number",
+    ]],
+    ["assumes the proposer's vote", "safe", /quorum of votes/, [
+      "voters.add(from)",
+      "voters.add(from).add(proposalId.node)",
+    ]],
+    ["compares IDs by identity", "finishes", /still waited/, ["formatProposalId(proposalId)", "proposalId"]],
+    ["waits for one more vote", "needs only a quorum", /still waited/, ["voters.size >=", "voters.size >"]],
+    ["starts over at a vote for another ID", "keeps its count", /waited/, [
+      "this.#voters.set(key, voters)",
+      "this.#voters = new Map([[key, voters]])",
+    ]],
   ],
 };
 

@@ -96,6 +96,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   "src/exercises/starters/3_synchronization.ts": ["@paxos/paxos"],
   "src/exercises/starters/4_skipping.ts": ["@paxos/paxos", "@paxos/paxos/core"],
   "src/exercises/starters/5_lease.ts": ["@paxos/paxos"],
+  "src/exercises/starters/6_counting.ts": ["@paxos/paxos/core"],
   "src/lab/page/my_strategy.ts": ["@paxos/paxos"],
   "src/platform/paths.ts": [
     "@std/path/posix/dirname",

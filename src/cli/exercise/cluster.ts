@@ -39,7 +39,7 @@ export const serve: Command = command({
   parameters: ["NODE"],
   options: { ...DIRECTORY, "only LIST": "use only these answers, such as 1,2", ...PORTS },
   help: [
-    "Start A, B and C in three terminals. Shipped parts stand in for exercises 1 to 4 if you have no answer, and there " +
+    "Start A, B and C in three terminals. Shipped parts stand in for exercises 1 to 4 and 6 if you have no answer, and there " +
     "is a master only with your answer to 5. Each node prints its traffic, keeps its state in the folder `state` " +
     "beside your answers, and can be killed at any time.",
   ],

@@ -21,7 +21,7 @@ const HOOKS = [...Object.getOwnPropertyNames(BaseHooks.prototype), "timerFired",
 
 /** Returns a sentence for each, with its file and line. */
 export function slipsOf({ exercise: { name }, path, part }: Answer): string[] {
-  if (name === "acceptor") return [];
+  if (name === "acceptor" || name === "counting") return [];
   const find = (pattern: RegExp, describe: (match: RegExpExecArray) => string | null): string[] => {
     let text: string | null = null;
     const place = findInSources(path, (line) => {

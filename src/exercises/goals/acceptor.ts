@@ -1,6 +1,6 @@
 import type { Goal } from "../goal.ts";
 import { BASIC } from "../parts.ts";
-import { crash, isolate, lose, planOf, request, requests } from "../plan.ts";
+import { crash, FIVE_NODES, isolate, lose, planOf, request, requests } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import { finishes, late, messagesPerDecision, needless, safe, slowest, survivesDuel, unanswered } from "./shared.ts";
@@ -8,12 +8,13 @@ import { finishes, late, messagesPerDecision, needless, safe, slowest, survivesD
 const nacks = ({ sendings }: Run) => sendings.filter(({ type }) => type === "nack");
 
 export const ACCEPTOR_GOALS: readonly Goal[] = [
-  safe(BASIC, 1500, "Look at the first marked step: which rule should have prevented it?"),
+  safe(BASIC, 1500, "Look at the first marked step: which rule should have prevented it?", FIVE_NODES),
   finishes(BASIC, "An acceptor must say yes whenever its promise allows that, and remember what it accepted."),
   {
     name: "answers twice",
     rule: "a repeated prepare or accept gets the same answer again, not a nack",
-    hint: "A proposer whose reply was lost asks again under the same ID.",
+    hint: "A proposer whose reply was lost asks again under the same ID. Refusing that prepare, as the " +
+      "textbook's strict n > promised does, is safe, but the nack costs the proposer a new round.",
     parts: BASIC,
     plans: () =>
       ["promise", "accepted"].map((type) => planOf(3000, [crash("C", 0), request(0, "A", 0), lose(type, "B", "A")])),

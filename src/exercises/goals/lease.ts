@@ -2,9 +2,10 @@ import type { Random } from "../../machine/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import type { Goal } from "../goal.ts";
 import { WITH_LEASE } from "../parts.ts";
-import { afterAccept, crash, isolate, MASTER, type Plan, planOf, requests, seeded, stall, storm } from "../plan.ts";
+import { after, crash, isolate, MASTER, pause, type Plan, planOf, requests, seeded, stall } from "../plan.ts";
 import type { Problem, Run, RunEvent } from "../run.ts";
-import { describeTime } from "../wording.ts";
+import { storm } from "../storms.ts";
+import { describeTime, MARKS } from "../wording.ts";
 import { late, MINUTE_MS, needless, sentSince, slowest, tally } from "./shared.ts";
 
 /** As the starter file states it. */
@@ -36,7 +37,7 @@ function usurpation(random: Random): Plan {
 
 /** The worst moment: a slow master is cut off just after a renewal, and the others have fast clocks. */
 function* narrowUsurpations(): Iterable<Plan> {
-  const cutAfter = (delayMs: number) => afterAccept(delayMs, isolate(MASTER, ELECTED_MS, 3 * LEASE_MS));
+  const cutAfter = (delayMs: number) => after("accept", delayMs, isolate(MASTER, ELECTED_MS, 3 * LEASE_MS));
   for (const slow of NODES) {
     const others = NODES.filter((name) => name !== slow);
     const clockRates = NODES.map((name) => name === slow ? 1 - MAX_DRIFT : 1 + MAX_DRIFT);
@@ -45,9 +46,11 @@ function* narrowUsurpations(): Iterable<Plan> {
     const variants = [
       [cutAfter(4.5)],
       // The votes reach the master long after the others have learned the renewal.
-      [afterAccept(0, stall(MASTER, ELECTED_MS, 3000)), cutAfter(1.5)],
+      [after("accept", 0, stall(MASTER, ELECTED_MS, 3000)), cutAfter(1.5)],
+      // The master sleeps through the end of its lease, or wakes up to the votes for a lease that has ended.
+      ...[4.5, 0.5].map((delayMs) => [after("accept", delayMs, pause(MASTER, ELECTED_MS, 1.8 * LEASE_MS))]),
       // A node forgets the renewal in a restart, or skips it with a snapshot.
-      ...others.map((name) => [afterAccept(5, crash(name, ELECTED_MS, 1)), cutAfter(4.5)]),
+      ...others.map((name) => [after("accept", 5, crash(name, ELECTED_MS, 1)), cutAfter(4.5)]),
       ...others.map((name) => [isolate(name, ELECTED_MS - 4000, 4000), cutAfter(4.5)]),
     ];
     for (const steps of variants) {
@@ -61,12 +64,14 @@ const masterOf = (run: Run) => run.masters.at(-1)?.node ?? null;
 
 /** Says when the old and the new master could have begun to count, and starts the story there. */
 function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
-  const [old, next] = masters.slice(-2).map(({ node }) => node);
-  if (!old || !next) return violation;
   const learning = (holder: string) => (event: RunEvent) =>
     event.notes.some((note) => note.startsWith(`learns a lease for ${holder}`));
-  const learned = events.findLast((event) => event.node === old && learning(old)(event));
-  if (learned === undefined) return violation;
+  // After a pause, the node with the older lease may be the second to become master.
+  const [learned, newer] = masters.slice(-2)
+    .flatMap(({ node }) => events.findLast((event) => event.node === node && learning(node)(event)) ?? [])
+    .sort((a, b) => a.instanceNumber! - b.instanceNumber!);
+  if (learned === undefined || newer === undefined) return violation;
+  const [old, next] = [learned.node, newer.node];
   let proposed = learned;
   while (proposed.kind === "message") proposed = events[proposed.sentBy]!;
   const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.startsWith("catches up"));
@@ -79,11 +84,21 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
     : heard && isSnapshot(heard)
     ? "caught up from a snapshot"
     : `last learned a lease for ${old}`;
+  const outage = events.findLast((event) => event.node === old && event.kind === "note");
+  const isAsleep = outage?.kind === "note" &&
+    [MARKS.pause[0], MARKS["late timers"][0]].some((mark) => mark === outage.label);
   return {
+    ...(isAsleep &&
+      { hint: `${old}'s timers could not fire, but its clock ran on. Does isMaster turn false in time without them?` }),
     text: `${old} learned its last lease ${at(learned)}. ${
       heard ? `${next} ${news} ${at(heard)}. ` : ""
     }${violation.text}`,
-    causes: [learned.index, ...heard ? [heard.index] : [], ...violation.causes ?? []],
+    causes: [
+      learned.index,
+      ...isAsleep ? [outage.index] : [],
+      ...heard ? [heard.index] : [],
+      ...violation.causes ?? [],
+    ],
     fromMs: Math.min(proposed.atMs, heard?.atMs ?? Infinity),
   };
 }
@@ -106,7 +121,7 @@ function failoverMs({ masters }: Run): number {
 export const LEASE_GOALS: readonly Goal[] = [
   {
     name: "one master",
-    rule: "never two masters, under clock drift, partitions and restarts",
+    rule: "never two masters, under clock drift, partitions, pauses and restarts",
     hint:
       "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
     parts: WITH_LEASE,

@@ -1,8 +1,9 @@
 import type { Goal } from "../goal.ts";
 import { BASIC, WITH_SKIPPING } from "../parts.ts";
-import { afterAccept, crash, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
+import { after, crash, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
+import { RESETS_BACKOFF, VARIES_BACKOFF } from "./backoff.ts";
 import { finishes, late, messagesPerDecision, MINUTE_MS, needless, safe, sentSince } from "./shared.ts";
 import { slowest, survivesDuel, tally, unanswered, unlearned } from "./shared.ts";
 
@@ -12,7 +13,8 @@ const TAKEOVER_MS = 5000;
 const IDLE_FROM_MS = 20_000;
 const idleSendings = (run: Run) => sentSince(run, IDLE_FROM_MS).filter(({ type }) => type !== "sync");
 
-const sinceCrash = ({ nowMs, events }: Run) => nowMs - events.find(({ kind }) => kind === "crash")!.atMs;
+/** A crashes after its accept, which a wrong answer may never send. */
+const sinceCrash = ({ nowMs, events }: Run) => nowMs - (events.find(({ kind }) => kind === "crash")?.atMs ?? nowMs);
 
 /** With C down, A needs every message to and from B. */
 const LOSSES = [lose("prepare", "A", "B"), lose("promise", "B", "A"), lose("accept", "A", "B")];
@@ -46,9 +48,9 @@ export const RESOLUTION_GOALS: readonly Goal[] = [
     parts: BASIC,
     *plans() {
       const unheard = [lose("accept", "A", "C"), lose("accepted", "A", "B"), lose("accepted", "A", "C")];
-      const steps = [request(0, "A", QUIET_MS), ...unheard, afterAccept(1, crash("A", QUIET_MS))];
+      const steps = [request(0, "A", QUIET_MS), ...unheard, after("accept", 1, crash("A", QUIET_MS))];
       yield* seeded(10, () => planOf(MINUTE_MS, steps));
-      yield* seeded(10, () => planOf(MINUTE_MS, [...steps, afterAccept(6, crash("B", QUIET_MS, 4))]));
+      yield* seeded(10, () => planOf(MINUTE_MS, [...steps, after("accept", 6, crash("B", QUIET_MS, 4))]));
     },
     isOver: (run) => run.chosenCount > 0 && run.lagging.length === 0,
     problem: (run) =>
@@ -59,6 +61,8 @@ export const RESOLUTION_GOALS: readonly Goal[] = [
     cost: { of: (run) => unanswered(run) ?? unlearned(run) ? Infinity : sinceCrash(run), describe: describeTime },
   },
   survivesDuel(BASIC, "Each new ID cancels the attempt before it. No fixed wait suits both a fast and a slow network."),
+  VARIES_BACKOFF,
+  RESETS_BACKOFF,
   {
     name: "silent when idle",
     rule: "no Paxos message when nothing waits for a decision",

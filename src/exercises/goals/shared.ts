@@ -1,35 +1,39 @@
 // The goals and measurements that several exercises have in common.
+import type { Random } from "../../machine/random.ts";
 import { NODES } from "../exercise_chain.ts";
 import type { Goal } from "../goal.ts";
 import type { PartName } from "../parts.ts";
-import { crash, type Plan, planOf, request, requests, seeded, splitVote, storm } from "../plan.ts";
+import { crash, type Plan, planOf, request, requests, seeded } from "../plan.ts";
 import type { Problem, Request, Run, Sending } from "../run.ts";
-import { describeTime } from "../wording.ts";
+import { splitVote, storm, succession, withEmptyValue } from "../storms.ts";
+import { describeEntry, describeTime } from "../wording.ts";
 
 export const MINUTE_MS = 60_000;
 const STORM_SPAN_MS = 600;
 
-export function safe(parts: readonly PartName[], storms: number, hint: string): Goal {
+/** Some of the storms have these `nodes`, and the others three. */
+export function safe(parts: readonly PartName[], storms: number, hint: string, nodes: readonly string[] = NODES): Goal {
+  const weather = { spanMs: STORM_SPAN_MS, untilMs: 4000 };
+  const draw = (random: Random): Plan => {
+    const share = random.unit();
+    if (share < 0.3) return storm(random, weather);
+    if (share < 0.4) return storm(random, { ...weather, nodes });
+    return share < 0.7 ? splitVote(random, weather.untilMs) : succession(random, nodes);
+  };
   return {
     name: "safe",
     rule: "no instance chooses two values, whatever is lost, late or restarted",
     hint,
     parts,
-    *storms(seed) {
-      yield* seeded(
-        storms / 2,
-        (random) => storm(random, { spanMs: STORM_SPAN_MS, targets: NODES, untilMs: 4000 }),
-        seed,
-      );
-      yield* seeded(storms / 2, (random) => splitVote(random, 4000), seed);
-    },
+    storms: (seed) =>
+      seeded(storms, (random) => random.chance(0.2) ? withEmptyValue(random, draw(random)) : draw(random), seed),
     isOver: isSettled,
     problem: () => null,
   };
 }
 
 export function finishes(parts: readonly PartName[], hint: string): Goal {
-  const weather = { spanMs: STORM_SPAN_MS, targets: NODES, untilMs: 3 * MINUTE_MS };
+  const weather = { spanMs: STORM_SPAN_MS, untilMs: 3 * MINUTE_MS };
   return {
     name: "finishes",
     rule: "after a storm, every client gets its answer and every node learns it",
@@ -105,7 +109,11 @@ export function unanswered(run: Run): Problem | null {
     : last.atMs < (atMs + run.nowMs) / 2
     ? `Paxos sent nothing after ${describeTime(last.atMs)}.`
     : `Meanwhile the nodes sent ${tally(sentSince(run, atMs))}.`;
-  return { text: `${node}'s client still waited for ${value} after ${describeTime(run.nowMs - atMs)}. ${activity}` };
+  return {
+    text: `${node}'s client still waited for ${describeEntry(value)} after ${
+      describeTime(run.nowMs - atMs)
+    }. ${activity}`,
+  };
 }
 
 export function unlearned({ lagging: [node], chosenCount, nowMs }: Run): Problem | null {
@@ -123,7 +131,9 @@ export function late(run: Run, limitMs: number): Problem | null {
   const request = run.requests.find(({ tookMs }) => tookMs !== null && tookMs > limitMs);
   if (request === undefined) return unanswered(run);
   const { node, value, atMs, tookMs } = request;
-  const text = `${node}'s client waited ${describeTime(tookMs!)} for ${value}; the limit is ${describeTime(limitMs)}.`;
+  const text = `${node}'s client waited ${describeTime(tookMs!)} for ${describeEntry(value)}; the limit is ${
+    describeTime(limitMs)
+  }.`;
   return { text, untilMs: atMs + tookMs! };
 }
 

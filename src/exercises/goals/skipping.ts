@@ -1,6 +1,6 @@
 import type { Goal } from "../goal.ts";
 import { WITH_SKIPPING } from "../parts.ts";
-import { lose, planOf, requests } from "../plan.ts";
+import { FIVE_NODES, lose, planOf, requests } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { finishes, late, messagesPerDecision, needless, safe, survivesDuel, unanswered, unlearned } from "./shared.ts";
 
@@ -13,8 +13,9 @@ const roundTrips = ({ requests }: Run) =>
   Math.max(...requests.slice(1).map(({ tookMs }) => tookMs ?? Infinity)) / ROUND_TRIP_MS;
 
 export const SKIPPING_GOALS: readonly Goal[] = [
-  safe(WITH_SKIPPING, 1500, "Only promises that were really given can be carried into the next instance."),
+  // First, because the most common mistake, to copy the promises unchanged, starves clients but never chooses two values.
   finishes(WITH_SKIPPING, "What a promise reported belongs to the instance in which it was given."),
+  safe(WITH_SKIPPING, 1500, "Only promises that were really given can be carried into the next instance.", FIVE_NODES),
   {
     name: "one round trip",
     rule: "after its first value, a proposer needs only an accept",

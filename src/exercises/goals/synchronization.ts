@@ -1,6 +1,7 @@
+import { NODES } from "../exercise_chain.ts";
 import type { Goal } from "../goal.ts";
 import { BASIC } from "../parts.ts";
-import { crash, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
+import { crash, delay, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import { finishes, late, messagesPerDecision, MINUTE_MS, needless, safe, sentSince } from "./shared.ts";
@@ -13,7 +14,7 @@ const IDLE_FROM_MS = 20_000;
 
 const snapshots = (run: Run, fromMs: number) => sentSince(run, fromMs).filter(({ type }) => type === "snapshot");
 
-/** The parts of a goal in which C must catch up without a client's help. */
+/** The parts of a goal in which a node must catch up without a client's help. */
 const CATCHING_UP = {
   parts: BASIC,
   isOver: (run: Run) => run.nowMs >= RETURN_MS && run.lagging.length === 0,
@@ -37,9 +38,11 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
     rule: "after a partition, a node catches up in 2 min although nobody writes",
     hint: "Nothing tells a node that a partition has ended, and the peer that it prefers may be down.",
     *plans() {
-      for (const down of ["A", "B"]) {
-        const steps = [MISSED, isolate("C", 50, RETURN_MS - 50), crash(down, 500)];
-        yield* seeded(5, () => planOf(RETURN_MS + 2 * MINUTE_MS, steps));
+      for (const away of NODES.toReversed()) {
+        for (const down of NODES.filter((name) => name !== away)) {
+          const steps = [{ ...MISSED, node: down }, isolate(away, 50, RETURN_MS - 50), crash(down, 500)];
+          yield* seeded(5, () => planOf(RETURN_MS + 2 * MINUTE_MS, steps));
+        }
       }
     },
     ...CATCHING_UP,
@@ -80,7 +83,7 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
     plans() {
       // The messages of five instances are held back, and reach C together.
       const held = ["prepare", "accept", "accepted"].flatMap((type) =>
-        [0, 1, 2, 3, 4].map((nth) => ({ ...lose(type, "A", "C", nth), kind: "delay" as const, byMs: 900 - 100 * nth }))
+        [0, 1, 2, 3, 4].map((nth) => delay(type, "A", "C", 900 - 100 * nth, nth))
       );
       const unheard = [0, 1, 2, 3, 4].flatMap((nth) => [lose("accepted", "B", "C", nth)]);
       const first = [lose("prepare", "A", "C"), lose("accept", "A", "C")];

@@ -4,6 +4,8 @@
 // These three functions are all that keeps an instance from choosing two values. As they stand, the acceptor says yes
 // to everything and remembers too little, and the proposer insists on its own value.
 //
+// There are three or five nodes. A value can be anything but null, even the empty string.
+//
 // An ID is { number, node }. compareProposalIds(a, b) is below 0, 0 or above 0 as a is below, equal to or above b.
 // null is below every ID. What you print with console.log appears in the story of a failure.
 import {

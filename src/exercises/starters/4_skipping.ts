@@ -7,7 +7,7 @@
 //   proposer.proposalId             its ID, or null
 //   proposer.promises               a Map from an acceptor's name to its promise for that ID:
 //                                   { type: "promise", proposalId, acceptedId, acceptedValue }
-//   proposer.leading                whether those are a quorum
+//   proposer.leading                whether those are a quorum, of three or five nodes
 //   this.paxos.acceptor.promisedId  the highest ID that this node's own acceptor has promised
 //
 // What you print with console.log appears in the story of a failure.

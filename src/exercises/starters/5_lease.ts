@@ -6,7 +6,8 @@
 // Other nodes propose nothing while a lease may be valid. As it stands, the first lease never ends.
 //
 // Each clock keeps running through a crash, but may be fast or slow by MAX_DRIFT. Clocks of different nodes are hours
-// apart.
+// apart. A timer never fires early, but it may fire late. A node may also be paused for any time, as by SIGSTOP, while
+// its clock runs on.
 //
 //   this.env.now()               this node's clock, in milliseconds
 //   this.env.random()            a number from 0 to 1

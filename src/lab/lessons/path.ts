@@ -12,7 +12,7 @@ export const PATH: readonly { readonly title: string; readonly text: string; rea
     text: "Read “Multi-Paxos in 1,500 lines”.",
     code: "src/docs/internals/architecture.md",
   },
-  { title: "Five exercises", text: "Write each part yourself, and have it graded.", code: "paxos exercise" },
+  { title: "Six exercises", text: "Write each part yourself, and have it graded.", code: "paxos exercise" },
 ];
 
 /** Returns the note that ends a lesson for which `paxos exercise` has a task. */
