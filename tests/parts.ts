@@ -30,6 +30,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "lab": [
     "tests/long/lab_page_test.ts",
     "tests/long/lab_live_test.ts",
+    "tests/long/lab_site_test.ts",
     "tests/long/ui_test.ts",
     "tests/lab/old_links_test.ts",
     "tests/exercises/goals_test.ts",

@@ -4,7 +4,7 @@
 # 1. Make the repository public on GitHub, and link its releases from the README and the install guide.
 # 2. Create @paxos/paxos on JSR, and link it to the repository. If the scope is taken, rename it everywhere.
 # 3. Set the Pages source to "GitHub Actions", and let v* tags deploy to github-pages.
-# 4. Link https://OWNER.github.io/REPO/#lesson-1 from the README.
+# 4. Link https://OWNER.github.io/REPO/#lesson-copies from the README.
 # 5. Start this workflow manually for a dry run.
 name: release
 

@@ -1,6 +1,6 @@
 // Builds executables in dist/. `deno task compile` builds dist/paxos for this platform. `deno task release [NAME...]`
 // builds the named ones, by default all five, and their checksums.
-import { bundlePage } from "../cli/lab/page.ts";
+import { bundlePage } from "../cli/lab/site.ts";
 import { bundleUi } from "../cli/serve/ui_files.ts";
 import { ENVIRONMENT, HOST_LIMITS, V8_FLAGS } from "../cli/shared/self.ts";
 import { currentCommit } from "../cli/version.ts";

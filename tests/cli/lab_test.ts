@@ -22,7 +22,12 @@ Deno.test("the lab serves its own files, to its own address, to be read", () => 
 });
 
 Deno.test("the lab shows runs that sim has printed, and gives only the built page an address", async () => {
-  for (const args of [["--run", "a b"], ["--url", "https://example.org/lab/"], ["--build", "--url", "lab"]]) {
+  for (
+    const args of [["--run", "a b"], ["--url", "https://example.org/lab/"], ["--build", "--url", "lab"], [
+      "--out",
+      "lab",
+    ], ["--build", "--out", ""]]
+  ) {
     assertEquals((await paxos(["lab", ...args])).code, 2, args.join(" "));
   }
 });

@@ -1,6 +1,6 @@
 // Serves the lab and opens it in headless Chromium.
 import type { Browser, BrowserContext, Page } from "playwright-core";
-import { loadPage, type PageFiles } from "../../src/cli/lab/page.ts";
+import { bundleScript, ENTRY, loadPage, type PageFiles, ROOT } from "../../src/cli/lab/page.ts";
 import { answer } from "../../src/cli/lab/server.ts";
 import { assertEquals } from "../assert.ts";
 import { hasPermissions, longTest } from "../permissions.ts";
@@ -59,28 +59,13 @@ const served = new Map<string, ReturnType<PageFiles["get"]>>();
 
 let bundle: Uint8Array<ArrayBuffer> | undefined;
 
-/** Builds the script of a release, but not into dist/, which concurrent tests would share. */
-function bundleLab(): Uint8Array<ArrayBuffer> {
-  const args = [
-    "bundle",
-    "--quiet",
-    "--platform=browser",
-    "--minify",
-    import.meta.resolve("../../src/lab/page/main.ts"),
-  ];
-  const { code, stdout, stderr } = new Deno.Command(Deno.execPath(), { args }).outputSync();
-  assertEquals(code, 0, new TextDecoder().decode(stderr));
-  return stdout;
-}
-
 /** Serves the lab as `paxos lab` does while `run` executes. */
 export async function withLab(run: (lab: LabPage) => Promise<void>, fromSource = true): Promise<void> {
   const source = await loadPage();
+  if (!fromSource) bundle ??= await bundleScript(new URL(ENTRY, ROOT));
   const files = {
     get: (name: string) =>
-      name === "lab.js" && !fromSource
-        ? bundle ??= bundleLab()
-        : served.get(name) ?? served.set(name, source.get(name)).get(name),
+      name === "lab.js" && !fromSource ? bundle : served.get(name) ?? served.set(name, source.get(name)).get(name),
   };
   const attached: string[] = [];
   const server = Deno.serve(

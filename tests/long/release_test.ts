@@ -1,7 +1,7 @@
 // Tests the JSR package and the executables.
 import { fromFileUrl } from "@std/path";
 import deno from "../../deno.json" with { type: "json" };
-import { bundlePage } from "../../src/cli/lab/page.ts";
+import { bundlePage } from "../../src/cli/lab/site.ts";
 import { bundleUi, UI_FILES } from "../../src/cli/serve/ui_files.ts";
 import { PAGE_FILES } from "../../src/lab/files.ts";
 import { TARGETS } from "../../src/release/build.ts";

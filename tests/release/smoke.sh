@@ -30,6 +30,11 @@ request() { curl --fail --silent --show-error --max-time 30 "$@"; }
 "$@" check decision restart --nodes 2
 "$@" lab --no-open >"$dir/lab.log" &
 request "$(await lab 'http://[^ ]*')lab.js" >/dev/null
+# Only a checkout needs the bundler for this, which it would download.
+if [[ " $* " != *" task "* ]]; then
+  "$@" lab --build --out "$dir/site"
+  test -s "$dir/site/lab.js"
+fi
 
 # A custom state machine can import every entry point. An installation from JSR has no import map, and sets LIBRARY.
 library=${LIBRARY:-@paxos/paxos}

@@ -4,8 +4,9 @@ import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { parseAttach } from "./live.ts";
-import { bundlePage, loadExcerpts } from "./page.ts";
+import { loadExcerpts } from "./page.ts";
 import { openBrowser, serveLab } from "./serving.ts";
+import { buildSite, DEFAULT_FOLDER } from "./site.ts";
 
 export const lab: Command = command({
   name: "lab",
@@ -18,17 +19,20 @@ export const lab: Command = command({
     "token-file FILE": "the token for --attach; every user of this host can then see the events that it may see",
     "ca-file FILE": "the certificates to trust for --attach",
     starter: "print the starter file for your own strategy, and exit",
-    build: "build the page into dist/lab for a web server, and exit (in a checkout only)",
+    build: "build the page into a folder for a web server, and exit",
+    "out FOLDER": `with --build, the folder (default: ${DEFAULT_FOLDER}); your own files in it are never overwritten`,
     "url URL": "with --build, the public URL of the page, used for link previews",
   },
   help: [
     "The page has lessons, puzzles and a cluster to play with. It runs the real node code and connects only to this host. " +
-    "For a course, --build makes a static site, whose lessons you can link or embed, as in lab/#lesson-4.",
+    "For a course, --build makes a static site, which works under any path. Link or embed a lesson by the name that " +
+    "the address bar shows, as in lab/#lesson-adoption.",
   ],
   examples: {
     "paxos lab": "open the page",
     "paxos lab --port 8000 --no-open": "then open http://127.0.0.1:8000/",
     "paxos lab --attach http://127.0.0.1:9001,http://127.0.0.1:9002": "watch two nodes of a real cluster",
+    "paxos lab --build --out public/lab": "then upload that folder",
     "paxos lab --starter > my_strategy.ts": "then complete it, and test it with `paxos sim`",
   },
 }, async (given, terminal) => {
@@ -45,14 +49,17 @@ export const lab: Command = command({
   if (published !== null && !given.build) {
     throw new UsageError("--url needs --build: it is the address of the built page");
   }
+  if (given.out !== undefined && !given.build) {
+    throw new UsageError("--out needs --build: it is the folder for the built page");
+  }
+  if (given.out === "") throw new UsageError("--out is empty: name a folder, as in --out public/lab");
   if (given.starter) {
     const { starter } = await loadExcerpts();
     for (const line of starter![0]!.text.trimEnd().split(/\r?\n/)) terminal.print(line);
     return EXIT.done;
   }
   if (given.build) {
-    await bundlePage(published);
-    terminal.print("made dist/lab");
+    terminal.print(`made ${await buildSite(given.out ?? DEFAULT_FOLDER, published)}`);
     return EXIT.done;
   }
   const { url, close } = await serveLab(port, attached, access);

@@ -4,11 +4,12 @@ import { stripTypeScriptTypes } from "node:module";
 import { type Excerpts, extractExcerpts } from "../../lab/excerpts.ts";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
-import { fromFileUrl } from "../../platform/paths.ts";
 
 export const ROOT: string = new URL("../../../", import.meta.url).href;
 const SOURCES = new URL("../../lab/page/", import.meta.url).href;
 const PAGE = new URL("../../../dist/lab/", import.meta.url).href;
+
+export const ENTRY = "src/lab/page/main.ts";
 
 /** Whether the program runs from its source files. */
 export const HAS_SOURCES: boolean = PAGE.startsWith("file:") && !Deno.build.standalone;
@@ -28,7 +29,7 @@ export async function loadPage(): Promise<PageFiles> {
     await Promise.all(names.map(async (name) => [name, await load(new URL(name, folder))] as const)),
   );
   if (!HAS_SOURCES) return files;
-  files.set("lab.js", new TextEncoder().encode('import "./src/lab/page/main.ts";'));
+  files.set("lab.js", new TextEncoder().encode(`import "./${ENTRY}";`));
   files.set("excerpts.json", excerpts());
   return { get: (name) => files.get(name) ?? moduleOf(name) };
 }
@@ -55,7 +56,21 @@ function moduleOf(name: string): Uint8Array<ArrayBuffer> | undefined {
   }
 }
 
-export function toJavaScript(source: string): string {
+/** Returns a module and all that it imports as JavaScript, by their paths from the root. Other work continues between two modules. */
+export async function loadModules(entry: string): Promise<Map<string, string>> {
+  const [scripts, urls] = [new Map<string, string>(), new Set([ROOT + entry])];
+  for (const url of urls) {
+    const script = toJavaScript(await Deno.readTextFile(new URL(url)));
+    scripts.set(url.slice(ROOT.length), script);
+    // The transpiler may put an import on the last line of a comment. Examples within comments must not match.
+    for (const [, path] of script.matchAll(/(?:^|\*\/ )(?:import|export)(?: [^";]* from)? "(\.[^"]+\.ts)";/gm)) {
+      urls.add(new URL(path!, url).href);
+    }
+  }
+  return scripts;
+}
+
+function toJavaScript(source: string): string {
   return stripTypeScriptTypes(source, { mode: "transform" });
 }
 
@@ -67,41 +82,14 @@ export async function load(url: URL): Promise<Uint8Array<ArrayBuffer>> {
   throw new NetworkError(`Cannot download the lab: ${url} does not answer`);
 }
 
-/**
- * Builds the page into `dist/lab/`: one small script, for a package, an executable or a web server. Link previews need an absolute
- * image URL, which is derived from `published`.
- */
-export async function bundlePage(published: string | null = null): Promise<void> {
-  if (!HAS_SOURCES) {
-    throw new ConfigurationError("The page can only be built in a checkout: deno task paxos lab --build");
-  }
-  Deno.mkdirSync(new URL("styles/", PAGE), { recursive: true });
-  for (const name of PAGE_FILES.keys()) {
-    if (!GENERATED.includes(name)) Deno.copyFileSync(new URL(name, SOURCES), new URL(name, PAGE));
-  }
-  Deno.writeFileSync(new URL("excerpts.json", PAGE), excerpts());
-  if (published !== null) {
-    const index = new URL("index.html", PAGE);
-    const picture = published.replaceAll("&", "&amp;").replaceAll('"', "&quot;");
-    const html = Deno.readTextFileSync(index).replace('content="preview.png"', () => `content="${picture}preview.png"`);
-    Deno.writeTextFileSync(index, html);
-  }
-  await bundleScript(new URL("main.ts", SOURCES), new URL("lab.js", PAGE));
-}
-
-export async function bundleScript(entry: URL, output: URL): Promise<void> {
-  const { success, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: [
-      "bundle",
-      "--quiet",
-      "--platform=browser",
-      "--minify",
-      `--output=${fromFileUrl(output)}`,
-      entry.href,
-    ],
+export async function bundleScript(entry: URL): Promise<Uint8Array<ArrayBuffer>> {
+  const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
+    args: ["bundle", "--quiet", "--platform=browser", "--minify", entry.href],
+    // The user's folder may have a deno.json of its own.
+    cwd: new URL(ROOT),
     env: { NO_COLOR: "1" },
   }).output();
-  if (success) return;
+  if (success) return stdout;
   throw new ConfigurationError(
     `Cannot bundle the page: ${new TextDecoder().decode(stderr).trim()}. ` +
       "The first time, the bundler comes from the npm registry: check that this host can reach it.",

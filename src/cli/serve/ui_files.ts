@@ -1,6 +1,6 @@
 // The files of the page at /ui, which are loaded and built like those of the lab.
 import type { UiFiles } from "../../http/ui_route.ts";
-import { bundleScript, HAS_SOURCES, load, ROOT, toJavaScript } from "../lab/page.ts";
+import { bundleScript, HAS_SOURCES, load, loadModules, ROOT } from "../lab/page.ts";
 
 const BUILT = `${ROOT}dist/ui/`;
 const SCRIPT = "ui.js";
@@ -34,13 +34,8 @@ async function loadFiles(): ReturnType<UiFiles> {
   }
   if (!HAS_SOURCES) return files;
   files.set(SCRIPT, new TextEncoder().encode(`import "./${UI_FILES[SCRIPT]}";`));
-  // Only what the page imports is served. The node continues its work between two modules.
-  const modules = new Set([ROOT + UI_FILES[SCRIPT]]);
-  for (const url of modules) {
-    const script = toJavaScript(await Deno.readTextFile(new URL(url)));
-    files.set(url.slice(ROOT.length), new TextEncoder().encode(script));
-    for (const [, path] of script.matchAll(/ from "(\.[^"]+\.ts)";/g)) modules.add(new URL(path!, url).href);
-  }
+  // Only what the page imports is served.
+  for (const [name, script] of await loadModules(UI_FILES[SCRIPT]!)) files.set(name, new TextEncoder().encode(script));
   return files;
 }
 
@@ -48,6 +43,6 @@ async function loadFiles(): ReturnType<UiFiles> {
 export async function bundleUi(): Promise<void> {
   Deno.mkdirSync(new URL(BUILT), { recursive: true });
   for (const [name, source] of Object.entries(UI_FILES)) {
-    await (name === SCRIPT ? bundleScript : Deno.copyFile)(new URL(source, ROOT), new URL(name, BUILT));
+    await Deno.writeFile(new URL(name, BUILT), await (name === SCRIPT ? bundleScript : load)(new URL(source, ROOT)));
   }
 }

@@ -1,0 +1,94 @@
+// Builds the lab as a static site.
+import { createHash } from "node:crypto";
+import { existsSync, lstatSync } from "node:fs";
+import { basename, resolve } from "node:path";
+import { PAGE_FILES } from "../../lab/files.ts";
+import { ConfigurationError, osCode, osReason } from "../../platform/errors.ts";
+import { dirname, fromFileUrl, join } from "../../platform/paths.ts";
+import { bundleScript, ENTRY, HAS_SOURCES, loadModules, loadPage, ROOT } from "./page.ts";
+
+/** The content of each file, by its path in the site. */
+type Site = Map<string, Uint8Array | string>;
+
+export const DEFAULT_FOLDER = "dist/lab";
+
+/** Holds the hashes of the built files, by which the next build tells them from the user's. */
+const MANIFEST = ".paxos-lab.json";
+
+/** Builds the page that a package or an executable contains. */
+export async function bundlePage(): Promise<void> {
+  await buildSite(fromFileUrl(ROOT + DEFAULT_FOLDER), null);
+}
+
+/** Writes the site, and returns the absolute path of its folder. `published` is its public URL, which link previews need. */
+export async function buildSite(path: string, published: string | null): Promise<string> {
+  try {
+    const folder = realPath(resolve(path));
+    const root = HAS_SOURCES ? realPath(fromFileUrl(ROOT)) : null;
+    // The npm package has the source, but no deno.json.
+    const isCheckout = root !== null && existsSync(join(root, "deno.json"));
+    if (root !== null && !isCheckout && join(folder, "/").startsWith(join(root, "/"))) {
+      throw failure(folder, "it is inside the installation of paxos");
+    }
+    const site = await loadSite(isCheckout, published);
+    // A checkout's dist/ holds only build output, and is packaged as it is.
+    if (!isCheckout || folder !== realPath(join(root, DEFAULT_FOLDER))) site.set(MANIFEST, claim(folder, site));
+    for (const [name, content] of site) {
+      Deno.mkdirSync(dirname(join(folder, name)), { recursive: true });
+      Deno.writeFileSync(join(folder, name), typeof content === "string" ? new TextEncoder().encode(content) : content);
+    }
+    return folder;
+  } catch (error) {
+    throw osCode(error) === null ? error : failure(path, osReason(error));
+  }
+}
+
+async function loadSite(isCheckout: boolean, published: string | null): Promise<Site> {
+  const page = await loadPage();
+  const site: Site = new Map(PAGE_FILES.keys().map((name) => [name, page.get(name)!]));
+  const text = (name: string) => new TextDecoder().decode(page.get(name));
+  if (isCheckout) site.set("lab.js", await bundleScript(new URL(ENTRY, ROOT)));
+  else if (HAS_SOURCES) {
+    // Deno would have to download its bundler, so the modules stay apart. Web servers take .ts for video.
+    for (const [name, script] of (await loadModules(ENTRY)).set("lab.js", text("lab.js"))) {
+      site.set(name.replace(/\.ts$/, ".js"), script.replace(/((?:from|import) "\.[^"]+)\.ts";/g, '$1.js";'));
+    }
+  }
+  const prefix = (published ?? "").replaceAll("&", "&amp;").replaceAll('"', "&quot;");
+  const html = text("index.html").replace('content="preview.png"', () => `content="${prefix}preview.png"`);
+  return site.set("index.html", html);
+}
+
+/** Returns the new manifest. Throws if the site would replace anything but the unchanged files of an earlier build. */
+function claim(folder: string, site: Site): string {
+  const hashOf = (content: Uint8Array | string) => createHash("sha256").update(content).digest("hex");
+  const hashes = readManifest(folder);
+  for (const [name, content] of site) {
+    const [file, hash] = [join(folder, name), hashOf(content)];
+    const found = lstatSync(file, { throwIfNoEntry: false });
+    if (found && !(found.isFile() && [hash, hashes[name]].includes(hashOf(Deno.readFileSync(file))))) {
+      throw failure(folder, `that would overwrite ${name}, which you have made or changed`, "Move it away, or choose");
+    }
+    hashes[name] = hash;
+  }
+  return JSON.stringify(hashes, null, 2);
+}
+
+function readManifest(folder: string): Record<string, unknown> {
+  try {
+    return { ...JSON.parse(Deno.readTextFileSync(join(folder, MANIFEST))) };
+  } catch (error) {
+    if (error instanceof Deno.errors.NotFound || error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
+
+/** Resolves the symbolic links in an absolute path, whose end need not exist. */
+function realPath(path: string): string {
+  if (existsSync(path) || dirname(path) === path) return Deno.realPathSync(path);
+  return join(realPath(dirname(path)), basename(path));
+}
+
+function failure(folder: string, reason: string, choose = "Choose"): ConfigurationError {
+  return new ConfigurationError(`Cannot build the lab into ${folder}: ${reason}. ${choose} another folder with --out.`);
+}
