@@ -55,5 +55,5 @@ browserTest("a click in the diagram rewinds free play while a message is flying"
     return document.querySelector(".stop")!.dispatchEvent(new Event("click", { bubbles: true }));
   });
   await settle(page);
-  assertEquals(await page.locator(".card .promised").allTextContents(), ["promised 1.A", "", ""]);
+  assertEquals(await page.locator(".card .promised").allTextContents(), ["promised 7.A", "", ""]);
 });

@@ -183,3 +183,15 @@ Deno.test("the renewals of an idle master are left out, and the chart stays the 
   assert(kept.length < 50 && run.moments.length > 200, `${kept.length} of ${run.moments.length}`);
   assertEquals(chartOfRun(kept, PAXOS_VISIBILITY), chartOfRun(run.moments, PAXOS_VISIBILITY));
 });
+
+Deno.test("a story's lane shows a pause, also one that began before the story", () => {
+  const events = [["A", "paused"], ["B", "resumed"], ["A", "resumed"]].map(([node, label], atMs): StoryEvent => (
+    { kind: "note", atMs, node: node!, label: label!, effect: "", isCause: false }
+  ));
+  const { lanes } = layOut(chartOfStory({ ...STORY, events }), 420, measure);
+  assertEquals(lanes.map(({ states }) => states.map(({ kind }) => kind).join()), [
+    "idle,paused,idle",
+    "paused,idle",
+    "idle",
+  ]);
+});

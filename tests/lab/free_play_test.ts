@@ -147,6 +147,9 @@ Deno.test("the explanation of a learned value names the quorum that the stage sh
     elect(run, "B");
     decide(run, "B", "tea");
     const names = run.last.majorities[0]!.members.toSorted().join(" and ");
-    assertEquals(explain({ kind: "node", name: "A" }, run.last), `A has learned tea, which ${names} have accepted.`);
+    assertEquals(
+      explain({ kind: "node", name: "A" }, run.last),
+      `A has learned tea @2. The votes of ${names} were enough to choose it.`,
+    );
   }
 });

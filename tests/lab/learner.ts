@@ -98,7 +98,7 @@ export async function layoutFaults(page: Page): Promise<string[]> {
 function measureFaults(page: Page): Promise<string[]> {
   return page.evaluate(() => {
     const things = [
-      ...document.querySelectorAll<HTMLElement>(".card, .letter, .majority:not(.crowded), .diagram, .caption"),
+      ...document.querySelectorAll<HTMLElement>(".card, .letter, .majority:not(.crowded), .chains, .diagram, .caption"),
     ]
       .filter((thing) => thing.checkVisibility());
     const shown = things.filter((thing) => !thing.matches(".many .crowded"));
@@ -119,9 +119,19 @@ function measureFaults(page: Page): Promise<string[]> {
   });
 }
 
+/** Returns how many pixels of the question, or of the feedback on its answer, are off the screen or behind the buttons. */
+export function hiddenPixels(page: Page): Promise<number> {
+  return page.evaluate(async () => {
+    await new Promise(requestAnimationFrame);
+    const { top, bottom } = document.querySelector(".text .feedback, .text p:not([class])")!.getBoundingClientRect();
+    const buttons = document.querySelector(".caption .buttons:not(:empty)")?.getBoundingClientRect();
+    return Math.max(0, -top, bottom - (buttons?.top ?? innerHeight));
+  });
+}
+
 /** Each prepare arrives just before the rival's accept. */
-const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A refused", "A>B prepare"]
-  .concat(["B>A promise", "C>B accept", "B>C refused", "C>B prepare", "B>C promise", "A>B accept", "B>A refused"]);
+const DUEL = ["A>B prepare", "B>A promise", "C>B prepare", "B>C promise", "A>B accept", "B>A nack", "A>B prepare"]
+  .concat(["B>A promise", "C>B accept", "B>C nack", "C>B prepare", "B>C promise", "A>B accept", "B>A nack"]);
 
 /** Delivers a message, such as "A>B prepare". */
 async function deliver(page: Page, name: string, press: Press): Promise<void> {
@@ -155,6 +165,7 @@ export async function finishLesson(
     captions.push(text);
     await atStop();
     assertEquals(await layoutFaults(page), [], text);
+    if (press === tap) assertEquals(await hiddenPixels(page), 0, text);
     assert(hasFocus || press !== key || presses === 0, `the focus is lost at: ${text}`);
     if (isExercise && id === "backoff" && choice < 2) {
       for (const name of DUEL) await deliver(page, name, press);
@@ -172,8 +183,7 @@ async function move(page: Page, code: string, press: Press): Promise<void> {
   const move = moveOf(code);
   if (move.kind === "deliver") {
     const to = receiverOf(move);
-    const letter = move.letter === "nack" ? "refused" : move.letter;
-    return await deliver(page, `${to === "B" ? move.side : "B"}>${to} ${letter} `, press);
+    return await deliver(page, `${to === "B" ? move.side : "B"}>${to} ${move.letter} `, press);
   }
   const { tell, again, restart, copy } = {
     tell: code === "A1" ? "Tell A: tea" : "Tell C: coffee",
@@ -212,11 +222,13 @@ export async function holdLine(page: Page, press: Press): Promise<void> {
   for (let count = 0; count <= RIGHT_ANSWERS; count++) {
     const text = await caption(page);
     const { right, wrong } = QUESTIONS.find((question) => text.includes(question.text))!;
+    if (press === tap) assertEquals(await hiddenPixels(page), 0, text);
     await press(page, count === 0 ? wrong : right);
     await settle(page);
+    assertEquals(await page.locator(".feedback.wrong").isVisible(), count === 0);
     assertEquals(await page.locator(".unequal").isVisible(), count === 0);
     if (count < RIGHT_ANSWERS) await press(page, "Next attack");
   }
   assert((await caption(page)).includes("No machines disagree in any."));
-  assertEquals(await page.locator(".path code").allTextContents(), PATH.map(({ code }) => code));
+  assertEquals(await page.locator(".path code").allTextContents(), PATH.flatMap(({ code }) => code ?? []));
 }

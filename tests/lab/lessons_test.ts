@@ -131,6 +131,10 @@ function describe({ run, chartedFrom, visibility }: LessonProgress, withCost: bo
         const { scene: { ring = [] }, run, current: { caption, exercise } } = progress;
         seen.push(look());
         if (ring.includes("≠")) assert(disagreement(run.last) !== null, caption);
+        for (const { message } of progress.visibility.chain ? run.moments.flatMap(({ flights }) => flights) : []) {
+          if (message?.type !== "accept") continue;
+          assert(message.proposalId.number !== message.instanceNumber, `an ID looks like its instance: ${caption}`);
+        }
         if (run.start.rule === null) assertEquals(run.last.violation, null, caption);
         if (exercise !== undefined) {
           assertEquals(progress.outcome, null);
@@ -181,7 +185,7 @@ Deno.test("the lessons introduce every term that Paxos Made Simple assumes", () 
     "promise",
     "stable storage",
   ];
-  for (const term of [...terms, "backoff", "instance", "Multi-Paxos", "master", "lease"]) {
+  for (const term of [...terms, "nack", "sync", "snapshot", "backoff", "instance", "Multi-Paxos", "master", "lease"]) {
     assert(text.includes(`*${term}*`), term);
   }
 });
@@ -203,4 +207,19 @@ Deno.test("C cannot tell the two cases of lesson 4 apart, and both end with tea"
   assertEquals(arrived!.messages.length, 1);
   assertEquals(before!.map(({ last }) => summarize(last)), ["A tea!, B tea, C -", "A -, B tea, C -"]);
   assertEquals(after!.map(({ last }) => summarize(last)), ["A tea!, B tea, C tea!", "A -, B tea, C tea!"]);
+});
+
+Deno.test("each question has one right answer, which is first about as often as it is last", () => {
+  const { run } = new LessonProgress(LESSONS[1]!);
+  const questions = LESSONS.flatMap(({ steps }) => steps.map(({ options }) => options?.([], run) ?? []))
+    .filter((answers) => answers.some(({ isRight }) => isRight !== undefined));
+  for (const answers of questions) assertEquals(answers.filter(({ isRight }) => isRight !== false).length, 1);
+  for (const position of [0, -1]) {
+    const share = questions.filter((answers) => answers.at(position)!.isRight).length / questions.length;
+    assert(share > 0.4 && share < 0.6, `position ${position} is right in ${share} of the questions`);
+  }
+});
+
+Deno.test("no lesson names a document, which installations lack", () => {
+  assertEquals(JSON.stringify(LESSONS).match(/src\/docs|\.md\b/g), null);
 });

@@ -74,7 +74,7 @@ const SUBJECTS: Record<string, string> = {
   "#live": "demo --lab",
   "#puzzle=forget-disk.A1A2A3A4C1C2": FORGET,
   "#moves=duplicate-counts-twice.A1C1ApA4A5CpC4C5": "promise counts once",
-  [`#play=${RUNS[1]}`]: "Tea is chosen, and A and B have learned it.",
+  [`#play=${RUNS[1]}`]: "Tea @1 is chosen, and A and B have learned it.",
   [`#run=${RUNS[0]}`]: "A run to watch",
 };
 

@@ -4,7 +4,7 @@ import { LESSONS } from "../../src/lab/lessons/index.ts";
 import { PATH } from "../../src/lab/lessons/path.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { browserTest, closeBrowser } from "./browser.ts";
-import { caption, finishLesson, go, removePauses, settle, tap } from "./learner.ts";
+import { caption, finishLesson, go, hiddenPixels, removePauses, settle, tap } from "./learner.ts";
 
 Deno.test.afterAll(closeBrowser);
 
@@ -54,7 +54,7 @@ browserTest(
     await go(page, "#");
     assertStringIncludes(await cluster(), "Tea is chosen, and all have learned it.");
     await standsStill();
-    assertEquals(await page.locator(".path code").allTextContents(), PATH.map(({ code }) => code));
+    assertEquals(await page.locator(".path code").allTextContents(), PATH.flatMap(({ code }) => code ?? []));
   },
 );
 
@@ -71,9 +71,12 @@ browserTest(
     await page.keyboard.press("1");
     await settle(page);
     await page.keyboard.press("ArrowRight");
+    await settle(page);
+    await page.keyboard.press("ArrowRight");
     await page.getByText("Should B say yes again?").waitFor();
     await page.keyboard.press("2");
     await page.getByText("Watch what happens if it does.").waitFor();
+    await page.keyboard.press("ArrowRight");
     await settle(page);
     assert(await page.locator(".unequal").isVisible());
     await page.keyboard.press("ArrowLeft");
@@ -129,7 +132,7 @@ browserTest(
     await page.click(".more summary");
     await page.click("text=Tell A");
     await page.waitForFunction(() =>
-      document.querySelector(".text")?.textContent?.startsWith("Tea is chosen, and all have learned it.")
+      document.querySelector(".text")?.textContent?.startsWith("Tea @1 is chosen, and all have learned it.")
     );
     await page.getByRole("button", { name: "Pause", exact: true }).click();
     await page.fill('input[type="range"]', "0");
@@ -170,13 +173,42 @@ browserTest("a card shows a promise for the next instance beside the learned val
   const page = await open("#lesson-chain");
   const promises = () => page.locator(".card .promised").allTextContents();
   await removePauses(page);
-  for (const label of ["Tell B: coffee", "Tea", "Switch C off", "Tell A: juice"]) {
+  for (const label of ["Tell B: coffee", "Tea", "Continue", "Switch C off", "Tell A: juice"]) {
     await settle(page);
     assertEquals(await promises(), ["", "", ""]);
     await tap(page, label);
   }
   await settle(page);
-  assertEquals(await promises(), ["promised 3.A", "promised 3.A", ""]);
+  assertEquals(await promises(), ["promised 9.A", "promised 9.A", ""]);
+});
+
+browserTest(
+  "a phone shows the machines, the chains and each question of lesson 8 without scrolling",
+  async ({ open }) => {
+    const page = await open("#lesson-chain", [390, 664]);
+    await removePauses(page);
+    await finishLesson(page, LESSONS[7]!, tap, 0, async () => {
+      assertEquals([await hiddenPixels(page), await page.evaluate(() => scrollY)], [0, 0], await caption(page));
+    });
+  },
+);
+
+browserTest("feedback stays with its question, and both can be reread later", async ({ open }) => {
+  const page = await open("#lesson-skipping", [390, 664]);
+  await removePauses(page);
+  await tap(page, "One");
+  assertStringIncludes(await page.innerText(".text .feedback.wrong"), "“One” is wrong.");
+  assertStringIncludes(await caption(page), "How many round trips");
+  await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
+  await tap(page, "Continue");
+  await settle(page);
+  assertEquals([await page.locator(".text .feedback").count(), await hiddenPixels(page)], [0, 0]);
+  await page.click(".earlier summary");
+  assert(/How many round trips.*“One” is wrong/s.test(await page.innerText(".earlier ol")));
+  await tap(page, "Prepare");
+  assertStringIncludes(await page.innerText(".text .feedback.right"), "“Prepare” is right.");
+  await tap(page, "Back");
+  assertEquals(await page.locator(".earlier").isVisible(), false);
 });
 
 browserTest("the content security policy allows only the same origin", async ({ url }) => {

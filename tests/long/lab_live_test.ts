@@ -17,21 +17,22 @@ browserTest("the live view shows a decision, a crash and a catch-up of real proc
   const shows = (name: string, what: string) =>
     page.waitForFunction(([name, what]) => {
       const card = document.querySelector(`.card[aria-label="Machine ${name}"] .value`);
-      return card?.textContent?.startsWith(what!);
+      return new RegExp(`^${what}`).test(card?.textContent ?? "");
     }, [name, what]);
   for (const name of ["A", "B", "C"]) await shows(name, "nothing yet");
   assertEquals((await cluster.client.propose("tea")).outcome, "chosen");
-  for (const name of ["A", "B", "C"]) await shows(name, "tea, has learned");
+  for (const name of ["A", "B", "C"]) await shows(name, "tea @\\d+, has learned");
   await cluster.kill(["C"]);
   await shows("C", "no answer");
   assertEquals((await cluster.client.propose("cake")).outcome, "chosen");
+  await page.locator(".chains tr", { hasText: /^C.*\d behind$/ }).waitFor();
   await cluster.start("C");
-  await shows("C", "cake, has learned");
+  await shows("C", "cake @\\d+, has learned");
   await page.getByText("C is back, and").waitFor();
   await page.getByRole("button", { name: "tea", exact: true }).click();
   await page.getByText("This is how instance").waitFor();
   await shows("C", "nothing yet");
-  await shows("C", "cake, has learned");
+  await shows("C", "cake @\\d+, has learned");
   await cluster.kill(["B", "C"]);
   await page.getByText("Without a majority, nothing new can be chosen.").waitFor();
 });

@@ -23,7 +23,7 @@ Deno.test.afterAll(closeBrowser);
 
 /** Each device picks different answers. */
 const DEVICES = [
-  ["on a phone, by touch alone", [390, 844], tap],
+  ["on a phone, by touch alone", [390, 664], tap],
   ["on a laptop, by keyboard alone", [1400, 900], key],
   ["on a projector", [1920, 1080], key],
 ] as const;
@@ -76,7 +76,8 @@ DEVICES.slice(0, 2).forEach(([device, size, press]) => {
           await press(page, "Tell A");
         }
         await settle(page);
-        assertEquals(await page.textContent(".text p"), `${"W".repeat(12)} is chosen, and all have learned it.`);
+        const latest = `${"W".repeat(12)} @${count === "3" ? 2 : 1}`;
+        assertEquals(await page.textContent(".text p"), `${latest} is chosen, and all have learned it.`);
         const last = Number(await page.getAttribute(".time input", "max"));
         for (let index = 0; index <= last; index += Math.ceil(last / 10)) {
           await page.fill(".time input", String(index));

@@ -64,7 +64,7 @@ export async function screenshotLab(folder: URL, page: URL): Promise<void> {
     await capture(preview, new URL("preview.png", page));
     const lesson = await open("#lesson-resolution", SIZE);
     await settle(lesson);
-    for (const label of ["Switch on Resolution", "The same accept"]) {
+    for (const label of ["Switch on Resolution", "The same accept", "Continue"]) {
       await tap(lesson, label);
       await settle(lesson);
     }

@@ -34,6 +34,8 @@ export interface ChartEvent {
   readonly state?: LaneState;
   /** The value that a quorum has accepted with this event. */
   readonly chosen?: string;
+  /** The instance of that value, if instances are shown. */
+  readonly chosenIn?: number;
   /** Whether a verdict points to it. */
   readonly isCause?: boolean;
   /** The whole event in words, for screen readers and tooltips. */
@@ -53,6 +55,11 @@ export function isMinor({ message, note }: ChartEvent): boolean {
 /** Returns whether the user can rewind to this event. */
 export function isStop(event: ChartEvent): boolean {
   return event.id !== null && !isMinor(event);
+}
+
+/** Returns words such as "tea @2 is chosen"; empty if the event chooses nothing. */
+export function decisionOf({ chosen, chosenIn }: Pick<ChartEvent, "chosen" | "chosenIn">): string {
+  return chosen === undefined ? "" : `${chosen}${chosenIn === undefined ? "" : ` @${chosenIn}`} is chosen`;
 }
 
 /** Formats a duration, such as "40 ms" or "1.5 s". */

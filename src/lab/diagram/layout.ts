@@ -1,5 +1,5 @@
 // Lays out a space-time diagram. Time runs down, one row per event. It is not to scale, because milliseconds and seconds matter alike.
-import { type Chart, type ChartEvent, formatMs, isMinor, type LaneState } from "./chart.ts";
+import { type Chart, type ChartEvent, decisionOf, formatMs, isMinor, type LaneState } from "./chart.ts";
 import {
   collide,
   cornersOf,
@@ -138,7 +138,7 @@ class Sheet {
     // Each label has a place that those before it cannot take, or else moving down would never help.
     const wishes = [
       note !== "" && this.#beside(note, row),
-      chosen !== undefined && this.#across("chosen", `${chosen} is chosen`, [y, y + 11, y + 3 * LINE_HEIGHT]),
+      chosen !== undefined && this.#across("chosen", decisionOf(event), [y, y + 11, y + 4 * LINE_HEIGHT]),
       waitedMs >= LONG_MS && this.#across("gap", `${formatMs(waitedMs)} later`, [y - ROW, y - 2 * ROW]),
       message?.label && this.#along(message.label, row.arrow!),
     ].filter((places) => Array.isArray(places));
@@ -173,7 +173,7 @@ class Sheet {
     const index = this.nodes.indexOf(event.node);
     const sides = index === 0 ? [-1] : index === this.nodes.length - 1 ? [1] : [1, -1];
     const room = sides.length === 1 ? this.#margin - SYMBOL : Math.max(this.#margin - SYMBOL, this.#gap * 0.7);
-    const label = this.#label("note", text, room, 4);
+    const label = this.#label("note", text, room, 6);
     return (sides.length === 1 ? [0] : [0, -label.height / 2, 7]).flatMap((down) =>
       sides.map((side) => ({ ...label, x: x + side * (label.width / 2 + SYMBOL / 2 + 2), y: y + down }))
     );
@@ -183,7 +183,7 @@ class Sheet {
   #along(text: string, [from, to]: readonly [Point, Point]): Label[] {
     const [dx, dy] = [to.x - from.x, to.y - from.y];
     const slope = Math.atan(dy / dx);
-    const label = this.#label("message", text, Math.max(Math.abs(dx) - SYMBOL - 6, 112), 2);
+    const label = this.#label("message", text, Math.max(Math.abs(dx) - SYMBOL - 6, 124), 3);
     const isFlat = Math.abs(slope) <= MAX_ANGLE && label.width < Math.hypot(dx, dy) + SYMBOL;
     const angle = isFlat ? slope : 0;
     // Two lines have the arrow between them.
@@ -200,7 +200,7 @@ class Sheet {
 
   /** Returns the places for a label that belongs to no node. */
   #across(role: Label["role"], text: string, ys: readonly number[]): Label[] {
-    const label = this.#label(role, text, this.width / 2, 1);
+    const label = this.#label(role, text, this.width * 0.7, 1);
     const between = this.nodes.slice(1).map((node) => this.xOf(node) - this.#gap / 2);
     const xs = role === "gap" ? [0, this.width, ...between] : [...between.toReversed(), this.width, 0];
     return ys.flatMap((y) => xs.map((x) => ({ ...label, x: this.#clamp(x, label.width + 8), y })));

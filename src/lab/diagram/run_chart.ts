@@ -1,8 +1,8 @@
 // Turns the moments of a run into a chart, with no more detail than the lesson has explained.
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import type { Flight, Moment, NodeView, RunAct } from "../model/moment.ts";
-import { colourOf, isCharted, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
-import type { Chart, ChartEvent, ChartMessage, LaneState } from "./chart.ts";
+import { colourOf, inInstance, isCharted, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
+import { type Chart, type ChartEvent, type ChartMessage, decisionOf, type LaneState } from "./chart.ts";
 
 /** A message with its fate. */
 interface Trip {
@@ -72,11 +72,11 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
     const mark = markOf(moment, before, sender !== undefined);
     const isSaving = view.disk.writing !== null && before.nodes.get(node)!.disk.writing === null;
     const note = [mark?.note, isSaving ? "saving" : changeOf(then, now, visibility)].filter(Boolean).join(", ");
-    const chosen = id >= hiddenFrom || visibility.hidesChosen ? undefined : chosenAt(moment, before);
+    const chosen = id >= hiddenFrom || visibility.hidesChosen ? null : chosenAt(moment, before, visibility);
     const state = stateOf(now);
     const hasChanged = JSON.stringify(state) !== JSON.stringify(stateOf(then));
     if (!trip && !sender && !note && !chosen && !hasChanged) continue;
-    const words = [trip && describe(trip, visibility), note && `${node}: ${note}`, chosen && `${chosen} is chosen`];
+    const words = [trip && describe(trip, visibility), note && `${node}: ${note}`, chosen && decisionOf(chosen)];
     positions.set(event!.id, events.length);
     events.push({
       id,
@@ -87,7 +87,7 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
       description: words.filter(Boolean).join(". ") || `${node} ${sender ? "sends a message" : "takes a step"}`,
       ...(trip && { message: messageOf(trip) }),
       ...(hasChanged && { state }),
-      ...(chosen !== undefined && { chosen }),
+      ...chosen,
     });
   }
   const [end, latest] = [{ id: null, atMs: last.atMs, note: "" }, events.at(-1)];
@@ -190,18 +190,27 @@ function markOf({ event, nodes, history, index }: Moment, before: Moment, sends:
 }
 
 /** Says what a running node has newly accepted or learned. */
-function changeOf(then: NodeView, now: NodeView, { leases }: Visibility): string {
+function changeOf(then: NodeView, now: NodeView, visibility: Visibility): string {
   if (then.isDown || now.isDown) return "";
-  const [old, drink] = [then.drink, now.drink];
-  if (drink?.chosenBy != null && !then.known.includes(drink.chosenBy)) return `learns ${drink.value}`;
-  if (drink?.id != null && (drink.id !== old?.id || drink.value !== old.value)) return `accepts ${drink.value}`;
-  return leases && now.lease !== null && then.lease === null ? "is master" : "";
+  const [old, drink, learned] = [then.drink, now.drink, now.known.at(-1)];
+  const isNew = drink?.id !== old?.id || drink?.value !== old?.value || now.instanceNumber !== then.instanceNumber;
+  // An accept can carry the previous decision, so both may happen at once.
+  const changes = [
+    learned && now.known !== then.known && inInstance(`learns ${learned.value}`, learned.instanceNumber, visibility),
+    drink?.id != null && isNew && inInstance(`accepts ${drink.value}`, now.instanceNumber, visibility),
+  ].filter(Boolean).join(", ");
+  return changes || (visibility.leases && now.lease !== null && then.lease === null ? "is master" : "");
 }
 
-function chosenAt({ majorities }: Moment, before: Moment): string | undefined {
-  return majorities.find(({ instanceNumber, drink }) =>
+function chosenAt(
+  { majorities }: Moment,
+  before: Moment,
+  { chain }: Visibility,
+): Pick<ChartEvent, "chosen" | "chosenIn"> | null {
+  const fresh = majorities.find(({ instanceNumber, drink }) =>
     !before.majorities.some((old) => old.instanceNumber === instanceNumber && old.drink === drink)
-  )?.drink;
+  );
+  return fresh ? { chosen: fresh.drink, ...(chain && { chosenIn: fresh.instanceNumber }) } : null;
 }
 
 function stateOf({ isDown, trouble, drink }: NodeView): LaneState {
@@ -214,7 +223,9 @@ function stateOf({ isDown, trouble, drink }: NodeView): LaneState {
 function textOf(flight: Flight, visibility: Visibility): string {
   const { message } = flight;
   // Votes crowd the diagram, and their colour already tells the value.
-  if (message?.type === "accepted" && visibility.numbers) return `accepted ${formatProposalId(message.proposalId)}`;
+  if (message?.type === "accepted" && visibility.numbers) {
+    return inInstance(`accepted ${formatProposalId(message.proposalId)}`, message.instanceNumber, visibility);
+  }
   return labelOf(flight, visibility).join(" ").trim();
 }
 

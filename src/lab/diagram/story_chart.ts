@@ -1,15 +1,15 @@
 import type { Story, StoryEvent } from "../../exercises/story.ts";
-import type { Chart, ChartEvent } from "./chart.ts";
+import type { Chart, ChartEvent, LaneState } from "./chart.ts";
 
 /** Turns the story of a failed exercise into a chart. The ID of an event is its index in the story. */
 export function chartOfStory({ nodes, events }: Story): Chart {
-  // A story may begin while a node is down.
-  const startsDown = (name: string) =>
-    events.find(({ node, kind }) => node === name && (kind === "crash" || kind === "restart"))?.kind === "restart";
-  return {
-    lanes: nodes.map((node) => ({ node, state: { kind: startsDown(node) ? "down" : "idle" } })),
-    events: events.map(chartEventOf),
+  const charted = events.map(chartEventOf);
+  // A story may begin while a node is down or paused.
+  const firstState = (name: string): LaneState => {
+    const at = charted.findIndex(({ node, state }) => node === name && state !== undefined);
+    return { kind: charted[at]?.kind !== "restart" ? "idle" : events[at]!.kind === "restart" ? "down" : "paused" };
   };
+  return { lanes: nodes.map((node) => ({ node, state: firstState(node) })), events: charted };
 }
 
 /** Says what happens, such as "B receives “prepare 1.A” from A". */
@@ -43,5 +43,7 @@ function chartEventOf(event: StoryEvent, id: number): ChartEvent {
     note: [label, effect].filter(Boolean).join("; "),
     ...(kind === "crash" && { state: { kind: "down" } }),
     ...(kind === "restart" && { state: { kind: "idle" } }),
+    ...(kind === "note" && label === "paused" && { state: { kind: "paused" } }),
+    ...(kind === "note" && label === "resumed" && { kind: "restart", state: { kind: "idle" } }),
   };
 }

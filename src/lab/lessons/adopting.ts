@@ -1,7 +1,7 @@
 // Why a proposer adopts what promises report.
 import { arrived, cut, handle, holds, isChosen, knows, mend, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
-import { ask, type Case, choose, type Lesson } from "./lesson.ts";
+import { ask, type Case, type Lesson, right, wrong } from "./lesson.ts";
 import { chooseCoffee, slowTea } from "./promises.ts";
 
 /** B proposes tea. Then A's links break. C has heard nothing. */
@@ -80,8 +80,8 @@ export const FINISH_OTHERS: Lesson = {
     ring: ["B>C"],
     covers: ["A"],
     options: ask(
-      ["Coffee", "Then let us lift the cover."],
-      ["Tea", "Right. Here is why."],
+      wrong("Coffee", "Let us try it, and lift the cover."),
+      right("Tea", "See what happens if C proposes coffee instead."),
     ),
   }, {
     caption: "C proposed coffee, and B said yes. But A had got the message: tea was already chosen.",
@@ -99,8 +99,8 @@ export const FINISH_OTHERS: Lesson = {
     caption: "C sees the same in both cases. Which drink is safe, whatever is under the cover?",
     cases: bothCases(),
     options: ask(
-      ["Coffee", "Only if A missed the message, and C cannot know that."],
-      ["Tea", "Yes: if tea was chosen, it stays; if not, C may choose it now."],
+      right("Tea", "If tea was chosen, it stays; if not, C may choose it now."),
+      wrong("Coffee", "Only if A missed the message, and C cannot know that."),
     ),
   }, {
     caption: "A proposer must propose the value that a promise reports, because it may already be chosen.",
@@ -112,17 +112,14 @@ export const FINISH_OTHERS: Lesson = {
     start: {},
     before: retryNow,
     ring: ["B>A"],
-    options: choose(
-      {
-        label: "Tea",
-        reply: "No: A and B now choose tea, but C has already learned coffee.",
+    options: ask(
+      wrong("Tea", "A and B now choose tea, but C has already learned coffee.", {
         start: { rule: "first-accepted-wins" },
         before: retryNow,
         play: (run) => run.until(knows("A", "tea")),
         ring: ["≠"],
-        stays: true,
-      },
-      { label: "Coffee", reply: "Yes: 1.C is newer." },
+      }),
+      right("Coffee", "1.C is newer."),
     ),
   }, {
     caption:

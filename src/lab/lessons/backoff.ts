@@ -1,7 +1,7 @@
 // Dueling proposers and randomized backoff.
 import { cut, deliver, handle, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
-import { ask, type Lesson } from "./lesson.ts";
+import { ask, type Lesson, right, wrong } from "./lesson.ts";
 
 /** Each prepare arrives just before the rival's accept. */
 const PREEMPT_A = ["C>B prepare", "B>C promise", "A>B accept", "B>A nack"];
@@ -31,7 +31,7 @@ export const AFTER_YOU: Lesson = {
   visibility: { numbers: true, promises: true },
   steps: [{
     caption: "A wants tea, C wants coffee, and you carry the messages. Can you stop both from winning?",
-    notes: ["Tap a message to deliver it. You win after three refusals."],
+    notes: ["Tap a message to deliver it. You win after three nacks."],
     start: { rule: "duel", byHand: true },
     before: proposeBoth,
     exercise: {
@@ -45,8 +45,8 @@ export const AFTER_YOU: Lesson = {
   }, {
     caption: "This can go on for ever, with nothing chosen. These are *dueling proposers*. What would help?",
     options: ask(
-      ["Ask again at once", "That is what they do: each question cancels the other attempt."],
-      ["Wait for a random time", "Yes: then one of them is likely to finish first."],
+      wrong("Ask again at once", "That is what they do: each question cancels the other attempt."),
+      right("Wait for a random time", "Then one of them is likely to finish first."),
     ),
   }, {
     caption: "Back to the start. This time A waits when it is refused, and C finishes.",

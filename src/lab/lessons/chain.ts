@@ -4,7 +4,7 @@ import { arrived, cut, decide, deliver, dropAll, handle, holds, knows, mend } fr
 import { settle, submit, switchOff, wait, wires } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { finishAlone, overtake, proposeBoth } from "./backoff.ts";
-import { ask, inOrder, type Lesson, once } from "./lesson.ts";
+import { ask, inOrder, type Lesson, once, right, wrong } from "./lesson.ts";
 import { exerciseNote } from "./path.ts";
 
 /** What the lessons about Multi-Paxos have in common. */
@@ -31,15 +31,18 @@ export const ONE_AFTER_ANOTHER: Lesson = {
   ...MULTI_PAXOS,
   steps: [{
     caption: "Tea is chosen, for good. To change the drink, the machines run Paxos again.",
-    notes: ["Each run is an *instance*. The numbered instances form the *chain*, also called the log."],
+    notes: [
+      "Each run is an *instance*, and @1 is the first. They form the *chain*, or log. The table shows each machine’s copy.",
+    ],
     start: { upTo: "Chain" },
     before: chooseTea,
     options: once("Tell B: coffee", (run) => decide(run, "B", "coffee")),
   }, {
-    caption: "This is *Multi-Paxos*. Instance 2 has chosen coffee. What is the value of instance 1 now?",
+    caption: "This is *Multi-Paxos*. Instance @2 has chosen coffee. What is the value of @1 now?",
+    notes: ["In “8.B @2”, 8.B is the proposal ID. It counts attempts, not instances, and this cluster began at 7."],
     options: ask(
-      ["Coffee", "No, it is tea forever. Every machine applies tea first, then coffee."],
-      ["Tea", "Yes, forever. Every machine applies tea first, then coffee."],
+      right("Tea", "It is tea forever. Every machine applies tea first, then coffee."),
+      wrong("Coffee", "It is tea forever. Every machine applies tea first, then coffee."),
     ),
   }, {
     caption: "These machines have only the passive chain: they answer messages, and try each instance once.",
@@ -50,21 +53,22 @@ export const ONE_AFTER_ANOTHER: Lesson = {
       { label: "Lose the accept to B", play: (run) => handle(run, "lose", "A>B accept") },
     ),
   }, {
-    caption: "A’s accept never reached B. What happens next?",
+    caption: "A’s accept for @3 never reached B. What happens next?",
     options: ask(
-      ["A sends it again", "It would be safe, but the passive chain has no timer for that."],
-      ["Nothing", "Right: the passive chain has no timer."],
+      wrong("A sends it again", "It would be safe, but the passive chain has no timer for that."),
+      right("Nothing", "The passive chain has no timer."),
     ),
   }, {
-    caption: "Much later, instance 3 is still open. Now a client tells B cocoa. Which instance does B try?",
+    caption: "Much later, @3 is still open. Now a client tells B cocoa. Which instance does B try?",
     play: (run) => wait(run, 10_000),
     ring: ["yes A"],
     options: ask(
-      ["Instance 3", "Yes: a machine starts an instance only when the one before has chosen."],
-      ["Instance 4", "Some designs allow that, but it leaves a gap. Here, instance 3 must choose first."],
+      right("@3", "A machine starts an instance only when the one before has chosen."),
+      wrong("@4", "Some designs allow that, but it leaves a gap. Here, @3 must choose first."),
     ),
   }, {
-    caption: "B heard of juice and adopted it, so cocoa came fourth. But only a new client got the chain moving.",
+    caption:
+      "B heard of juice and adopted it in @3, so cocoa went into @4. But only a new client got the chain moving.",
     notes: ["The passive chain is safe. *Strategies* make it finish, and fast. You will switch on the real ones."],
     clears: true,
     play: (run) => decide(run, "B", "cocoa"),
@@ -83,11 +87,11 @@ export const KEEP_TRYING: Lesson = {
     play: loseAccept,
     options: inOrder({ label: "Switch on Resolution", start: { upTo: "Resolution" }, play: loseAccept }),
   }, {
-    caption: "The accept is lost again, but now A has a timer. What should A send when it fires?",
+    caption: "The accept for @1 is lost again, but now A has a timer. What should A send when it fires?",
     ring: ["yes A"],
     options: ask(
-      ["The same accept", "Yes: its promises still hold, and a duplicate does no harm."],
-      ["A new prepare", "That is safe, but wastes a round trip: its promises still hold."],
+      right("The same accept", "Its promises still hold, and a duplicate does no harm."),
+      wrong("A new prepare", "That is safe, but wastes a round trip: its promises still hold."),
     ),
   }, {
     caption: "The first job is *retransmission*. The loss cost one timeout. Now give A a rival, in a new cluster.",
@@ -103,11 +107,11 @@ export const KEEP_TRYING: Lesson = {
       play: overtake,
     }),
   }, {
-    caption: "C has overtaken A, so B has refused A’s accept. When should A prepare again?",
+    caption: "C has overtaken A in @1, so B has answered A’s accept with a nack. When should A prepare again?",
     ring: ["C>B"],
     options: ask(
-      ["At once", "Then its prepare could overtake C’s accept in turn, and the duel would go on."],
-      ["After a random wait", "Yes: that gives C time to finish."],
+      wrong("At once", "Then its prepare could overtake C’s accept in turn, and the duel would go on."),
+      right("After a random wait", "That gives C time to finish."),
     ),
   }, {
     caption: "The second job is backoff: A waits, and C finishes. Now crash a proposer halfway, in a new cluster.",
@@ -128,22 +132,23 @@ export const KEEP_TRYING: Lesson = {
       },
     }),
   }, {
-    caption: "Tea is chosen, but nobody has learned it. B has accepted it, and hears nothing more. What should B do?",
+    caption:
+      "Tea @1 is chosen, but nobody has learned it. B has accepted it, and hears nothing more. What should B do?",
     ring: ["B"],
     options: ask(
-      ["Learn tea", "It must not: it knows only its own vote, and one vote is no quorum."],
-      ["Wait for A", "That is safe, but A may never return."],
-      ["Propose it again", "Yes: B and C are a quorum, and can finish without A."],
+      wrong("Learn tea", "It must not: it knows only its own vote, and one vote is no quorum."),
+      wrong("Wait for A", "That is safe, but A may never return."),
+      right("Propose it again", "B and C are a quorum, and can finish without A."),
     ),
   }, {
-    caption: "The third job is *takeover*. After a silence, B runs both phases, and B and C learn tea.",
+    caption: "The third job is *takeover*. After a silence, B runs both phases, and B and C learn tea @1.",
     notes: [exerciseNote(2)],
     play: (run) => run.until((moment) => knows("B", "tea")(moment) && knows("C", "tea")(moment)),
   }],
 };
 
 function cutOffC(run: Run): void {
-  // Requests for news are rate-limited, and C made one when it started.
+  // Syncs are rate-limited, and C sent one when it started.
   run.act({ kind: "cut", from: "A", to: "C" }, run.last.atMs + 2 * SYNC_PAUSE_MS);
   wires(run, "C", cut);
 }
@@ -163,7 +168,7 @@ export const CATCH_UP: Lesson = {
   title: "Catch up",
   ...MULTI_PAXOS,
   steps: [{
-    caption: "All have learned tea. Let C miss two instances. Then make the cluster depend on C.",
+    caption: "All have learned tea @1. Let C miss @2 and @3. Then make the cluster depend on C.",
     start: { upTo: "Resolution" },
     before: chooseTea,
     options: inOrder(
@@ -172,14 +177,13 @@ export const CATCH_UP: Lesson = {
       { label: "Switch A off, and repair C’s wires", play: swapAForC },
     ),
   }, {
-    caption: "B and C are a quorum, and their messages arrive. A client tells B cocoa. Will it be chosen?",
+    caption: "B and C are a quorum, and their messages arrive. A client tells B cocoa. Will @4 choose it?",
     options: ask(
-      ["Yes", "No: a machine votes only in its current instance, and C is two behind."],
-      ["No", "Right: a machine votes only in its current instance, and C is two behind."],
+      wrong("Yes", "A machine votes only in its current instance, and C is two behind."),
+      right("No", "A machine votes only in its current instance, and C is two behind."),
     ),
   }, {
-    caption:
-      "B asks again and again about instance 4, but C is still in instance 2. Try the same with a second strategy.",
+    caption: "B asks again and again about @4, but C is still at @2. Try the same with a second strategy.",
     clears: true,
     play: (run) => {
       submit(run, "B", "cocoa", true);
@@ -197,28 +201,27 @@ export const CATCH_UP: Lesson = {
       },
     }),
   }, {
-    caption: "C sees that B is ahead, and asks for news. What is the least that B must send?",
+    caption: "C sees that B is ahead, and says in a *sync* that it is at @2. What is the least that B must send?",
     ring: ["C>B"],
     options: ask(
-      ["Coffee, then juice", "That works too, but B would have to keep old values. Their result is enough."],
-      ["Its current state", "Yes: it includes the effect of every instance that C has missed."],
+      right("Its current state", "It includes the effect of every instance that C has missed."),
+      wrong("Coffee, then juice", "That works too, but B would have to keep old values. Their result is enough."),
     ),
   }, {
-    caption:
-      "C has skipped coffee, and voted for cocoa. Suppose that a late accept for instance 2 arrives. May C vote?",
-    notes: ["*Synchronization* sends a *snapshot*: the state after all instances that the sender has learned."],
+    caption: "C has skipped coffee @2, and voted for cocoa @4. Suppose that a late accept for @2 arrives. May C vote?",
+    notes: ["*Synchronization* sends a *snapshot*. That of @4 is the state after all instances before @4."],
     play: (run) => {
       run.until(knows("B", "cocoa"));
       settle(run);
     },
     options: ask(
-      ["Yes", "No: C has discarded its votes of that instance, like a machine that lost its disk."],
-      ["No", "Right: C has discarded its votes of that instance. It can only help the sender to catch up."],
+      wrong("Yes", "C has discarded its votes of that instance, like a machine that lost its disk."),
+      right("No", "C has discarded its votes of that instance. It can only help the sender to catch up."),
     ),
   }, {
     caption: "A chosen value never changes, so a machine that is behind needs only the result.",
     notes: [
-      "Idle machines also ask a random peer now and then. This is Multi-Paxos, complete but slow.",
+      "Idle machines also send a sync to a random peer now and then. This is Multi-Paxos, complete but slow.",
       exerciseNote(3),
     ],
   }],

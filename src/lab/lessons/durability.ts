@@ -13,7 +13,7 @@ import {
 } from "../model/actions.ts";
 import type { Moment } from "../model/moment.ts";
 import type { Run } from "../model/run.ts";
-import { ask, inOrder, type Lesson, type Option } from "./lesson.ts";
+import { ask, inOrder, type Lesson, type Option, right, wrong } from "./lesson.ts";
 import { chooseCoffee, slowTea } from "./promises.ts";
 
 const OFF: Option = { label: "Switch B off", play: (run) => switchOff(run, "B") };
@@ -65,8 +65,8 @@ export const SURVIVE_A_CRASH: Lesson = {
     play: (run) => submit(run, "C", "coffee"),
     ring: ["C>B"],
     options: ask(
-      ["Tea", "No: it has forgotten tea."],
-      ["Nothing", "Yes, and so C proposes coffee."],
+      right("Nothing", "It has forgotten tea, and so C proposes coffee."),
+      wrong("Tea", "It has forgotten tea."),
     ),
   }, {
     caption: "Now C has learned coffee, and A tea. So B must write its drink to disk before it answers.",
@@ -105,8 +105,8 @@ export const SURVIVE_A_CRASH: Lesson = {
   }, {
     caption: "Has B misled anybody?",
     options: ask(
-      ["Yes", "Nobody: its answer had not left."],
-      ["No", "Right: its answer had not left."],
+      wrong("Yes", "Its answer had not left."),
+      right("No", "Its answer had not left."),
     ),
   }, {
     caption: "B returns, A asks again, and tea is chosen. An acceptor saves first, then speaks.",

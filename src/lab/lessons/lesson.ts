@@ -24,10 +24,10 @@ export interface Scene {
 /** A button for the student, with its effect. */
 export interface Option extends Scene {
   readonly label: string;
-  /** Feedback shown after the student picks this option. */
+  /** Feedback shown after the student picks this option. The lesson waits there, until the student continues. */
   readonly reply?: string;
-  /** Whether the lesson stays here to show the effect, until the student continues. */
-  readonly stays?: boolean;
+  /** Set if the option answers a question. */
+  readonly isRight?: boolean;
 }
 
 /** The options, depending on what the student has done already. If there are none, the step is finished. */
@@ -86,12 +86,15 @@ export function once(label: string, play: (run: Run) => void): Options {
   return inOrder({ label, play });
 }
 
-/** Returns a question. Any answer continues, and has a reply of its own. */
-export function ask(...answers: readonly (readonly [label: string, reply: string])[]): Options {
-  return choose(...answers.map(([label, reply]) => ({ label, reply })));
+/** Returns a question, of whose answers the student picks one. */
+export function ask(...answers: readonly Option[]): Options {
+  return (done) => done.length > 0 ? [] : answers;
 }
 
-/** Returns options of which the student picks one. */
-export function choose(...options: readonly Option[]): Options {
-  return (done) => done.length > 0 ? [] : options;
+export function right(label: string, reply: string, scene: Scene = {}): Option {
+  return { ...scene, label, reply, isRight: true };
+}
+
+export function wrong(label: string, reply: string, scene: Scene = {}): Option {
+  return { ...scene, label, reply, isRight: false };
 }

@@ -1,10 +1,10 @@
 import { Run } from "../model/run.ts";
 import type { Visibility } from "../model/visibility.ts";
-import { DEFAULT_START } from "../model/start.ts";
+import { CHAIN_START, DEFAULT_START } from "../model/start.ts";
 import type { Exercise, Lesson, Option, Scene, Step } from "./lesson.ts";
 
 /** A checkpoint at the start of a step, for the Back button. */
-type Entry = Pick<LessonProgress, "run" | "playedFrom" | "chartedFrom" | "visibility" | "reply">;
+type Entry = Pick<LessonProgress, "run" | "playedFrom" | "chartedFrom" | "visibility" | "earlier">;
 
 /** The progress of a student in a lesson. */
 export class LessonProgress {
@@ -18,8 +18,8 @@ export class LessonProgress {
   visibility: Visibility;
   /** What the stage shows: the step, or the option that was used last. */
   scene!: Scene;
-  /** Feedback on the last choice. */
-  reply: string | null = null;
+  /** The steps before this one, each with the student's answer. */
+  earlier: readonly { readonly step: Step; readonly answer: Option | null }[] = [];
   /** The options used in this step. */
   #done: Option[] = [];
   #entries: Entry[] = [];
@@ -47,15 +47,16 @@ export class LessonProgress {
     return this.current.exercise === undefined && this.options.length === 0;
   }
 
-  /** Whether the student may continue without trying the remaining options. */
-  get canContinue(): boolean {
-    return this.#done.at(-1)?.stays ?? false;
+  /** The last option, if it has a reply. The student may then continue without trying the others. */
+  get answer(): Option | null {
+    const last = this.#done.at(-1);
+    return last?.reply === undefined ? null : last;
   }
 
   /** Returns whether there is nothing more to see in this step, so that the next one can follow at once. */
   get isOver(): boolean {
     if (this.outcome === "won") return true;
-    return this.isReady && !this.isLast && this.#done.length > 0 && !this.#done.at(-1)!.stays;
+    return this.isReady && !this.isLast && this.#done.length > 0 && this.answer === null;
   }
 
   get isLast(): boolean {
@@ -63,14 +64,12 @@ export class LessonProgress {
   }
 
   take(option: Option): void {
-    this.reply = option.reply ?? null;
     this.#done.push(option);
     this.#enact(option);
   }
 
-  /** Advances to the next step, carrying over feedback that has not been shown yet. */
   next(): void {
-    if (!this.isOver) this.reply = null;
+    this.earlier = [...this.earlier, { step: this.current, answer: this.answer }];
     this.#enter(this.step + 1);
   }
 
@@ -86,8 +85,8 @@ export class LessonProgress {
     this.step = step;
     this.#done = [];
     this.#enact(this.current);
-    const { run, chartedFrom, visibility, reply } = this;
-    this.#entries[step] = { run, playedFrom: run.last.index, chartedFrom, visibility, reply };
+    const { run, chartedFrom, visibility, earlier } = this;
+    this.#entries[step] = { run, playedFrom: run.last.index, chartedFrom, visibility, earlier };
   }
 
   #enact(scene: Scene): void {
@@ -102,7 +101,7 @@ export class LessonProgress {
 
 /** Returns the run of a scene that starts one, before anything is played. */
 export function begin({ start, before }: Scene): Run {
-  const run = new Run({ ...DEFAULT_START, ...start });
+  const run = new Run({ ...start?.upTo === undefined ? DEFAULT_START : CHAIN_START, ...start });
   before?.(run);
   return run;
 }

@@ -2,7 +2,7 @@
 import { arrived, cut, decide, elect, handle, settle, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { chooseTea, MULTI_PAXOS } from "./chain.ts";
-import { ask, inOrder, type Lesson, once } from "./lesson.ts";
+import { ask, inOrder, type Lesson, once, right, wrong } from "./lesson.ts";
 import { exerciseNote, PATH } from "./path.ts";
 
 const chooseCoffee = (run: Run) => decide(run, "A", "coffee");
@@ -20,42 +20,43 @@ export const SKIP_PHASE_ONE: Lesson = {
   ...MULTI_PAXOS,
   visibility: { ...MULTI_PAXOS.visibility, lasting: true },
   steps: [{
-    caption: "A has just had tea chosen, and nobody competes with it. How many round trips will coffee take?",
+    caption:
+      "A has just had tea chosen in @1, and nobody competes with it. How many round trips will coffee take in @2?",
     start: { upTo: "Synchronization" },
     before: chooseTea,
     options: ask(
-      ["One", "Not yet: each instance is a whole run of Paxos."],
-      ["Two", "Yes: each instance is a whole run of Paxos."],
+      wrong("One", "Each instance is a whole run of Paxos."),
+      right("Two", "Each instance is a whole run of Paxos."),
     ),
   }, {
     caption: "Two round trips again. Which of them could A have done in advance?",
     play: chooseCoffee,
     options: ask(
-      ["Prepare", "Yes: a prepare names no value, so one promise can cover all later instances."],
-      ["Accept", "No: an accept needs the value. A prepare does not, so one promise can cover all later instances."],
+      right("Prepare", "A prepare names no value, so one promise can cover all later instances."),
+      wrong("Accept", "An accept needs the value. A prepare does not, so one promise can cover all later instances."),
     ),
   }, {
-    caption: "Go back to tea, and let A keep the promises that it got for it.",
+    caption: "Go back to tea @1, and let A keep the promises that it got for it.",
     options: inOrder(
       { label: "Switch on SingleRoundTrip", start: { upTo: "SingleRoundTrip" }, before: chooseTea },
       { label: "Tell A: coffee", play: chooseCoffee },
     ),
   }, {
-    caption: "A starts with phase 2, and needs one round trip. Is that safe? Let a rival prepare behind A’s back.",
+    caption: "A starts @2 with phase 2, and needs one round trip. Is that safe? Let a rival prepare behind A’s back.",
     options: inOrder(
       { label: "Cut the wire between A and C", clears: true, play: (run) => cut(run, "A", "C") },
       { label: "Tell C: juice", play: prepareJuice },
       { label: "Tell A: cocoa", play: (run) => submit(run, "A", "cocoa", true) },
     ),
   }, {
-    caption: "A knows nothing of C, and sends its accept under the old ID. What does B do?",
+    caption: "A knows nothing of C, and sends its accept for @3 under the old ID. What does B do?",
     ring: ["A>B", "promised B"],
     options: ask(
-      ["Accept", "No: since its promise to A, it has promised a higher ID to C."],
-      ["Refuse", "Yes: it has promised a higher ID to C."],
+      right("Refuse", "It has promised a higher ID to C."),
+      wrong("Accept", "Since its promise to A, it has promised a higher ID to C."),
     ),
   }, {
-    caption: "B refuses, so A must prepare again. A rival can cost A time, but never safety.",
+    caption: "B sends a nack, so A must prepare again. A rival can cost A time, but never safety.",
     notes: [exerciseNote(4)],
     play: (run) => run.until(arrived("B>A nack")),
   }],
@@ -73,15 +74,15 @@ export const ONE_SPEAKS: Lesson = {
   ...MULTI_PAXOS,
   visibility: { ...MULTI_PAXOS.visibility, lasting: true, leases: true },
   steps: [{
-    caption: "Skipping works for one proposer, and A has just had tea chosen. Now let clients take turns.",
+    caption: "Skipping works for one proposer, and A has just had tea chosen in @1. Now let clients take turns.",
     start: { upTo: "SingleRoundTrip" },
     before: chooseTea,
     options: once("Tell C: coffee", (run) => decide(run, "C", "coffee")),
   }, {
-    caption: "The next client tells A juice. How many round trips will that take?",
+    caption: "The next client tells A juice. How many round trips will @3 take?",
     options: ask(
-      ["One", "No: C has prepared a higher ID, so A’s promises no longer count."],
-      ["Two", "Yes: C has prepared a higher ID, so A’s promises no longer count."],
+      wrong("One", "C has prepared a higher ID, so A’s promises no longer count."),
+      right("Two", "C has prepared a higher ID, so A’s promises no longer count."),
     ),
   }, {
     caption: "Each cancels the other’s promises. It would be better if only one machine proposed.",
@@ -94,15 +95,15 @@ export const ONE_SPEAKS: Lesson = {
       play: (run) => elect(run, "B"),
     }),
   }, {
-    caption: "The new cluster’s first instance has chosen B as *master*. A client tells A tea. What does A do?",
+    caption: "In the new cluster, @1 has chosen B as *master*. A client tells A tea. What does A do?",
     notes: ["B is master for a limited time, its *lease*. Papers also say leader."],
     options: ask(
-      ["Propose it", "No: during B’s lease, all vote only for B’s proposals. So A sends the client to B."],
-      ["Send the client to B", "Yes: during B’s lease, all vote only for B’s proposals."],
+      right("Send the client to B", "During B’s lease, all vote only for B’s proposals."),
+      wrong("Propose it", "During B’s lease, all vote only for B’s proposals. So A sends the client to B."),
     ),
   }, {
-    caption: "The bar shows the time that is left. B renews its lease early, in another instance.",
-    notes: ["The cards list only the instances that chose a drink."],
+    caption: "The bar shows the time that is left. B renews its lease early, in @2.",
+    notes: ["In the table, leases that follow each other share a column."],
     announces: true,
     clears: true,
     play: renew,
@@ -115,16 +116,16 @@ export const ONE_SPEAKS: Lesson = {
     caption: "B is paused, and answers nothing. A and C are a quorum. When may they elect another master?",
     ring: ["B"],
     options: ask(
-      ["At once", "No: they cannot tell a paused B from one that is cut off and still acts as master."],
-      ["When the lease has expired", "Yes: until then, B may still act as master."],
+      wrong("At once", "They cannot tell a paused B from one that is cut off and still acts as master."),
+      right("When the lease has expired", "Until then, B may still act as master."),
     ),
   }, {
     caption: "They waited, and then elected A. Now B wakes up, and has heard nothing of that. Does it act as master?",
     notes: ["A’s messages wait at B, unread."],
     play: (run) => elect(run, "A"),
     options: ask(
-      ["Yes", "No: its own clock tells it that the lease has expired."],
-      ["No", "Right: its own clock tells it that the lease has expired."],
+      right("No", "Its own clock tells it that the lease has expired."),
+      wrong("Yes", "Its own clock tells it that the lease has expired."),
     ),
   }, {
     caption: "B catches up, and follows A. There were never two masters.",
@@ -164,6 +165,6 @@ export const YOUR_TURN: Lesson = {
     ],
   }, {
     caption: "Your turn. Three steps lead from here into the real program.",
-    notes: PATH.map(({ title, text, code }, index) => `${index + 1}. *${title}.* ${text} \`${code}\``),
+    notes: PATH.map(({ title, text, code }, index) => `${index + 1}. *${title}.* ${text}${code ? ` \`${code}\`` : ""}`),
   }],
 };

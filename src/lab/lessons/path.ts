@@ -1,18 +1,18 @@
 // The way from the lab to the real program and its code.
 
-/** What to do after the lab, in order. `code` is a command, or a path in the project. */
-export const PATH: readonly { readonly title: string; readonly text: string; readonly code: string }[] = [
+/** What to do after the lab, in order. `code` is a command. No file is named, because installations and hosted pages have no documents. */
+export const PATH: readonly { readonly title: string; readonly text: string; readonly code?: string }[] = [
   {
     title: "Three terminals",
-    text: "Run real nodes A, B and C, as in the tutorial (src/docs/guides/tutorial.md).",
+    text: "Run real nodes A, B and C. In a fourth, type “paxos propose A tea”.",
     code: "paxos serve A",
   },
+  { title: "The exercises", text: "Write each part yourself, and have it graded.", code: "paxos exercise" },
   {
-    title: "The reading list",
-    text: "Read “Multi-Paxos in 1,500 lines”.",
-    code: "src/docs/internals/architecture.md",
+    title: "The code",
+    text:
+      "Each lesson shows its part. For the whole, read “Multi-Paxos in 1,500 lines” in the project’s Git repository.",
   },
-  { title: "Six exercises", text: "Write each part yourself, and have it graded.", code: "paxos exercise" },
 ];
 
 /** Returns the note that ends a lesson for which `paxos exercise` has a task. */

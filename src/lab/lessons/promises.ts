@@ -1,7 +1,7 @@
 // A node may change its mind, but never for an older number.
 import { arrived, cut, deliver, dropAll, handle, holds, knows, submit } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
-import { ask, type Lesson, once } from "./lesson.ts";
+import { ask, type Lesson, once, right, wrong } from "./lesson.ts";
 
 const SLOW = ["A>B accept", "A>B accepted"];
 
@@ -39,8 +39,8 @@ export const CHANGE_OF_MIND: Lesson = {
     start: { rule: "promise-ignored", byHand: true },
     before: tie,
     options: ask(
-      ["Only once", "Then no drink ever gets a second yes. Machines must be able to change their minds."],
-      ["More than once", "Right: otherwise this tie lasts for ever. But it has a risk."],
+      wrong("Only once", "Then no drink ever gets a second yes. Machines must be able to change their minds."),
+      right("More than once", "Otherwise this tie lasts for ever. But it has a risk."),
     ),
   }, {
     caption: "A proposes tea, but its message to B is slow. Meanwhile C proposes coffee, and B says yes.",
@@ -56,8 +56,8 @@ export const CHANGE_OF_MIND: Lesson = {
     caption: "Now the slow message arrives. Should B say yes again?",
     ring: ["A>B"],
     options: ask(
-      ["Yes", "A did ask first. Watch what happens to the coffee."],
-      ["No", "Good. Watch what happens if it does."],
+      wrong("Yes", "A did ask first, but watch what happens to the coffee."),
+      right("No", "Watch what happens if it does."),
     ),
   }, {
     caption:
@@ -75,8 +75,8 @@ export const CHANGE_OF_MIND: Lesson = {
     before: slowTea,
     ring: ["A>B"],
     options: ask(
-      ["2.A", "Yes, 2 is more than 1."],
-      ["1.C", "No: letters count only between equal numbers, and 2.A has the higher one."],
+      right("2.A", "2 is more than 1."),
+      wrong("1.C", "Letters count only between equal numbers, and 2.A has the higher one."),
     ),
   }, {
     caption:
@@ -95,11 +95,12 @@ export const CHANGE_OF_MIND: Lesson = {
     caption: "The slow “accept tea 1.A” arrives at last. What will B do?",
     ring: ["A>B", "promised B"],
     options: ask(
-      ["Say yes", "It cannot: 1.A is older than its promise."],
-      ["Refuse", "Yes: it promised 1.C."],
+      right("Refuse", "It promised 1.C."),
+      wrong("Say yes", "It cannot: 1.A is older than its promise."),
     ),
   }, {
     caption: "B refuses, and coffee stays. A machine may change its mind, but never for an older number.",
+    notes: ["A refusal is called a *nack*, short for negative acknowledgement."],
     play: (run) => {
       handle(run, "release", ...SLOW);
       run.until(arrived("B>A nack"));

@@ -1,7 +1,7 @@
 // Why copying is not agreeing, and why a majority is enough.
 import { handle, holds, isChosen, knows, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
-import { all, choose, inOrder, type Lesson, type Option } from "./lesson.ts";
+import { all, ask, inOrder, type Lesson, type Option, right, type Scene, wrong } from "./lesson.ts";
 
 /** With a quorum of one, the node decides alone. Only its accept stays in flight. */
 function decide(run: Run, node: string, drink: string): void {
@@ -10,10 +10,10 @@ function decide(run: Run, node: string, drink: string): void {
 }
 
 /** The two nodes tell each other what they have decided. */
-function compare(label: string, reply: string): Option {
-  const play = (run: Run) => run.until(({ flights }) => flights.every(({ message }) => message?.type !== "accept"));
-  return { label, reply, play, ring: ["≠"], stays: true };
-}
+const COMPARE: Scene = {
+  play: (run) => run.until(({ flights }) => flights.every(({ message }) => message?.type !== "accept")),
+  ring: ["≠"],
+};
 
 export const TWO_MACHINES: Lesson = {
   id: "copies",
@@ -30,10 +30,10 @@ export const TWO_MACHINES: Lesson = {
   }, {
     caption: "Each has told you “done”. Now they tell each other. What will they say?",
     ring: ["A>B", "B>A"],
-    options: choose(
-      compare("Both tea", "No: B has already told you coffee."),
-      compare("Both coffee", "No: A has already told you tea."),
-      compare("Still different", "Yes: neither can take its answer back."),
+    options: ask(
+      right("Still different", "Neither can take its answer back.", COMPARE),
+      wrong("Both tea", "B has already told you coffee.", COMPARE),
+      wrong("Both coffee", "A has already told you tea.", COMPARE),
     ),
   }, {
     caption: "New rule: both must say yes. Switch B off, then tell A tea.",
@@ -68,7 +68,7 @@ function shared(run: Run, names: readonly string[]): string[] {
 function pair(run: Run, first: string, second: string): Option {
   const ring = shared(run, [first, second]);
   const who = ring.length === 2 ? `${first} and ${second} have both` : `${ring[0]} has`;
-  return { label: `${first} and ${second}`, reply: `${who} said tea.`, ring, stays: true };
+  return { label: `${first} and ${second}`, reply: `${who} said tea.`, ring };
 }
 
 export const TWO_OF_THREE: Lesson = {
@@ -105,6 +105,9 @@ export const TWO_OF_THREE: Lesson = {
     },
   }, {
     caption: "It asks the others, and learns tea. But what if the machine in both majorities changes its mind?",
+    notes: [
+      "It asks with a message called *sync*. The answer is a *snapshot*: a copy of what the other machine has learned.",
+    ],
     play: (run) => run.until((moment) => isChosen("tea")(moment) && NAMES.every((name) => knows(name, "tea")(moment))),
   }],
 };

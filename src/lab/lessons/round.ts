@@ -1,6 +1,6 @@
 // One complete round, in the terms of Paxos Made Simple.
 import { deliver, submit } from "../model/actions.ts";
-import { ask, type Lesson } from "./lesson.ts";
+import { ask, type Lesson, right, wrong } from "./lesson.ts";
 import { exerciseNote } from "./path.ts";
 
 export const WHOLE_ROUND: Lesson = {
@@ -27,14 +27,14 @@ export const WHOLE_ROUND: Lesson = {
     visibility: { hidesChosen: true },
     play: (run) => deliver(run, "A>B accept"),
     options: ask(
-      [
+      right(
         "Yes",
-        "Right: a value is chosen once a quorum has accepted one proposal for it, even if nobody has learned that.",
-      ],
-      [
+        "A value is chosen once a quorum has accepted one proposal for it, even if nobody has learned that.",
+      ),
+      wrong(
         "Not yet",
-        "It is: a value is chosen once a quorum has accepted one proposal for it, even if nobody has learned that.",
-      ],
+        "A value is chosen once a quorum has accepted one proposal for it, even if nobody has learned that.",
+      ),
     ),
   }, {
     caption: "Each acceptor sends its vote to every *learner*. A learner that counts a quorum has *learned* the value.",

@@ -11,15 +11,21 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
   if (receiver.state === null) return `${to} is down, so it will be lost.`;
   if (receiver.trouble === "paused") return `${to} is paused: the message waits there.`;
   if (message.type === "sync") {
-    return message.decidedId ? `${to} will learn what was chosen.` : `${from} asks whether it has missed anything.`;
+    if (message.hello) return `With a hello, ${from} tells which protocol versions it knows.`;
+    if (message.decidedId) return `With this sync, ${from} tells ${to} what @${message.instanceNumber - 1} has chosen.`;
+    return `With a sync, ${from} says that it is at @${message.instanceNumber}, and asks whether it has missed anything.`;
   }
-  if (message.type === "snapshot") return `${to} will take over ${from}’s state, if it is behind.`;
-  if (!("proposalId" in message)) return "The machines keep in touch with it. It changes no value.";
+  if (message.type === "snapshot") {
+    return `This is ${from}’s state at the start of @${message.instanceNumber}. ${to} will take it over, if it is behind.`;
+  }
+  if (message.type === "join") return `A machine without a disk needs a snapshot, and admission before it may vote.`;
+  if (!("proposalId" in message)) return "A poll asks a machine which instance it is at. It changes no value.";
+  const instance = `@${message.instanceNumber}`;
   if (message.instanceNumber < receiver.instanceNumber) {
-    return `${to} has learned the value of this instance, and votes in it no more.`;
+    return `${to} has learned the value of ${instance}, and votes in it no more.`;
   }
   if (message.instanceNumber > receiver.instanceNumber) {
-    return `${to} is still in an earlier instance, so it cannot vote in this one.`;
+    return `${to} is still at @${receiver.instanceNumber}, so it cannot vote in ${instance}.`;
   }
   const { promisedId, acceptedId } = receiver.state.acceptor;
   const id = formatProposalId(message.proposalId);
@@ -28,10 +34,12 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
     case "prepare":
     case "accept":
       if (isOld) {
-        return `${to} has promised ${formatProposalId(promisedId)}, which is newer than ${id}: it will refuse.`;
+        return `${to} has promised ${
+          formatProposalId(promisedId)
+        }, which is newer than ${id}: it will refuse with a nack.`;
       }
       if (message.type === "accept") {
-        return `${to} has promised nothing newer than ${id}: it will accept ${drink ?? "it"}.`;
+        return `${to} has promised nothing newer than ${id}: it will accept ${drink ?? "it"} in ${instance}.`;
       }
       return `${to} will promise to refuse anything older than ${id}` +
         (acceptedId === null ? "." : `, and report the ${receiver.drink?.value ?? "value"} that it has accepted.`);
@@ -40,9 +48,11 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
         ? `${to} will count it: it needs a majority of promises.`
         : `${to} no longer tries ${id}: it will ignore this.`;
     case "nack":
-      return `${to} will hear that ${id} is too old. Its next attempt needs a higher number.`;
+      return `A nack is a refusal: ${to} will hear that ${id} is too old. Its next attempt needs a higher number.`;
     case "accepted":
-      return `${to} will count it. It learns ${drink ?? "the value"} when it has counted a majority for ${id}.`;
+      return `${to} will count it. It learns ${
+        drink ?? "the value"
+      } ${instance} when it has counted a majority for ${id}.`;
   }
 }
 
@@ -63,32 +73,40 @@ export function oneWayCut(a: string, b: string, { cuts, history, index }: Moment
   return cuts.has(`${a}>${b}`) ? `${a}→${b}` : `${b}→${a}`;
 }
 
-export function explainNode({ name, state, drink, trouble, hasVote, tally, retry }: NodeView, moment: Moment): string {
+export function explainNode(node: NodeView, moment: Moment): string {
+  const { name, state, drink, trouble, hasVote, tally, retry, instanceNumber } = node;
   const { decided, majorities } = moment;
   if (trouble === "disk lost") return `${name} has lost its disk, and with it every promise and vote.`;
   if (state === null) return `${name}: ${trouble}. Only what was on its disk is left.`;
   if (!hasVote) {
     return `${name} has lost its disk, so it may not vote until a majority has admitted it again.`;
   }
-  if (retry === "backoff") return `${name} was refused. It waits for a random time, so that others can finish.`;
+  if (retry === "backoff") {
+    return `${name} got a nack in @${instanceNumber}. It waits for a random time, so that others can finish.`;
+  }
   const decision = decided.find(({ instanceNumber }) => instanceNumber === drink?.chosenBy);
   if (drink !== null && decision !== undefined) {
-    const isChosenTwice = new Set(majorities.map(({ drink }) => drink)).size > 1;
-    const learned = `${name} has learned ${drink.value}`;
+    const isChosenTwice = new Set(majorities.map(({ drink }) => drink)).size > 1 &&
+      majorities[0]!.instanceNumber === drink.chosenBy;
+    const learned = `${name} has learned ${drink.value} @${drink.chosenBy}`;
     if (isChosenTwice) return `${learned}, but this instance has chosen another value too.`;
     // Several majorities may have accepted it. This names the one that the stage joins with a band.
     const band = majorities.findLast(({ instanceNumber }) => instanceNumber === decision.instanceNumber);
-    return `${learned}, which ${listOf((band?.members ?? decision.majority).toSorted())} have accepted.`;
+    return `${learned}. The votes of ${
+      listOf((band?.members ?? decision.majority).toSorted())
+    } were enough to choose it.`;
   }
   const { acceptedId, promisedId } = state.acceptor;
   if (drink !== null && drink.chosenBy === null) {
     const newer = sameProposalId(acceptedId, promisedId)
       ? ""
       : ` Since then it has promised ${formatProposalId(promisedId)}.`;
-    return `${name} has accepted ${drink.value} under ${
+    return `${name} has accepted ${drink.value} @${instanceNumber} under ${
       formatProposalId(acceptedId)
-    }, but has not learned what is chosen.${newer}`;
+    }, but has not learned what @${instanceNumber} chooses.${newer}`;
   }
-  if (tally !== null) return `${name} proposes under ${tally.id}, and waits for a majority of ${tally.asksFor}.`;
-  return drink === null ? `${name} has accepted no drink.` : `${name} has learned ${drink.value}.`;
+  if (tally !== null) {
+    return `${name} proposes in @${instanceNumber} under ${tally.id}, and waits for a majority of ${tally.asksFor}.`;
+  }
+  return drink === null ? `${name} has accepted no drink.` : `${name} has learned ${drink.value} @${drink.chosenBy}.`;
 }

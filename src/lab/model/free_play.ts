@@ -2,12 +2,12 @@
 import { findBug } from "../../sim/bugs/index.ts";
 import { MasterNode } from "../../mod.ts";
 import { Run } from "./run.ts";
-import { DEFAULT_START, type Start, STRATEGIES, strategiesOf, type Strategy } from "./start.ts";
+import { CHAIN_START, DEFAULT_START, type Start, STRATEGIES, strategiesOf, type Strategy } from "./start.ts";
 
 /** Textbook Multi-Paxos, which most planted bugs build on. */
 const TEXTBOOK: readonly Strategy[] = ["Resolution", "Synchronization"];
 
-export const FREE_PLAY: Start = { ...DEFAULT_START, strategies: TEXTBOOK };
+export const FREE_PLAY: Start = { ...CHAIN_START, strategies: TEXTBOOK };
 
 /** Returns the strategies that are always at work. Ready-made nodes without a master also skip phase 1, but only under load. */
 export function switchedOn(start: Start): readonly Strategy[] {
@@ -19,7 +19,8 @@ export function withStrategy(start: Start, strategy: Strategy, isOn: boolean): S
   const master = isOn && strategy === "MasterLease";
   const isKept = (name: Strategy) => name !== "MasterLease" && switchedOn(start).includes(name);
   const strategies = STRATEGIES.filter((name) => master || (name === strategy ? isOn : isKept(name)));
-  return { ...DEFAULT_START, nodes: start.nodes, seed: start.seed, master, strategies };
+  const { nodes, seed, firstNumber } = start;
+  return { ...DEFAULT_START, ...(firstNumber && { firstNumber }), nodes, seed, master, strategies };
 }
 
 /** Takes a rule away, or restores all with `null`. The strategies become those of the planted bug. */

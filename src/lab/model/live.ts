@@ -80,7 +80,7 @@ export class LiveCluster {
   gone(node: string): void {
     const view = this.#nodes.get(node);
     if (view === undefined || view.isDown) return;
-    this.#nodes.set(node, absent(node, "no answer"));
+    this.#nodes.set(node, { ...absent(node, "no answer"), reached: view.reached });
     this.#say(`${node} no longer answers`);
   }
 
@@ -107,6 +107,7 @@ export class LiveCluster {
       promised: promisedId && formatProposalId(promisedId),
       lease: master === node ? { left: 1 } : null,
       instanceNumber,
+      reached: instanceNumber,
       state,
     });
     this.#nodes = new Map([...this.#nodes].sort(([a], [b]) => a < b ? -1 : 1));
@@ -114,11 +115,17 @@ export class LiveCluster {
 
   #chosen({ node, instance_number: instanceNumber = 0, entry = {}, no_effect: reasons, ...rest }: NodeEvent): void {
     const text = rest.description ?? rest.text ?? "";
-    this.#say(`${node} learns that instance ${instanceNumber} chose ${text}`);
+    this.#say(`${node} learns that @${instanceNumber} chose ${text}`);
     if (this.#decided.some((decision) => decision.instanceNumber === instanceNumber)) return;
     const applied = entry.updates?.findLast((_, position) => reasons?.[position] === null);
     const drink = reasons === undefined ? drinkOf(entry, null) : applied?.value ?? null;
-    const decision = { instanceNumber, text, drink, majority: [] };
+    const decision = {
+      instanceNumber,
+      text,
+      drink,
+      isLease: drink === null && entry.lease !== undefined,
+      majority: [],
+    };
     this.#decided = [...this.#decided, decision].slice(-MAX_KEPT);
   }
 
@@ -155,6 +162,7 @@ function absent(name: string, trouble: string): NodeView {
     retry: null,
     lease: null,
     instanceNumber: 0,
+    reached: null,
     known: [],
     state: null,
     hasVote: true,

@@ -69,8 +69,10 @@ export interface NodeView {
   /** Set while the node is master. */
   readonly lease: LeaseBar | null;
   readonly instanceNumber: number;
-  /** The instances whose values the node has held. Catching up from a snapshot leaves gaps. */
-  readonly known: readonly number[];
+  /** Its instance when it last ran; `null` if it has never been seen. */
+  readonly reached: number | null;
+  /** The values that the node has learned, with `null` for those that it has skipped with a snapshot. */
+  readonly known: readonly { readonly instanceNumber: number; readonly value: string | null }[];
   /** Its durable state; `null` if it is down. */
   readonly state: NodeState | null;
   readonly hasVote: boolean;
@@ -98,6 +100,8 @@ export interface Decided {
   readonly text: string;
   /** The chosen value, if there is one. */
   readonly drink: string | null;
+  /** Whether it only grants or renews a lease. */
+  readonly isLease: boolean;
   /** The majority that accepted it. */
   readonly majority: readonly string[];
 }

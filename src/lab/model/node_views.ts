@@ -6,7 +6,7 @@ import type { NamedValue } from "../../state/values.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import type { Host } from "../../sim/world/host.ts";
 import { leaseOf } from "../../sim/faults/targeted_faults.ts";
-import type { DiskView, Drink, LeaseBar, NodeView, Tally } from "./moment.ts";
+import type { Decided, DiskView, Drink, LeaseBar, NodeView, Tally } from "./moment.ts";
 
 /** Returns the new value of an entry, given the state `before`; `null` if it writes nothing. */
 export function drinkOf(entry: Entry | null, before: string | null): string | null {
@@ -59,10 +59,30 @@ export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: st
     retry: timers.has("backoff") ? "backoff" : timers.has("retransmit") ? "retransmit" : null,
     lease: leaseBarOf(host),
     instanceNumber: state?.instanceNumber ?? 0,
+    reached: state?.instanceNumber ?? null,
     known: [],
     state,
     hasVote: node?.voter.hasVote ?? false,
   };
+}
+
+/** Continues the chain that a node had before an event. `skippable` are the decisions so far, if the event is a snapshot's arrival. */
+export function chainAfter(
+  before: NodeView | undefined,
+  { state, trouble, instanceNumber: reached }: NodeView,
+  skippable: readonly Decided[],
+): Pick<NodeView, "reached" | "known"> {
+  if (trouble === "disk lost") return { reached: 0, known: [] };
+  const known = before?.known ?? [];
+  if (state === null) return { reached: before?.reached ?? null, known };
+  const [, value, chosenBy] = latestWrite(state) ?? [];
+  if (chosenBy === undefined || known.some((old) => old.instanceNumber === chosenBy && old.value === value)) {
+    return { reached, known };
+  }
+  const skipped = skippable
+    .filter(({ instanceNumber: at, drink }) => drink !== null && at >= (before?.reached ?? 0) && at < chosenBy)
+    .map(({ instanceNumber }) => ({ instanceNumber, value: null }));
+  return { reached, known: [...known, ...skipped, { instanceNumber: chosenBy, value: value! }] };
 }
 
 function idIn({ acceptor: { promisedId } }: NodeState): string | null {

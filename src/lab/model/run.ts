@@ -7,7 +7,7 @@ import { World } from "../../sim/world/world.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import { describeEntry } from "../../state/entry.ts";
 import { Flights } from "./flights.ts";
-import { drinkOf, valueOf, viewOf } from "./node_views.ts";
+import { chainAfter, drinkOf, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";
 import { Network } from "./network.ts";
 import { scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
@@ -171,13 +171,9 @@ export class Run {
     for (const [name, host] of world.hosts) {
       const view = viewOf(host, world.timers(name), this.#off.get(name) ?? "off");
       const last = before?.nodes.get(name);
-      const chosenBy = view.drink?.chosenBy ?? null;
-      const known = chosenBy === null || last?.known.includes(chosenBy)
-        ? last?.known ?? []
-        : [...last?.known ?? [], chosenBy];
       nodes.set(name, {
         ...view,
-        known,
+        ...chainAfter(last, view, flight?.type === "snapshot" ? this.#decided : []),
         was: formerDrink(last, view),
         tally: view.tally ?? keptTally(last, view, flight),
       });
@@ -209,7 +205,8 @@ export class Run {
     const added = [...decisions].slice(this.#decided.length).map(([instanceNumber, { entry, acceptors }]) => {
       const before = this.#chain.before(instanceNumber);
       const drink = drinkOf(entry, before === undefined ? null : valueOf({ snapshot: before }));
-      return { instanceNumber, text: describeEntry(entry), drink, majority: acceptors };
+      const isLease = drink === null && entry.lease !== undefined;
+      return { instanceNumber, text: describeEntry(entry), drink, isLease, majority: acceptors };
     });
     this.#decided = [...this.#decided, ...added];
   }

@@ -5,6 +5,9 @@ import { MAX_SESSIONS } from "../../state/limits.ts";
 import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { FollowingNode, MasterNode, ReplicatedValue, Resolution, SingleRoundTrip, Synchronization } from "../../mod.ts";
 import type { Chain } from "../../node/chain.ts";
+import type { AcceptorState } from "../../paxos/acceptor.ts";
+import type { PaxosInstance } from "../../paxos/instance.ts";
+import type { Entry } from "../../state/entry.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import type { NodeClass } from "../../sim/world/host.ts";
 import type { Schedule } from "../../sim/shrink/schedule.ts";
@@ -31,6 +34,8 @@ export interface Start {
   readonly upTo?: keyof typeof PARTS;
   /** The strategies that are switched on in free play. Without this and `upTo`, the nodes are those of `paxos serve`. */
   readonly strategies?: readonly Strategy[];
+  /** The number of the first proposal, if it is not 1. */
+  readonly firstNumber?: number;
 }
 
 /** The bare chain would never propose. This one prepares once per instance, like the starter file. */
@@ -64,6 +69,9 @@ export const STRATEGIES = Object.keys(PARTS).slice(1) as readonly Strategy[];
 /** Three nodes that follow all rules. */
 export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
 
+/** In a chain, proposals that count from 1 would keep step with the instances, and the two numbers would look like one. */
+export const CHAIN_START: Start = { ...DEFAULT_START, firstNumber: 7 };
+
 const NAMES = ["A", "B", "C", "D", "E", "F", "G"];
 /** How many clients can wait at the same time. */
 const CLIENTS = 8;
@@ -89,11 +97,11 @@ export function scheduleOf({ nodes, seed, slowDisks }: Start): Schedule {
 
 type Classes =
   & Pick<Start, "rule" | "master" | "model" | "nodes">
-  & Partial<Pick<Start, "byHand" | "upTo" | "strategies">>;
+  & Partial<Pick<Start, "byHand" | "upTo" | "strategies" | "firstNumber">>;
 
 /** Returns the node and host classes to simulate. Throws a `RangeError` for an unknown bug or model. */
 export function subjectOf(start: Classes): Subject {
-  const { rule, master, model, nodes, byHand } = start;
+  const { rule, master, model, nodes, byHand, firstNumber } = start;
   const bug = rule === null ? undefined : findBug(rule);
   if (rule !== null && bug === undefined) throw new RangeError(`there is no rule ${JSON.stringify(rule)}`);
   const plan = model === undefined ? undefined : planOf(model);
@@ -102,7 +110,18 @@ export function subjectOf(start: Classes): Subject {
   const strategies = strategiesOf(start);
   const usual = strategies !== null ? compose(strategies) : master ? MasterNode : FollowingNode;
   const { nodeClass = usual, ...subject } = bug?.subject ?? {};
-  return { ...subject, nodeClass: byHand || strategies !== null ? withoutQuorumCheck(nodeClass) : nodeClass };
+  const Node = byHand || strategies !== null ? withoutQuorumCheck(nodeClass) : nodeClass;
+  return { ...subject, nodeClass: firstNumber === undefined ? Node : countingFrom(firstNumber, Node as Base) };
+}
+
+function countingFrom(firstNumber: number, Base: Base): NodeClass {
+  return class extends Base {
+    override createInstance(acceptor?: AcceptorState<Entry>): PaxosInstance<Entry> {
+      const instance = super.createInstance(acceptor);
+      instance.proposer.highestNumber = Math.max(instance.proposer.highestNumber, firstNumber - 1);
+      return instance;
+    }
+  };
 }
 
 /** Returns the strategies that were picked one by one; `null` if the nodes come ready-made. */

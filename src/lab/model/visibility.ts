@@ -1,5 +1,6 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../paxos/proposal_id.ts";
+import { describeMessage } from "../../sim/report/describe_messages.ts";
 import { LEASE } from "./flights.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
@@ -8,12 +9,12 @@ import type { Flight, Moment, NodeView } from "./moment.ts";
 export interface Visibility {
   /** Proposal IDs. */
   readonly numbers?: boolean;
-  /** Prepares, promises and refusals. */
+  /** Prepares, promises and nacks. */
   readonly promises?: boolean;
   /** Prepares alone. Without numbers they are plain questions. */
   readonly questions?: boolean;
   readonly disks?: boolean;
-  /** The chain of decisions. */
+  /** The chain of each node, and the instance of every message and value. */
   readonly chain?: boolean;
   /** Promises that are kept for later decisions. */
   readonly lasting?: boolean;
@@ -80,34 +81,45 @@ export function seenFlights(moment: Moment, visibility: Visibility): Flight[] {
   );
 }
 
+/** Returns a text with its instance, such as "tea @2", if the chain is visible. */
+export function inInstance(text: string, instanceNumber: number, { chain }: Visibility): string {
+  return chain ? `${text} @${instanceNumber}` : text;
+}
+
+/** Names a message in the words of `paxos serve`. */
 export function labelOf(
   { message, drink, topic }: Flight,
-  { numbers }: Pick<Visibility, "numbers">,
+  visibility: Visibility,
 ): readonly [kind: string, about: string] {
-  switch (message?.type) {
+  if (message === null) return ["client", ""];
+  const { numbers, chain } = visibility;
+  const id = numbers && "proposalId" in message
+    ? inInstance(formatProposalId(message.proposalId), message.instanceNumber, visibility)
+    : "";
+  switch (message.type) {
     case "prepare":
-      return numbers ? ["prepare", formatProposalId(message.proposalId)] : [`${drink}?`, ""];
+      return numbers ? ["prepare", id] : [`${drink}?`, ""];
     case "promise": {
       const reported = drinkOf(message.acceptedValue, null);
-      const id = formatProposalId(message.proposalId);
       if (reported === null || message.acceptedId === null) return ["promise", id];
-      return [`promise ${id}`, `had ${reported} ${formatProposalId(message.acceptedId)}`];
+      return [`promise ${id},`, `accepted ${reported} ${formatProposalId(message.acceptedId)}`];
     }
     case "nack":
-      return ["refused", formatProposalId(message.proposalId)];
+      return ["nack", id];
     case "accept":
-      return [`accept ${topic ?? "other things"}`, numbers ? formatProposalId(message.proposalId) : ""];
+      return [`accept ${topic ?? "other things"}`, id];
     case "accepted":
-      return ["accepted", `${topic ?? "other things"}${numbers ? ` ${formatProposalId(message.proposalId)}` : ""}`];
-    case "sync":
-      return message.decidedId ? ["chosen:", topic ?? "nothing"] : ["any news?", ""];
-    case "join":
-      return ["may I vote?", ""];
+      return ["accepted", `${topic ?? "other things"} ${id}`.trim()];
     case "snapshot":
-      return ["snapshot:", drink ?? "nothing"];
-    default:
-      return [(message?.type ?? "client").replaceAll("_", " "), ""];
+      return ["snapshot", chain ? `of @${message.instanceNumber}` : drink ?? "nothing"];
+    case "join":
+      return ["asks for", message.instead === null ? "a snapshot" : "admission"];
   }
+  // A sync also carries greetings and the like, which have names of their own.
+  const [kind] = /^poll answer|^\w+/.exec(describeMessage(message))!;
+  if (message.type !== "sync" || kind !== "sync") return [kind, ""];
+  if (!message.decidedId) return chain ? ["sync,", `is at @${message.instanceNumber}`] : [kind, ""];
+  return ["sync,", `${chain ? `@${message.instanceNumber - 1} chose` : "chosen:"} ${topic ?? "other things"}`];
 }
 
 /** Returns the value that determines the colour of a message. */

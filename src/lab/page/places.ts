@@ -52,7 +52,7 @@ export function puzzleIndex(current: number | null): HTMLElement {
 /** Returns what to do after the lab. */
 export function pathList(): HTMLElement {
   const items = PATH.map(({ title, text, code }) =>
-    h("li", {}, h("b", {}, `${title}. `), `${text} `, h("code", {}, code))
+    h("li", {}, h("b", {}, `${title}. `), `${text} `, code !== undefined && h("code", {}, code))
   );
   return h("ol", { class: "path", "aria-label": "After the lab" }, ...items);
 }

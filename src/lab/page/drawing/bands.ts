@@ -1,5 +1,6 @@
 // Draws each majority as a band that joins its nodes.
 import type { Majority } from "../../model/moment.ts";
+import { inInstance, type Visibility } from "../../model/visibility.ts";
 import { colourOfValue } from "./colours.ts";
 import { h, put, s, set } from "../dom.ts";
 import { besideBand, type Box, type Point } from "./geometry.ts";
@@ -18,6 +19,7 @@ export class Bands {
   /** Reuses existing bands, so that only new ones are animated. `fit` finds room for a label. */
   draw(
     majorities: readonly Majority[],
+    visibility: Visibility,
     places: ReadonlyMap<string, Point>,
     width: number,
     fit: (wanted: Box) => Box | null,
@@ -26,7 +28,7 @@ export class Bands {
     const shown = new Map(majorities.map((majority) => [majority.drink, majority]));
     const bands = new Map([...shown.values()].map((majority) => {
       const key = `${majority.instanceNumber} ${majority.drink} ${majority.members.join()}`;
-      return [key, this.#bands.get(key) ?? create(majority)] as const;
+      return [key, this.#bands.get(key) ?? create(majority, visibility)] as const;
     }));
     for (const [index, majority] of [...shown.values()].entries()) {
       const { lines, label } = [...bands.values()][index]!;
@@ -52,10 +54,12 @@ export class Bands {
   }
 }
 
-function create({ drink, members }: Majority): Band {
+function create({ drink, members, instanceNumber }: Majority, visibility: Visibility): Band {
   const colour = colourOfValue(drink);
+  // The band joins only the first quorum, so a count would contradict later votes.
+  const words = ["majority for ", h("br"), inInstance(drink, instanceNumber, visibility)];
   return {
     lines: members.slice(1).map(() => s("line", { class: "road", "data-colour": colour, pathLength: 1 })),
-    label: h("div", { class: "majority", "data-colour": colour }, `${members.length} accepted `, h("br"), drink),
+    label: h("div", { class: "majority", "data-colour": colour }, ...words),
   };
 }

@@ -12,6 +12,12 @@ export function goTo(label: string, hash: string): Choice {
   return { label, act: () => void (location.hash = hash), isMain: true };
 }
 
+/** Returns the verdict on an answer. Its sign and words tell right from wrong without the colour. */
+export function feedback(answer: string, isRight: boolean, ...reason: readonly Child[]): HTMLElement {
+  const verdict = h("b", {}, `“${answer}” is ${isRight ? "right" : "wrong"}.`);
+  return h("p", { class: `feedback ${isRight ? "right" : "wrong"}` }, verdict, " ", ...reason);
+}
+
 /** The caption and its buttons. Screen readers announce the caption. */
 export class Caption {
   readonly element: HTMLElement;
@@ -19,9 +25,16 @@ export class Caption {
   #buttons = h("div", { class: "buttons" });
   #foot = h("div", { class: "foot" });
 
-  /** `label` is the accessible name of the section. */
-  constructor(label: string) {
-    this.element = h("section", { class: "caption", "aria-label": label }, this.#text, this.#buttons, this.#foot);
+  /** `label` is the accessible name of the section. `aside` stands below the text. */
+  constructor(label: string, aside: Child = null) {
+    this.element = h(
+      "section",
+      { class: "caption", "aria-label": label },
+      this.#text,
+      aside,
+      this.#buttons,
+      this.#foot,
+    );
   }
 
   /** Shows a caption with buttons. */
@@ -31,6 +44,16 @@ export class Caption {
     fill(this.#buttons, ...buttons);
     fill(this.#foot, ...foot);
     this.element.classList.remove("busy");
+  }
+
+  /** Scrolls to the question or its feedback. On a phone, the buttons stay on the screen even if that does not. */
+  reveal(): void {
+    requestAnimationFrame(() => {
+      const text = this.#text.querySelector(".feedback, p:not([class])")?.getBoundingClientRect();
+      if (text === undefined || getComputedStyle(this.#buttons).position !== "fixed") return;
+      const covered = text.bottom + 4 - this.#buttons.getBoundingClientRect().top;
+      if (covered > 0 || text.top < 0) scrollBy(0, covered);
+    });
   }
 
   /** Presses the button with this number, from 1, as with a key. */

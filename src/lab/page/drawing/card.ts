@@ -1,5 +1,5 @@
 import { compareProposalIds } from "../../../paxos/proposal_id.ts";
-import type { Decided, Moment, NodeView } from "../../model/moment.ts";
+import type { Moment, NodeView } from "../../model/moment.ts";
 import type { Visibility } from "../../model/visibility.ts";
 import { colourOfValue } from "./colours.ts";
 import { fill, h, set } from "../dom.ts";
@@ -11,7 +11,6 @@ export class Card {
   #was = h("s", { class: "was" });
   #value = h("span", { class: "value" });
   #promised = h("span", { class: "promised" });
-  #chain = h("span", { class: "links" });
   #disk = h("span", { class: "disk" });
   #yes = h("span", { class: "yes" });
   #key: readonly unknown[] = [];
@@ -21,7 +20,6 @@ export class Card {
     const parts = [
       h("span", { class: "name" }, name, this.#lease),
       h("span", { class: "drink" }, this.#was, this.#value),
-      this.#chain,
       this.#promised,
       this.#disk,
       this.#yes,
@@ -33,7 +31,7 @@ export class Card {
 
   /** Shows the node at that moment. `isCovered` hides everything but its name. */
   render(node: NodeView, visibility: Visibility, moment: Moment, isCovered: boolean): void {
-    const key = [node, visibility, isCovered, moment.majorities, moment.decided];
+    const key = [node, visibility, isCovered, moment.majorities];
     if (key.every((part, index) => part === this.#key[index])) return;
     this.#key = key;
     const { drink, was, trouble, isDown, disk, tally, lease } = node;
@@ -49,10 +47,14 @@ export class Card {
       "data-state": drink === null ? "none" : isLearned ? "learned" : "accepted",
     });
     const how = drink === null ? "" : isLearned ? ", has learned it" : ", has accepted it";
+    const numbers = [
+      visibility.numbers && drink?.id,
+      visibility.chain && drink && `@${drink.chosenBy ?? node.instanceNumber}`,
+    ].filter(Boolean).map((text) => h("span", {}, ` ${text}`));
     fill(
       this.#value,
       isDown ? trouble! : drink?.value ?? "nothing yet",
-      visibility.numbers && drink?.id != null && h("small", {}, ` ${drink.id}`),
+      numbers.length > 0 && h("small", {}, ...numbers),
       how !== "" && h("span", { class: "unseen" }, how),
     );
     fill(this.#was, was, was !== null && h("span", { class: "unseen" }, " before, now "));
@@ -68,21 +70,12 @@ export class Card {
     const counted = moment.majorities.findLast((majority) => majority.drink === drink?.value)?.id;
     const isStale = isLearned && tally?.asksFor === "votes" && (tally.id !== counted || isNextPromise);
     this.#renderYes(isStale ? null : tally, moment.nodes.size, visibility);
-    const links = visibility.chain ? moment.decided.filter(({ drink }) => drink !== null) : [];
-    fill(this.#chain, ...links.slice(-3).map((link) => this.#link(link, node)));
   }
 
   #cover(): void {
     set(this.#value, { "data-colour": null, "data-state": "covered" });
     fill(this.#value, "?", h("span", { class: "unseen" }, "nobody can see it"));
-    for (const part of [this.#was, this.#lease, this.#promised, this.#disk, this.#yes, this.#chain]) fill(part);
-  }
-
-  /** A decision, or a gap if the node learned only a later result. */
-  #link({ drink, instanceNumber }: Decided, { known }: NodeView): HTMLElement {
-    const isKnown = known.includes(instanceNumber);
-    const number = h("small", {}, `${instanceNumber} `);
-    return h("i", { "data-colour": isKnown ? colourOfValue(drink!) : null }, number, isKnown ? drink : "–");
+    for (const part of [this.#was, this.#lease, this.#promised, this.#disk, this.#yes]) fill(part);
   }
 
   #renderYes(tally: NodeView["tally"], count: number, { promises }: Visibility): void {

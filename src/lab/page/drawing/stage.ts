@@ -159,7 +159,7 @@ export class Stage {
       .filter(({ from, to }) => !covers.includes(from) && !covers.includes(to));
     const messages = this.#drawMessages(flights, moment, cards, { width, height });
     const majorities = moment.majorities.filter(({ members }) => !members.some((name) => covers.includes(name)));
-    this.#bands.draw(majorities, this.#places, size("--road"), (wanted) => {
+    this.#bands.draw(majorities, visibility, this.#places, size("--road"), (wanted) => {
       const box = nearestFree(wanted, cards, { width, height });
       if (box !== null) cards.push(box);
       // A label gives way to a message, because moving would make it jump around.

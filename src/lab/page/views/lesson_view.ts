@@ -4,7 +4,7 @@ import { begin, LessonProgress } from "../../lessons/lesson_progress.ts";
 import type { Flight, Moment } from "../../model/moment.ts";
 import { PARTS } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
-import { Caption, type Choice } from "../drawing/caption.ts";
+import { Caption, type Choice, feedback } from "../drawing/caption.ts";
 import { codePanel } from "./code_panel.ts";
 import { button, fill, h } from "../dom.ts";
 import { listen } from "../keys.ts";
@@ -12,6 +12,7 @@ import { onward, PUZZLE_COUNT, puzzleIndex } from "../places.ts";
 import { Player } from "../player.ts";
 import { finish, remember } from "../progress.ts";
 import { scene, type View } from "./view.ts";
+import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
 
@@ -27,7 +28,9 @@ export class LessonView implements View {
   #parts = h("ol", { class: "parts", "aria-label": "The parts of the nodes" });
   #timeline: Timeline;
   #player: Player;
-  #caption = new Caption("Lesson");
+  #transcript = h("ol", { tabindex: 0, "aria-label": "Earlier steps" });
+  #earlier = h("details", { class: "earlier", hidden: true }, h("summary", {}, "Earlier steps"), this.#transcript);
+  #caption = new Caption("Lesson", this.#earlier);
   #hasHint = false;
   #hasGivenUp = false;
   #ignoreKeys: () => void;
@@ -45,6 +48,7 @@ export class LessonView implements View {
     this.title = `${place}: ${lesson.title}`;
     this.element = scene(place, lesson.title, this.#caption.element, this.#stage.element, this.#cases);
     this.#stage.element.before(this.#parts);
+    this.#stage.element.after(chainTable(this.#stage));
     this.#timeline = new Timeline(this.#stage);
     this.element.append(this.#timeline.element);
     if (lesson.hasDiagram) this.#player.pace = 1.4;
@@ -64,16 +68,14 @@ export class LessonView implements View {
 
   /** Plays the events since the last action. The caption appears first if it announces them. */
   async #play(): Promise<void> {
-    const { run, playedFrom, visibility, current, scene, reply } = this.#progress;
+    const { run, playedFrom, visibility, current, scene, answer } = this.#progress;
     const moments = run.moments.slice(playedFrom);
     this.#showSetting();
     this.#stage.show(moments[0]!, visibility, { covers: scene.covers ?? [] });
     if (moments.length > 1) {
-      const isAnnounced = scene === current && (current.announces || this.#progress.step === 0);
+      const isAnnounced = answer !== null || (scene === current && (current.announces || this.#progress.step === 0));
       if (isAnnounced) this.#say([]);
-      // The reply may ask the student to watch.
-      else if (reply !== null) this.#caption.say([h("p", {}, reply)], []);
-      this.#caption.wait(() => this.#player.skip(), isAnnounced || reply !== null);
+      this.#caption.wait(() => this.#player.skip(), isAnnounced);
     }
     if (await this.#player.play(moments, visibility)) this.#updateCaption();
   }
@@ -104,19 +106,24 @@ export class LessonView implements View {
     const choices: Choice[] = options.map((option) => ({ label: option.label, act: () => this.#take(option) }));
     if (outcome === "lost") choices.push({ label: "Again", act: () => this.#return(progress.step), isMain: true });
     // After seeing the effect of one option, the student may try the others.
-    if (progress.isReady || progress.canContinue) {
+    if (progress.isReady || progress.answer !== null) {
       const next = { label: "Continue", act: () => this.#next(), isMain: true };
       choices.push(isLast ? onward(this.kind, this.number) : next);
       if (isLast && !(this.#hasGivenUp && this.kind === "puzzle")) finish(this.kind, this.number);
     }
     this.#say(choices);
+    this.#caption.reveal();
   }
 
   #say(choices: readonly Choice[]): void {
-    const { reply, current: { caption, notes = [], exercise }, step, lesson, canContinue, outcome, run } =
-      this.#progress;
-    // Emphasize the feedback, since the student has already read the question.
-    const isAnswered = reply !== null && canContinue;
+    const { answer, earlier, current: { caption, notes = [], exercise }, step, lesson, outcome, run } = this.#progress;
+    this.#earlier.hidden = earlier.length === 0;
+    fill(
+      this.#transcript,
+      ...earlier.map(({ step: { caption, notes = [] }, answer }) =>
+        h("li", {}, ...[caption, ...notes].map((text) => paragraph(text, null)), answer && replyTo(answer))
+      ),
+    );
     const quiet = (label: string, act: () => void) => button(label, act, { class: "quiet" });
     const help = exercise === undefined ? [] : [
       !this.#hasHint && quiet("Hint", () => this.#hint()),
@@ -125,10 +132,10 @@ export class LessonView implements View {
     ];
     this.#caption.say(
       [
-        reply !== null && !isAnswered && paragraph(reply, "reply"),
         outcome === "lost" && paragraph(`Not this time. ${verdictOf(run.last)}`, "status lost"),
-        paragraph(caption, isAnswered ? "reply" : null),
-        ...isAnswered ? [paragraph(reply, null)] : notes.map((note) => paragraph(note, "question")),
+        // Emphasize the feedback, since the student has already read the question.
+        paragraph(caption, answer ? "reply" : null),
+        ...answer ? [replyTo(answer)] : notes.map((note) => paragraph(note, "question")),
         exercise !== undefined && (this.#hasHint || outcome === "lost") && paragraph(exercise.hint, "reply"),
       ],
       choices,
@@ -173,6 +180,10 @@ export class LessonView implements View {
     const moments = [run.last, run.act({ kind: "deliver", letter, again: false })];
     if (moments[1] && await this.#player.play(moments as Moment[], visibility)) this.#updateCaption();
   }
+}
+
+function replyTo({ label, reply = "", isRight }: Option): HTMLElement {
+  return isRight === undefined ? paragraph(reply, null) : feedback(label, isRight, reply);
 }
 
 /** Renders the markup of a caption or a note, and links the paper. */

@@ -5,10 +5,11 @@ import { PAXOS_VISIBILITY } from "../../model/visibility.ts";
 import { Caption } from "../drawing/caption.ts";
 import { button, fill, h } from "../dom.ts";
 import { Player } from "../player.ts";
+import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
 import { scene, type View } from "./view.ts";
 
-const VISIBILITY = { ...PAXOS_VISIBILITY, late: true };
+const VISIBILITY = { ...PAXOS_VISIBILITY, late: true, chain: true };
 /** With a longer backlog, messages are not animated, so that the page keeps up. */
 const MAX_BACKLOG = 12;
 
@@ -83,7 +84,7 @@ export class LiveView implements View {
       h("section", {}, h("h2", {}, "Chain"), this.#chain),
       h("section", {}, h("h2", {}, "Latest"), this.#lines),
     );
-    this.#side.append(this.#stage.element);
+    this.#side.append(this.#stage.element, chainTable(this.#stage));
     this.#caption.element.after(panels);
     attached.forEach((_, index) => {
       const source = new EventSource(`live/${index}`);
@@ -131,7 +132,7 @@ export class LiveView implements View {
   /** Replays an instance slowly. Live events queue up meanwhile. */
   async #replay(instanceNumber: number): Promise<void> {
     this.#player.pace = REPLAY_PACE;
-    this.#say(`This is how instance ${instanceNumber} was decided.`);
+    this.#say(`This is how instance @${instanceNumber} was decided.`);
     for (const pair of this.#replays.momentsOf(instanceNumber)) {
       if (this.#replayed !== instanceNumber || this.#isOver) return;
       await this.#player.play(pair, VISIBILITY);

@@ -11,6 +11,7 @@ import { button, h, set } from "../dom.ts";
 import { MorePanel } from "./more_panel.ts";
 import { Player } from "../player.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
+import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
 import { Switches } from "./switches.ts";
 import { ruleOf } from "../../rules.ts";
@@ -67,6 +68,7 @@ export class PlayView implements View {
     );
     const bar = h("div", { class: "bar" }, order, time);
     this.element = scene("", this.title, this.#caption.element, this.#stage.element, bar);
+    this.#stage.element.after(chainTable(this.#stage));
     this.element.classList.add("play");
     this.#caption.element.after(this.#switches.element);
     this.#timeline.countsFrom = 0;
@@ -102,7 +104,7 @@ export class PlayView implements View {
     const full = run.isFull ? "This run is as long as the page can show. Rewind it, and act there." : null;
     const isPrediction = selection.kind === "flight" && run.start.rule !== null;
     const key = [
-      verdictOf(moment),
+      verdictOf(moment, this.visibility),
       this.#notice ?? full ?? `${isPrediction ? "With all rules on: " : ""}${explain(selection, moment)}`,
       run.start.rule === null ? "" : `This rule is off: ${ruleOf(run.start.rule)}`,
       ...actions.map(({ label }) => label),

@@ -146,8 +146,7 @@ export class PuzzleView implements View {
     const act = this.#acts.find((act) => act.code === code);
     if (act !== undefined) return `Next: ${act.label}.`;
     const flight = run.last.flights.find((flight) => codeOfFlight(flight) === code)!;
-    const kind = flight.type === "nack" ? "refusal" : flight.type;
-    return `Next: deliver the “${kind}” from ${flight.from} to ${flight.to}.`;
+    return `Next: deliver the “${flight.type}” from ${flight.from} to ${flight.to}.`;
   }
 
   #showHint(): void {

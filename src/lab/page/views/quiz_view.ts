@@ -1,7 +1,7 @@
 import { verdictOf } from "../../model/verdict.ts";
 import { Board, BOARD_VISIBILITY, shownFrom } from "../../puzzles/board.ts";
 import { momentOf, playOn, type Question, QUESTIONS, RIGHT_ANSWERS } from "../../puzzles/questions.ts";
-import { Caption, goTo } from "../drawing/caption.ts";
+import { Caption, feedback, goTo } from "../drawing/caption.ts";
 import { h } from "../dom.ts";
 import { listen } from "../keys.ts";
 import { Player } from "../player.ts";
@@ -51,6 +51,7 @@ export class QuizView implements View {
       answers.map((label) => ({ label, act: () => void this.#answer(question, label === right) })),
       this.#count(),
     );
+    this.#caption.reveal();
   }
 
   #count(): HTMLElement {
@@ -62,19 +63,18 @@ export class QuizView implements View {
     if (isRight) this.#rights++;
     else this.#questions.push(question);
     const { run, from } = playOn(question, isRight);
-    this.#caption.say([h("p", {}, isRight ? `Right. ${question.reason}` : "Watch what happens.")], []);
+    const verdict = feedback(isRight ? question.right : question.wrong, isRight, question.reason);
+    this.#caption.say([verdict, h("p", { class: "question" }, "Watch what happens.")], []);
     this.#caption.wait(() => this.#player.skip(), true);
     if (!await this.#player.play(shownFrom(run, from), BOARD_VISIBILITY)) return;
     this.#stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     if (this.#rights === RIGHT_ANSWERS) return this.#win();
     this.#caption.say(
-      [
-        h("p", {}, isRight ? `Right. ${question.reason}` : verdictOf(run.last)),
-        h("p", { class: "question" }, isRight ? "The attack fails." : question.reason),
-      ],
+      [verdict, h("p", { class: "question" }, isRight ? "The attack fails." : verdictOf(run.last))],
       [{ label: "Next attack", act: () => this.#ask(), isMain: true }],
       this.#count(),
     );
+    this.#caption.reveal();
   }
 
   #win(): void {

@@ -9,6 +9,7 @@ import { ruleOf } from "../../rules.ts";
 import { Caption } from "../drawing/caption.ts";
 import { h } from "../dom.ts";
 import { Player } from "../player.ts";
+import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
 import { scene, type View } from "./view.ts";
@@ -28,10 +29,16 @@ export class WatchView implements View {
 
   constructor(run: Run) {
     this.#run = showEnd(run);
-    this.#visibility = { ...PAXOS_VISIBILITY, late: !run.isRecorded, disks: run.start.slowDisks };
+    this.#visibility = {
+      ...PAXOS_VISIBILITY,
+      late: !run.isRecorded,
+      disks: run.start.slowDisks,
+      chain: hasChain(this.#run),
+    };
     this.#stage = new Stage();
     this.#player = new Player(this.#stage);
     this.element = scene("", this.title, this.#caption.element, this.#stage.element);
+    this.#stage.element.after(chainTable(this.#stage));
     this.element.append(new Timeline(this.#stage).element);
     void this.#play();
   }
@@ -52,7 +59,7 @@ export class WatchView implements View {
     this.#say([
       { label: "Again", act: () => void this.#play(), isMain: true },
       { label: "Change something", act: () => void this.#open() },
-    ], verdictOf(this.#run.last));
+    ], verdictOf(this.#run.last, this.#visibility));
   }
 
   /** Skips the events that only set up the network. */
@@ -80,6 +87,14 @@ export class WatchView implements View {
   async #open(): Promise<void> {
     location.hash = `#play=${await encodeRun(this.#run, this.#run.last.index)}`;
   }
+}
+
+/** Returns whether the run has proposals in several instances. */
+function hasChain({ moments }: Run): boolean {
+  const instances = moments.flatMap(({ flights }) =>
+    flights.flatMap(({ message }) => message !== null && "proposalId" in message ? [message.instanceNumber] : [])
+  );
+  return new Set(instances).size > 1;
 }
 
 /** Storms stop at the violation. Extends the run until two nodes visibly disagree, if they ever do. */
