@@ -27,3 +27,14 @@ Deno.test("the live view rebuilds node states from events and reports unreachabl
   cluster.gone("C");
   assertEquals([summarize(cluster.moment()), cluster.lines[0]], ["A tea!, B tea!, C no answer", "C no longer answers"]);
 });
+
+Deno.test("the live view keeps a value, however many renewals of the lease follow it", () => {
+  const cluster = new LiveCluster();
+  for (let instance_number = 1; instance_number <= 100; instance_number++) {
+    const [text, entry] = instance_number === 1
+      ? ["tea", { updates: [{ value: "tea" }] }]
+      : ["lease for A", { lease: {} }];
+    cluster.take(JSON.stringify({ event: "chosen", node: "A", instance_number, text, entry }));
+  }
+  assertEquals(cluster.moment().decided.map(({ instanceNumber }) => instanceNumber), [1, 2, 100]);
+});

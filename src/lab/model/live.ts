@@ -3,7 +3,7 @@ import type { Entry } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
-import { drinkIn, drinkOf } from "./node_views.ts";
+import { drinkIn, drinkOf, isOnlyLease } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView } from "./moment.ts";
 
 /** The fields that the lab reads from an event of a node's `/events` stream. */
@@ -123,10 +123,14 @@ export class LiveCluster {
       instanceNumber,
       text,
       drink,
-      isLease: drink === null && entry.lease !== undefined,
+      isLease: isOnlyLease(entry),
       majority: [],
     };
-    this.#decided = [...this.#decided, decision].slice(-MAX_KEPT);
+    const all = [...this.#decided, decision].sort((a, b) => a.instanceNumber - b.instanceNumber);
+    // Of a series of renewals, only the ends are kept, or they would soon push out every value.
+    this.#decided = all.filter(({ isLease, text }, at) =>
+      !isLease || all[at - 1]?.text !== text || all[at + 1]?.text !== text
+    ).slice(-MAX_KEPT);
   }
 
   #received({ node, from, message }: NodeEvent): Flight | null {

@@ -17,6 +17,10 @@ export function drinkOf(entry: Entry | null, before: string | null): string | nu
   return written;
 }
 
+export function isOnlyLease({ lease, updates = [], members = [] }: Entry): boolean {
+  return lease !== undefined && updates.length === 0 && members.length === 0;
+}
+
 /** Returns the most recently written value in a snapshot of the key-value store. */
 export function valueOf(state: Pick<NodeState, "snapshot">): string | null {
   return latestWrite(state)?.[1] ?? null;

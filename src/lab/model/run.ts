@@ -7,7 +7,7 @@ import { World } from "../../sim/world/world.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import { describeEntry } from "../../state/entry.ts";
 import { Flights } from "./flights.ts";
-import { chainAfter, drinkOf, valueOf, viewOf } from "./node_views.ts";
+import { chainAfter, drinkOf, isOnlyLease, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";
 import { Network } from "./network.ts";
 import { scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
@@ -205,8 +205,7 @@ export class Run {
     const added = [...decisions].slice(this.#decided.length).map(([instanceNumber, { entry, acceptors }]) => {
       const before = this.#chain.before(instanceNumber);
       const drink = drinkOf(entry, before === undefined ? null : valueOf({ snapshot: before }));
-      const isLease = drink === null && entry.lease !== undefined;
-      return { instanceNumber, text: describeEntry(entry), drink, isLease, majority: acceptors };
+      return { instanceNumber, text: describeEntry(entry), drink, isLease: isOnlyLease(entry), majority: acceptors };
     });
     this.#decided = [...this.#decided, ...added];
   }

@@ -46,6 +46,7 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (moment.cuts.has(`${from}>${to}`)) return false;
   if (!isCharted(flight, visibility)) return false;
   if (message.type === "join") return !receiver.isDown && !sender.hasVote;
+  if (message.type === "sync" && message.hello) return false;
   if (message.type === "sync" && !message.decidedId) {
     return !visibility.late && sender.instanceNumber < receiver.instanceNumber && !receiver.isDown;
   }

@@ -60,6 +60,7 @@ export class WatchView implements View {
       { label: "Again", act: () => void this.#play(), isMain: true },
       { label: "Change something", act: () => void this.#open() },
     ], verdictOf(this.#run.last, this.#visibility));
+    this.#caption.reveal();
   }
 
   /** Skips the events that only set up the network. */
@@ -89,12 +90,12 @@ export class WatchView implements View {
   }
 }
 
-/** Returns whether the run has proposals in several instances. */
-function hasChain({ moments }: Run): boolean {
+/** Returns whether the run has proposals in several instances, or comes from a terminal, which always names them. */
+function hasChain({ moments, isRecorded }: Run): boolean {
   const instances = moments.flatMap(({ flights }) =>
     flights.flatMap(({ message }) => message !== null && "proposalId" in message ? [message.instanceNumber] : [])
   );
-  return new Set(instances).size > 1;
+  return isRecorded || new Set(instances).size > 1;
 }
 
 /** Storms stop at the violation. Extends the run until two nodes visibly disagree, if they ever do. */
