@@ -1,4 +1,5 @@
 import type { StoryEvent } from "../../src/exercises/story.ts";
+import { MARKS } from "../../src/exercises/wording.ts";
 import type { Chart } from "../../src/lab/diagram/chart.ts";
 import { collide, cornersOf, wrap } from "../../src/lab/diagram/labels.ts";
 import { layOut } from "../../src/lab/diagram/layout.ts";
@@ -185,7 +186,8 @@ Deno.test("the renewals of an idle master are left out, and the chart stays the 
 });
 
 Deno.test("a story's lane shows a pause, also one that began before the story", () => {
-  const events = [["A", "paused"], ["B", "resumed"], ["A", "resumed"]].map(([node, label], atMs): StoryEvent => (
+  const [paused, resumed] = MARKS.pause;
+  const events = [["A", paused], ["B", resumed], ["A", resumed]].map(([node, label], atMs): StoryEvent => (
     { kind: "note", atMs, node: node!, label: label!, effect: "", isCause: false }
   ));
   const { lanes } = layOut(chartOfStory({ ...STORY, events }), 420, measure);
