@@ -23,7 +23,7 @@ import { OwnFiles } from "../storage/disk_space.ts";
 import { segmentDirectory } from "../storage/segment_files.ts";
 import type { StateStore } from "../storage/state_store.ts";
 
-/** The heap limit includes 24 MiB of young generation, which holds no keys. The margins of `spareInHeap` cover only half. */
+/** With `V8_FLAGS`, the heap limit includes 24 MiB of young generation, which holds no keys. The margins of `spareInHeap` cover only half. */
 const UNUSABLE_HEAP_BYTES = 12 * 2 ** 20;
 /** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
 const AMPLE_BYTES = 1_000_000_000;

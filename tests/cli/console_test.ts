@@ -82,6 +82,16 @@ Deno.test("a proposal right after the start shows both phases at the proposer an
   assertEquals(follower.filter((line) => /\d\.[ABC] @0/.test(line)), []);
 });
 
+Deno.test("the messages of an admission that is stuck are shown", () => {
+  const { cluster, take } = loggedCluster();
+  cluster.crash("B");
+  cluster.wipe("C");
+  cluster.start("C");
+  cluster.run(10_000);
+  assertShows(take("C"), ["-> A asks for a snapshot and admission"]);
+  assertShows(take("A"), ["<- C asks for a snapshot and admission"]);
+});
+
 Deno.test("a verbose console shows the admission", () => {
   const text = ["A", "B", "C"].flatMap(loggedCluster(PlainNode, { verbose: true }).take).join("\n");
   assertMatch(text, /^-> . join /m);

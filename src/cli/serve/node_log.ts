@@ -64,14 +64,13 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   return {
     showsMessages: !quiet,
     sent(to, message) {
-      start.observe(message);
       if (idle?.hidesSent(to, message)) return;
       const cause = idle?.takeCause("received", to, message);
       if (cause) writeMessage("received", to, cause);
       writeMessage("sent", to, message);
     },
     received(from, message) {
-      start.observe(message);
+      start.received(from, message);
       if (idle?.hidesReceived(from, message)) return;
       const cause = idle?.takeCause("sent", from, message);
       if (cause) writeMessage("sent", from, cause);

@@ -3,8 +3,8 @@ import type { Message } from "../../server/log.ts";
 /** Stands for the hidden messages. */
 export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
 
-/** An admission, and the first master's election, are over this long after the last request to join. */
-const SETTLE_MS = 3000;
+/** An admission takes less than this. If it is stuck, the messages must show why. */
+const SETTLE_MS = 5000;
 /** Limits the messages of phase 1 that are kept. */
 const MAX_HELD = 16;
 
@@ -12,6 +12,7 @@ const MAX_HELD = 16;
 export class StartFilter {
   /** `null` if the node is not new, or clients have begun to use the cluster. */
   #untilMs: number | null = null;
+  readonly #peers = new Set<string>();
   /** The latest phase 1. Only its accept tells a follower whether it served a client. */
   #held: { readonly instanceNumber: number; readonly print: () => void }[] = [];
 
@@ -22,11 +23,11 @@ export class StartFilter {
     this.#untilMs = this.now() + SETTLE_MS;
   }
 
-  /** Call this for every message, even one that another filter hides. */
-  observe(message: Message): void {
-    if (this.#untilMs === null || !("type" in message)) return;
-    // A new peer's first sync can precede its request to join.
-    if (message.type === "join" || (message.type === "sync" && message.instanceNumber === 0)) this.begin();
+  /** Call this for every message that arrives, even a hidden one. A peer that starts later is admitted then. */
+  received(from: string, message: Message): void {
+    if (this.#untilMs === null || !("type" in message) || this.#peers.has(from)) return;
+    this.#peers.add(from);
+    this.begin();
   }
 
   /** Calls `print` now, later or never. */
