@@ -10,6 +10,10 @@ const AT = "super.decisionWanted();";
 systemTest("exercise --json has one shape for a pass, a miss, a thrown error and a syntax error", async () => {
   using folder = new Folder();
   const cases = [[`${AT} `, 0, true], ["return;", 1, false], ["throw new Error('no');", 2, false], [
+    "Deno.exit(0);",
+    2,
+    false,
+  ], [
     "((",
     2,
     null,
@@ -42,7 +46,7 @@ systemTest("with --json or --seed, a missing answer fails instead of getting a s
 
 systemTest("what an answer prints while it is loaded stays out of the JSON", async () => {
   using folder = new Folder();
-  Deno.writeTextFileSync(folder.pathOf("resolution"), `${CORRECT.resolution}console.log("hello");`);
+  Deno.writeTextFileSync(folder.pathOf("resolution"), `${CORRECT.resolution}console.timeLog("hello");`);
   const { text, errors } = await folder.run("2", "--goal", "messages", "--json");
   assertEquals([JSON.parse(text).passed, errors], [true, "hello"]);
 });
@@ -66,4 +70,9 @@ systemTest("a goal that times out is repeated unless it has used up its CPU time
     };
     assertEquals(withinCpuTime(20, run, () => cpuPerAttemptMs * readings++), expected);
   }
+});
+
+systemTest("a goal that blocks is stopped, although it uses no CPU time", () => {
+  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10_000);
+  assertEquals(withinCpuTime(20, block, () => 0), null);
 });

@@ -5,6 +5,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "../asse
 import { CORRECT } from "../exercises/lazy_answers.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Folder } from "./exercise_folder.ts";
+import { paxos } from "./fake_terminal.ts";
 
 async function denoIn(cwd: string, ...args: string[]) {
   const options = { args, cwd, env: { NO_COLOR: "1" }, signal: AbortSignal.timeout(60_000) };
@@ -55,10 +56,31 @@ longTest("a folder that a checkout has written has the task that its starter fil
   assertStringIncludes((await denoIn(folder.path, "task", "paxos", "exercise")).text, "3_synchronization.ts");
 });
 
-systemTest("exercise keeps a folder's own configuration, and says what to add", async () => {
+systemTest("a folder with other code gets no configuration", async () => {
   using folder = new Folder();
-  Deno.writeTextFileSync(`${folder.path}/deno.jsonc`, "{} // mine");
-  assertMatch((await folder.run("1")).text, /add this to .*deno.jsonc: \{"imports":/);
-  assertEquals(namesIn(folder.path), [".paxos-types", "1_acceptor.ts", "deno.jsonc"]);
-  assertEquals(Deno.readTextFileSync(`${folder.path}/deno.jsonc`), "{} // mine");
+  Deno.writeTextFileSync(`${folder.path}/app.ts`, "");
+  assertMatch((await folder.run("1")).text, /gets no types/);
+  assertEquals(namesIn(folder.path), ["1_acceptor.ts", "app.ts"]);
+  await paxosIn(folder.path, "2");
+  assertEquals(namesIn(folder.path), ["1_acceptor.ts", "app.ts", "paxos-exercises"]);
+});
+
+systemTest("exercise hides no project that uses paxos, and keeps an edited configuration", async () => {
+  using folder = new Folder();
+  const inner = `${folder.path}/paxos-exercises`;
+  Deno.writeTextFileSync(`${folder.path}/deno.jsonc`, '{ "links": ["../paxos"] }');
+  await paxos(["exercise", "1", "--dir", inner]);
+  assertEquals(namesIn(inner), [".paxos-types", "1_acceptor.ts", "tsconfig.json"]);
+  Deno.writeTextFileSync(`${inner}/tsconfig.json`, "{} // mine");
+  await paxos(["exercise", "2", "--dir", inner]);
+  assertEquals(Deno.readTextFileSync(`${inner}/tsconfig.json`), "{} // mine");
+});
+
+systemTest("answers take precedence over the nested folder that release 0.4 wrote among them", async () => {
+  using folder = new Folder();
+  const outer = `${folder.path}/paxos-exercises`;
+  await paxos(["exercise", "1", "--dir", `${outer}/paxos-exercises`]);
+  assertMatch((await paxosIn(outer)).text, /paxos-exercises.1_acceptor/);
+  await paxos(["exercise", "1", "--dir", outer]);
+  assertMatch((await paxosIn(outer)).text, / 1_acceptor/);
 });

@@ -3,8 +3,10 @@ import { runInNewContext } from "node:vm";
 
 /** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
 const SLACK = 1.25;
-/** Bounds how much longer the next attempt may take. A process that was suspended has used almost no CPU time. */
+/** Bounds how much longer the next attempt may take. */
 const MAX_GROWTH = 8;
+/** With less than this share of a core, the process was suspended. If that happens twice, it is blocked. */
+const IDLE_SHARE = 0.005;
 
 /** Returns the CPU time of this process, in milliseconds. */
 function processCpuMs(): number {
@@ -13,10 +15,11 @@ function processCpuMs(): number {
 }
 
 /**
- * Returns the result of `run`, or `null` if it needs more CPU time than `limitMs`. Only elapsed time can interrupt a
+ * Returns the result of `run`, or `null` if it blocks or needs more CPU time than `limitMs`. Only elapsed time can interrupt a
  * loop, so on a busy host `run` is started again with a longer timeout. It must be repeatable.
  */
 export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => number = processCpuMs): T | null {
+  let idleAttempts = 0;
   for (let timeoutMs = SLACK * limitMs;;) {
     const startMs = cpuMs();
     try {
@@ -28,6 +31,7 @@ export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => num
     }
     const usedMs = cpuMs() - startMs;
     if (usedMs > limitMs) return null;
-    timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
+    if (usedMs >= IDLE_SHARE * timeoutMs) timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
+    else if (++idleAttempts === 2) return null;
   }
 }

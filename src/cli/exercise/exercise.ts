@@ -7,7 +7,7 @@ import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { answerPath, DIRECTORY, exists, findExercise, loadAnswer, loadAnswers } from "./files.ts";
-import { answerDirectory, starterOf, writeStarter } from "./files.ts";
+import { answerDirectory, starterOf, writeFile } from "./files.ts";
 import { gradeAsJson } from "./json_report.ts";
 import { writeProject } from "./project.ts";
 import { slipsOf } from "./slips.ts";
@@ -31,7 +31,7 @@ const main = command({
   help: [
     "Without EXERCISE, lists the exercises. With a number or a name, writes its starter file, or grades the file " +
     "if it exists. `all` grades your answers together. Types are not checked, and what you print with console.log " +
-    "appears in the story of a failure. To start over, delete the file. With --json or --seed, a missing file is an error.",
+    "appears in the story of a failure. To start over, delete the file. --json and --seed never write a starter file.",
     "Exits with code 1 if a goal is missed, and with 2 if the file has a mistake such as a thrown error, or a goal takes over 30 s of CPU time.",
   ],
   examples: {
@@ -66,10 +66,9 @@ const main = command({
     return EXIT.done;
   }
   if (exercise !== null && file === undefined && !mustGrade && !exists(path!)) {
-    const advice = await writeProject(answerDirectory(dir));
-    await writeStarter(exercise, path!);
+    writeFile(path!, await starterOf(exercise), { createNew: true });
     say(`Wrote ${path}. It explains the task, and lists the goals.`);
-    advice.forEach(say);
+    (await writeProject(answerDirectory(dir))).forEach(say);
     say(`Edit it, then grade it: paxos exercise ${exercise.number}${suffix}`);
     return EXIT.done;
   }

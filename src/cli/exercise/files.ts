@@ -1,4 +1,5 @@
 // The starter files, and the answers that a learner makes of them.
+import { basename, resolve } from "node:path";
 import { MalformedAnswer, partOf, ROLE_FUNCTIONS } from "../../exercises/answer.ts";
 import { type Exercise, EXERCISES } from "../../exercises/catalog.ts";
 import type { PartName, Strategy } from "../../exercises/parts.ts";
@@ -24,9 +25,22 @@ export const LIBRARY: string = import.meta.url.startsWith("file:") ? "@paxos/pax
 
 /** Returns the folder of the answers. `given` is the value of `--dir`. */
 export function answerDirectory(given: string | undefined): string {
-  if (given !== undefined || exists(DEFAULT_DIRECTORY)) return given ?? DEFAULT_DIRECTORY;
-  const signs = [TYPES_DIRECTORY, ...EXERCISES.map((exercise) => answerPath(".", exercise))];
-  return signs.some(exists) || Deno.cwd().split(/[\\/]/).at(-1) === DEFAULT_DIRECTORY ? "." : DEFAULT_DIRECTORY;
+  if (given !== undefined) return given;
+  const hasAnswers = EXERCISES.some((exercise) => exists(answerPath(".", exercise)));
+  // Release 0.4 wrote a nested folder when it ran among the answers.
+  if (exists(DEFAULT_DIRECTORY)) return hasAnswers && hasDefaultName(".") ? "." : DEFAULT_DIRECTORY;
+  return hasDefaultName(".") || exists(TYPES_DIRECTORY) || (hasAnswers && isDedicated(".")) ? "." : DEFAULT_DIRECTORY;
+}
+
+function hasDefaultName(directory: string): boolean {
+  return basename(resolve(directory)) === DEFAULT_DIRECTORY;
+}
+
+/** Returns whether the folder is meant for the exercises, and has no other code that a configuration file could affect. */
+export function isDedicated(directory: string): boolean {
+  const ours = ["state", ...EXERCISES.map((exercise) => answerPath(".", exercise))];
+  const isHarmless = ({ name }: Deno.DirEntry) => ours.includes(name) || /^\.|\.(md|txt|pdf)$/.test(name);
+  return hasDefaultName(directory) || [...Deno.readDirSync(directory)].every(isHarmless);
 }
 
 /** Finds an exercise by its number or name. */
@@ -62,12 +76,10 @@ export async function starterOf({ number, goals }: Exercise): Promise<string> {
     .replaceAll('from "@paxos/paxos', `from "${LIBRARY}`);
 }
 
-/** Never replaces a file. */
-export async function writeStarter(exercise: Exercise, path: string): Promise<void> {
-  const text = await starterOf(exercise);
+export function writeFile(path: string, text: string, options: Deno.WriteFileOptions = {}): void {
   try {
     Deno.mkdirSync(dirname(path), { recursive: true });
-    Deno.writeTextFileSync(path, text, { createNew: true });
+    Deno.writeTextFileSync(path, text, options);
   } catch (error) {
     throw new ConfigurationError(`Cannot write ${path}: ${osReason(error)}. Name another folder with --dir.`);
   }

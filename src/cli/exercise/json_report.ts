@@ -6,7 +6,7 @@ import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Answer } from "./files.ts";
-import { captureConsole, type GoalResult, judge } from "./verdict.ts";
+import { confine, type GoalResult, judge } from "./verdict.ts";
 
 export interface Submission {
   /** The name of the exercise, or "all". */
@@ -24,7 +24,7 @@ export async function gradeAsJson(submission: Submission, terminal: Terminal): P
   let error: Error | null;
   try {
     // A file may print while it is loaded.
-    using _ = captureConsole((args) => terminal.note(escapeForTerminal(format(...args))));
+    using _ = confine((args) => terminal.note(escapeForTerminal(format(...args))));
     for (const result of judge(exercise, goals, await submission.load(), seed)) results.push(result);
     error = results.at(-1)!.error;
   } catch (thrown) {

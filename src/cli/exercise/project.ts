@@ -1,47 +1,43 @@
 // Makes the folder of answers a project, in which an editor and `deno check` know the types without a registry.
+import { dirname, join, resolve } from "node:path";
 import type { Excerpt } from "../../lab/excerpts.ts";
-import { ConfigurationError, osReason } from "../../platform/errors.ts";
-import { dirname, join } from "../../platform/paths.ts";
 import { programName, quoted, selfCommand } from "../shared/self.ts";
 import { linesOf } from "../user_code/user_sources.ts";
-import { exists, LIBRARY, TYPES_DIRECTORY } from "./files.ts";
+import { exists, isDedicated, LIBRARY, TYPES_DIRECTORY, writeFile } from "./files.ts";
 
 /** Copies, and no paths into the installation: an executable has none, and the folder may move to another host. */
-const ENTRY_POINTS = { "": `./${TYPES_DIRECTORY}/mod.ts`, "/core": `./${TYPES_DIRECTORY}/paxos/core.ts` };
+const ENTRY_POINTS = [["", `./${TYPES_DIRECTORY}/mod.ts`], ["/core", `./${TYPES_DIRECTORY}/paxos/core.ts`]];
 
 const ROLE_FILE = /\/(acceptor|proposer|learner)\.ts$/;
 /** In formatted code, a method ends at the first brace with the same indentation. */
 const METHOD = /^( {2}(?!constructor)\w.*\(.*\{)$[^]*?^ {2}\}/gm;
 
-/** Never replaces a user's configuration. Returns what the user must add to it, if anything. */
+/** Never replaces a configuration, or hides one from the user's other code. Returns what to tell the user. */
 export async function writeProject(directory: string): Promise<string[]> {
-  const { loadExcerpts } = await import("../lab/page.ts");
-  const write = (name: string, text: string) => {
-    const path = join(directory, name);
-    try {
-      Deno.mkdirSync(dirname(path), { recursive: true });
-      Deno.writeTextFileSync(path, text);
-    } catch (error) {
-      throw new ConfigurationError(`Cannot write ${path}: ${osReason(error)}. Name another folder with --dir.`);
-    }
-  };
-  for (const [name, text] of typeFiles((await loadExcerpts()).types!)) write(join(TYPES_DIRECTORY, name), text);
-
-  const entries = Object.entries(ENTRY_POINTS);
-  const imports = Object.fromEntries(entries.map(([name, path]) => [`@paxos/paxos${name}`, path]));
-  const paths = Object.fromEntries(entries.map(([name, path]) => [`${LIBRARY}${name}`, [path]]));
-  const own = ["deno.json", "deno.jsonc", "tsconfig.json"].map((name) => join(directory, name)).filter(exists);
-  if (own.length > 0) {
-    const lacking = own.filter((path) => !linesOf(path).some((line) => line.includes("@paxos/paxos")));
-    return lacking.map((path) => {
-      const addition = path.endsWith("tsconfig.json") ? { compilerOptions: { paths } } : { imports };
-      return `For types in an editor, add this to ${path}: ${JSON.stringify(addition)}`;
-    });
+  const isNew = !exists(join(directory, TYPES_DIRECTORY));
+  if (isNew && !isDedicated(directory)) {
+    return ["That folder has other files, so it gets no types for an editor. For those, name an empty one with --dir."];
   }
-  const json = (data: object) => `${JSON.stringify(data, null, 2)}\n`;
-  write("deno.json", json(denoConfiguration(imports)));
-  write("tsconfig.json", json(typeScriptConfiguration(paths)));
-  return [];
+  const { loadExcerpts } = await import("../lab/page.ts");
+  const files = typeFiles((await loadExcerpts()).types!);
+  for (const [name, text] of files) writeFile(join(directory, TYPES_DIRECTORY, name), text);
+
+  const missing = Object.entries({
+    ...(!hasDenoConfiguration(resolve(directory)) && { "deno.json": denoConfiguration() }),
+    ...(!exists(join(directory, "tsconfig.json")) && { "tsconfig.json": typeScriptConfiguration() }),
+  });
+  for (const [name, data] of missing) writeFile(join(directory, name), `${JSON.stringify(data, null, 2)}\n`);
+  const written = [...missing.map(([name]) => name), ...isNew ? [TYPES_DIRECTORY] : []];
+  return written.length === 0 ? [] : [`Wrote ${written.join(", ")} beside it, for types in an editor.`];
+}
+
+/** One further up counts if it belongs to a checkout, or to a project that uses paxos. Ours would hide its tasks and imports. */
+function hasDenoConfiguration(directory: string): boolean {
+  for (let folder = directory;; folder = dirname(folder)) {
+    const path = ["deno.json", "deno.jsonc"].map((name) => join(folder, name)).find(exists);
+    if (path !== undefined) return folder === directory || linesOf(path).some((line) => line.includes("paxos"));
+    if (folder === dirname(folder)) return false;
+  }
 }
 
 function typeFiles(sources: readonly Excerpt[]): Map<string, string> {
@@ -55,12 +51,12 @@ function typeFiles(sources: readonly Excerpt[]): Map<string, string> {
   return files.set("mod.ts", `// For editors only. Each new starter file rewrites this folder.\n${lines.join("")}`);
 }
 
-function denoConfiguration(imports: Record<string, string>): object {
+function denoConfiguration(): object {
   const { args } = selfCommand([], ["--allow-run"]);
-  // This file hides the tasks of a checkout around it.
+  // Starter files from a checkout name this task.
   const task = ["deno", ...args.filter((arg) => !arg.startsWith("--v8-flags"))].map(quoted).join(" ");
   return {
-    imports,
+    imports: Object.fromEntries(ENTRY_POINTS.map(([name, path]) => [`@paxos/paxos${name}`, path])),
     ...(programName() !== "paxos" && { tasks: { paxos: task } }),
     compilerOptions: { strict: true },
     fmt: { lineWidth: 120, exclude: [TYPES_DIRECTORY, "state"] },
@@ -69,7 +65,8 @@ function denoConfiguration(imports: Record<string, string>): object {
 }
 
 /** For editors without Deno's extension. */
-function typeScriptConfiguration(paths: Record<string, string[]>): object {
+function typeScriptConfiguration(): object {
+  const paths = Object.fromEntries(ENTRY_POINTS.map(([name, path]) => [`${LIBRARY}${name}`, [path]]));
   const modules = { module: "esnext", moduleResolution: "bundler", allowImportingTsExtensions: true, paths };
   return { compilerOptions: { target: "esnext", strict: true, noImplicitOverride: true, noEmit: true, ...modules } };
 }

@@ -12,7 +12,6 @@ import { type Answer, blame, partsOf } from "./files.ts";
 const GOAL_CPU_MS = 30_000;
 /** Limits what one event of a story shows of the answer's own output. */
 const [MAX_PRINTED_LINES, MAX_PRINTED_LENGTH] = [3, 100];
-const CONSOLE_METHODS = ["log", "info", "debug", "warn", "error", "dir", "table", "trace", "group", "count"] as const;
 
 export interface GoalResult {
   readonly goal: Goal;
@@ -52,7 +51,7 @@ export function gradeSafely(
   limitMs: number = GOAL_CPU_MS,
 ): Grade {
   const printed: string[] = [];
-  using _ = captureConsole((args) => {
+  using _ = confine((args) => {
     if (printed.length < MAX_PRINTED_LINES) printed.push(format(...args).slice(0, MAX_PRINTED_LENGTH));
   });
   const run = () => grade(goal, partsOf(answers), () => printed.splice(0), seed);
@@ -60,14 +59,24 @@ export function gradeSafely(
   if (result !== null) return result;
   const files = answers.map(({ path }) => path).join(", ");
   throw new ConfigurationError(
-    `${files}: the goal "${goal.name}" was stopped after ${limitMs / 1000} s of CPU time. Look for an endless loop: ` +
+    `${files}: the goal "${goal.name}" did not end within ${limitMs / 1000} s of CPU time. Look for an endless loop: ` +
       "simulated time stands still while your code runs, so wait with this.out.setTimer.",
   );
 }
 
-/** Passes the arguments of `console.log` and the like to `capture`, until the result is disposed of. */
-export function captureConsole(capture: (args: unknown[]) => void): Disposable {
-  const original = Object.fromEntries(CONSOLE_METHODS.map((name) => [name, console[name]]));
-  for (const name of CONSOLE_METHODS) console[name] = (...args: unknown[]) => capture(args);
-  return { [Symbol.dispose]: () => void Object.assign(console, original) };
+/** Until the result is disposed of, `capture` gets the arguments of every method of `console`, and nothing can exit. */
+export function confine(capture: (args: unknown[]) => void): Disposable {
+  const methods = Object.entries(console).filter(([, value]) => typeof value === "function");
+  for (const [name] of methods) Reflect.set(console, name, (...args: unknown[]) => capture(args));
+  console.assert = (holds, ...args) => void (holds || capture(["Assertion failed:", ...args]));
+  const { exit } = Deno;
+  Deno.exit = () => {
+    throw new Error("an answer must not end the grader. To stop a run, throw an error.");
+  };
+  return {
+    [Symbol.dispose]() {
+      Object.assign(console, Object.fromEntries(methods));
+      Deno.exit = exit;
+    },
+  };
 }
