@@ -216,6 +216,10 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       else this.out.setTimer("end", this.#masterUntilMs - this.env.now());`,
     ], ["super.timerFired(name);", 'super.timerFired(name); if (name === "end") this.#masterUntilMs = -Infinity;']],
     ["is never master", "finishes", /No node was master/, ["this.env.now() < this.#masterUntilMs", "false"]],
+    ["ignores snapshots", "finishes", /had still not learned|No node was master/, [
+      "super.catchUp(from, snapshot);",
+      "",
+    ]],
     ["waits two leases", "recovers in time", /next master came/, ["now() + LEASE_MS", "now() + 1.9 * LEASE_MS"]],
     ["renews at the last moment", "stays master", /no longer master/, ["LEASE_MS / 3", "MASTER_MS - 100"]],
     ["lets clients starve the renewal", "stays master", /no longer master/, [

@@ -63,6 +63,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       reason: "the help describes --no-process-group and piped listings",
     },
     {
+      file: "tests/cli/exercise_test.ts",
+      test: "exercise refuses invalid arguments without writing a file",
+      reason: "there is an exercise 6; today's suite has the same test with 7",
+    },
+    {
       file: "tests/cli/doctor_test.ts",
       test: "doctor reports a mismatched cluster name or lease configuration [long]",
       reason: "two of three new nodes admit a third with another lease window",

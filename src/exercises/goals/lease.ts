@@ -6,7 +6,7 @@ import { after, crash, isolate, MASTER, pause, type Plan, planOf, requests, seed
 import type { Problem, Run, RunEvent } from "../run.ts";
 import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";
-import { late, MINUTE_MS, needless, sentSince, slowest, tally } from "./shared.ts";
+import { late, MINUTE_MS, needless, sentSince, slowest, tally, unlearned } from "./shared.ts";
 
 /** As the starter file states it. */
 const MAX_DRIFT = 0.025;
@@ -135,12 +135,16 @@ export const LEASE_GOALS: readonly Goal[] = [
   },
   {
     name: "finishes",
-    rule: "after a storm there is a master again",
+    rule: "after a storm there is a master again, and every node catches up",
     hint: "When a lease ends, no message arrives. Which timer wakes the node, also after a restart or a snapshot?",
     parts: WITH_LEASE,
     storms: (seed) => seeded(60, (random) => leaseStorm(random, 3 * MINUTE_MS), seed),
-    isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null,
-    problem: masterless,
+    isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null && run.lagging.length === 0,
+    problem(run) {
+      const behind = unlearned(run);
+      return masterless(run) ??
+        (behind && { ...behind, hint: "Does the chain still get every decision and every snapshot?" });
+    },
   },
   {
     name: "recovers in time",
