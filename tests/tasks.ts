@@ -36,6 +36,8 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
       "Large writes and refills on slow links, and blocked TCP (needs root)",
     ],
     "sweeps": ["tests/sim/sweeps.ts", "Storms of several fault kinds, one kind after the other"],
+    "mutants": ["tests/exercises/mutants.ts", "Mutated answers against the grader of the exercises"],
+    "grader-seeds": ["tests/exercises/seeds.ts", "Known answers to the exercises under other seeds"],
     "fuzz": ["tests/fuzz/fuzz.ts", "Mutated datagrams"],
     "consul": ["tests/consul/check.ts", "Real Consul clients, and Patroni under partitions (needs root)"],
     "migration": ["tests/consul/migration.ts", "Import from real Consul and etcd, and roll a bad change back"],
