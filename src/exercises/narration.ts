@@ -68,10 +68,11 @@ function relevant(events: readonly RunEvent[], causes: ReadonlySet<number>): Run
   }).reverse();
 }
 
-/** Whether it is a message that changed nothing. A lost prepare or accept still explains who has not voted. */
+/** Whether it is a message that explains nothing. Promises show who forms a quorum, and a lost prepare or accept who does not. */
 function isIdle(event: RunEvent): boolean {
-  return event.kind === "message" && event.sent.length + event.notes.length === 0 &&
-    !(event.fault !== null && ["prepare", "accept"].includes(event.message.type));
+  if (event.kind !== "message" || event.sent.length + event.notes.length > 0) return false;
+  const { type } = event.message;
+  return type === "promise" ? event.isLost : event.fault === null || (type !== "prepare" && type !== "accept");
 }
 
 function abridge(all: readonly RunEvent[], causes: ReadonlySet<number>): RunEvent[] {
