@@ -113,7 +113,7 @@ systemTest("an answer with an endless loop is stopped with a plain error", async
   const [exercise, path] = [EXERCISES[1]!, folder.pathOf("resolution")];
   Deno.writeTextFileSync(path, edited(CORRECT.resolution, [["super.decisionWanted();", "while (true);"]]));
   const [answer, { log }] = [await loadAnswer(exercise, path), console];
-  assertThrows(() => gradeSafely(exercise.goals[0]!, [answer], 0, 100), ConfigurationError, "endless loop");
+  assertThrows(() => gradeSafely(exercise.goals[0]!, [answer], 100), ConfigurationError, "endless loop");
   assertEquals(console.log, log);
 });
 

@@ -33,7 +33,7 @@ export function* judge(
   seed?: number,
 ): Generator<GoalResult> {
   for (const goal of goals) {
-    const { runs, cost, failure } = gradeSafely(goal, answers, seed);
+    const { runs, cost, failure } = gradeSafely(goal, answers, GOAL_CPU_MS, seed);
     const shippedCost = goal.cost === undefined ? null : grade(goal, {}, undefined, seed).cost;
     const thrown = failure?.run.thrown ?? null;
     const error = thrown && blame(thrown.error, answers);
@@ -47,8 +47,8 @@ export function* judge(
 export function gradeSafely(
   goal: Goal,
   answers: readonly Answer[],
-  seed?: number,
   limitMs: number = GOAL_CPU_MS,
+  seed?: number,
 ): Grade {
   const printed: string[] = [];
   using _ = confine((args) => {
