@@ -53,6 +53,31 @@ Deno.test("the chains show what a stopped node has missed, and what its snapshot
   assertEquals(rowsOf(run)[2], "tea skipped juice");
 });
 
+Deno.test("a node that has lost its disk skips the values before its snapshot", () => {
+  const run = new Run(FREE_PLAY);
+  for (const drink of ["tea", "coffee"]) decide(run, "A", drink);
+  run.act({ kind: "wipe", node: "C" });
+  switchOn(run, "C");
+  run.until(knows("C", "coffee"));
+  assertMatch(rowsOf(run)[2]!, /^skipped coffee/);
+});
+
+Deno.test("the verdict and the chains agree on what a stopped node has learned", () => {
+  const run = new Run(FREE_PLAY);
+  decide(run, "A", "tea");
+  switchOff(run, "C");
+  assertEquals([rowsOf(run)[2], verdictOf(run.last, CHAIN)], ["tea", "Tea @1 is chosen, and all have learned it."]);
+});
+
+Deno.test("the chains show which renewals of a lease a stopped node has missed", () => {
+  const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
+  elect(run, "B");
+  switchOff(run, "C");
+  wait(run, 1000);
+  const { state, text } = chainsOf(run.last).rows[2]!.cells[0]!;
+  assertMatch(`${state} ${text}`, /^missing @2–\d+$/);
+});
+
 Deno.test("the chains show each node's own value when they disagree", () => {
   const [a, , c] = rowsOf(runOf(codesIn("A1 A2 A3 A4 A5 C1 C2 C3 C4 C5"), "own-value-wins"));
   assertEquals([a, c], ["tea", "coffee"]);

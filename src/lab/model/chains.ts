@@ -4,7 +4,7 @@ import type { Decided, Moment, NodeView } from "./moment.ts";
 /** What a node has of an instance. `missing` means that another node has learned it. */
 export interface Cell {
   readonly state: "learned" | "skipped" | "accepted" | "missing" | "open";
-  /** The value, or else what the instance was about. */
+  /** The value, or else what the instance was about. If only part of a column is missing, that part. */
   readonly text: string;
   readonly drink: string | null;
 }
@@ -36,13 +36,17 @@ export function chainsOf({ nodes, decided }: Moment): Chains {
     return reached < front ? `${front - reached} behind` : "";
   };
   return {
-    headings: columns.map(({ first, last }) => first === last ? `@${first}` : `@${first}–${last}`),
+    headings: columns.map(({ first, last }) => formatRange(first, last)),
     rows: [...nodes.values()].map((node) => ({
       name: node.name,
       cells: columns.map((column) => cellOf(node, column, front)),
       status: statusOf(node),
     })),
   };
+}
+
+function formatRange(first: number, last: number): string {
+  return first === last ? `@${first}` : `@${first}–${last}`;
 }
 
 /** Renewals of a lease share a column, or they would soon push out every value. One column is left for the open instance. */
@@ -59,6 +63,8 @@ function latestColumns(decided: readonly Pick<Decided, "instanceNumber" | "drink
 
 function cellOf({ reached, known, drink: held, isDown, was, disk }: NodeView, column: Column, front: number): Cell {
   if (reached !== null && reached > column.first) {
+    const lastLearned = Math.min(column.last, front - 1);
+    if (reached <= lastLearned) return { state: "missing", text: formatRange(reached, lastLearned), drink: null };
     // If a rule is missing, the node may have learned something else than the others.
     const own = known.findLast(({ instanceNumber }) => instanceNumber === column.first);
     if (own?.value === null) return { state: "skipped", text: "skipped", drink: null };

@@ -173,7 +173,7 @@ export class Run {
       const last = before?.nodes.get(name);
       nodes.set(name, {
         ...view,
-        ...chainAfter(last, view, flight?.type === "snapshot" ? this.#decided : []),
+        ...chainAfter(last, view, flight?.message?.type === "snapshot" ? this.#decided : []),
         was: formerDrink(last, view),
         tally: view.tally ?? keptTally(last, view, flight),
       });

@@ -37,7 +37,7 @@ function choiceOf(moment: Moment, visibility: Visibility): string {
     return master === undefined ? "Nothing is chosen yet." : `Only ${master} is master.`;
   }
   const chosen = `${inInstance(capital(latest.drink!), latest.instanceNumber, visibility)} is chosen`;
-  const names = nodes.filter(({ instanceNumber }) => instanceNumber > latest.instanceNumber).map(({ name }) => name);
+  const names = nodes.filter(({ reached }) => (reached ?? 0) > latest.instanceNumber).map(({ name }) => name);
   if (names.length === nodes.length) return `${chosen}, and all have learned it.`;
   if (names.length > 0) return `${chosen}, and ${listOf(names)} ${names.length > 1 ? "have" : "has"} learned it.`;
   return `${chosen}, but no ${nodes.some(({ isDown }) => isDown) ? "running " : ""}machine has learned it.`;
