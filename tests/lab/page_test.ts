@@ -205,10 +205,23 @@ browserTest("feedback stays with its question, and both can be reread later", as
   assertEquals([await page.locator(".text .feedback").count(), await hiddenPixels(page)], [0, 0]);
   await page.click(".earlier summary");
   assert(/How many round trips.*“One” is wrong/s.test(await page.innerText(".earlier ol")));
-  await tap(page, "Prepare");
+  await page.keyboard.press("1");
   assertStringIncludes(await page.innerText(".text .feedback.right"), "“Prepare” is right.");
   await tap(page, "Back");
   assertEquals(await page.locator(".earlier").isVisible(), false);
+});
+
+browserTest("Enter submits a drink once, and a long one leaves room for its instance", async ({ open }) => {
+  const page = await open("#play", [390, 664]);
+  await removePauses(page);
+  await page.fill(".tell input", "orange juice");
+  await page.keyboard.press("Enter");
+  await settle(page);
+  assertStringIncludes(await caption(page), "Orange juice @1 is chosen");
+  const overflow = await page.locator(".value small").first().evaluate((instance) =>
+    instance.getBoundingClientRect().right - instance.parentElement!.getBoundingClientRect().right
+  );
+  assert(overflow <= 0, `${overflow} pixels are hidden`);
 });
 
 browserTest("the content security policy allows only the same origin", async ({ url }) => {

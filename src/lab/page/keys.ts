@@ -13,7 +13,7 @@ export interface Keys {
 /** Handles shortcuts until the returned function is called. Ignores form fields and keys with modifiers. */
 export function listen({ onward, back, choose }: Keys): () => void {
   const pressed = (event: KeyboardEvent) => {
-    const isTaken = event.target instanceof Element && event.target.closest("input, select, summary") !== null;
+    const isTaken = event.target instanceof Element && event.target.closest("input, select") !== null;
     if (isTaken || event.ctrlKey || event.altKey || event.metaKey || event.shiftKey) return;
     if (event.key === "ArrowRight") onward();
     else if (event.key === "ArrowLeft") back();

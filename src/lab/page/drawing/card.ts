@@ -53,7 +53,7 @@ export class Card {
     ].filter(Boolean).map((text) => h("span", {}, ` ${text}`));
     fill(
       this.#value,
-      isDown ? trouble! : drink?.value ?? "nothing yet",
+      h("span", {}, isDown ? trouble! : drink?.value ?? "nothing yet"),
       numbers.length > 0 && h("small", {}, ...numbers),
       how !== "" && h("span", { class: "unseen" }, how),
     );

@@ -37,7 +37,7 @@ export class PlayView implements View {
   #notice: string | null;
   #captionKey = "";
   #drink = h("input", { "aria-label": "A drink", value: DRINKS[0]!, maxlength: 12, size: 8 });
-  #submit = button("Tell A", () => this.#order(), { class: "main" });
+  #submit = button("Tell A", () => this.#order(), { class: "main", type: "submit" });
   #pause = button("Pause", () => this.#toggle());
   #slider = h("input", {
     type: "range",
