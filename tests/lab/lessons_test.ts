@@ -1,3 +1,4 @@
+import { EXERCISES } from "../../src/exercises/catalog.ts";
 import { CHALLENGES } from "../../src/lab/lessons/challenges.ts";
 import { LESSONS } from "../../src/lab/lessons/index.ts";
 import type { Lesson, Scene } from "../../src/lab/lessons/lesson.ts";
@@ -195,6 +196,11 @@ Deno.test("in lessons 8 to 12 the student acts in every step but the last, which
   const exerciseOf = ({ id, steps }: Lesson) =>
     /`paxos exercise (\d)`/.exec(steps.at(-1)!.notes?.at(-1) ?? "")?.slice(1).map((number) => `${id} ${number}`) ?? [];
   assertEquals(LESSONS.flatMap(exerciseOf), ["round 1", "resolution 2", "synchronization 3", "skipping 4", "leases 5"]);
+});
+
+Deno.test("a lesson points to every exercise", () => {
+  const notes = LESSONS.flatMap(({ steps }) => steps.flatMap(({ notes = [] }) => notes)).join();
+  for (const index of EXERCISES.keys()) assert(notes.includes(`paxos exercise ${index + 1}`), `exercise ${index + 1}`);
 });
 
 Deno.test("C cannot tell the two cases of lesson 4 apart, and both end with tea", () => {

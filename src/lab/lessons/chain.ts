@@ -209,7 +209,7 @@ export const CATCH_UP: Lesson = {
     ),
   }, {
     caption: "C has skipped coffee @2, and voted for cocoa @4. Suppose that a late accept for @2 arrives. May C vote?",
-    notes: ["*Synchronization* sends a *snapshot*. That of @4 is the state after all instances before @4."],
+    notes: ["*Synchronization* sends a *snapshot*. A “snapshot of @4” is the state at the start of @4."],
     play: (run) => {
       run.until(knows("B", "cocoa"));
       settle(run);

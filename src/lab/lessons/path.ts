@@ -15,7 +15,7 @@ export const PATH: readonly { readonly title: string; readonly text: string; rea
   },
 ];
 
-/** Returns the note that ends a lesson for which `paxos exercise` has a task. */
-export function exerciseNote(number: number): string {
-  return `Write this part yourself: \`paxos exercise ${number}\``;
+/** Returns the note that points to a task of `paxos exercise`. */
+export function exerciseNote(number: number, part = "this part"): string {
+  return `Write ${part} yourself: \`paxos exercise ${number}\``;
 }
