@@ -47,6 +47,9 @@ longTest(
       assertMatch(await course.lab(["--build", "--out", folder]), /^2 .*would overwrite icon\.svg/);
       assertEquals(Deno.readTextFileSync(`${folder}/icon.svg`), "mine");
     }
+    // Release 0.4 wrote no manifest.
+    Deno.removeSync(`${site}/.paxos-lab.json`);
+    assertMatch(await course.lab(["--build"]), /^2 .*would overwrite index\.html, icon\.svg, .*Move them away/);
     assertMatch(await course.lab(["--build", "--out", "icon.svg"]), /^2 .*another folder with --out/);
     Deno.symlinkSync(course.installation, `${course.folder}/link`);
     assertMatch(await course.lab(["--build", "--out", "link/dist"]), /^2 .*inside the installation/);

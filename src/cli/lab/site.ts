@@ -63,13 +63,18 @@ async function loadSite(isCheckout: boolean, published: string | null): Promise<
 function claim(folder: string, site: Site): string {
   const hashOf = (content: Uint8Array | string) => createHash("sha256").update(content).digest("hex");
   const hashes = readManifest(folder);
+  const conflicts: string[] = [];
   for (const [name, content] of site) {
     const [file, hash] = [join(folder, name), hashOf(content)];
     const found = lstatSync(file, { throwIfNoEntry: false });
     if (found && !(found.isFile() && [hash, hashes[name]].includes(hashOf(Deno.readFileSync(file))))) {
-      throw failure(folder, `that would overwrite ${name}, which you have made or changed`, "Move it away, or choose");
+      conflicts.push(name);
     }
     hashes[name] = hash;
+  }
+  if (conflicts.length > 0) {
+    const reason = `that would overwrite ${conflicts.join(", ")}, which may hold your own work`;
+    throw failure(folder, reason, `Move ${conflicts.length > 1 ? "them" : "it"} away, or choose`);
   }
   return JSON.stringify(hashes, null, 2);
 }
