@@ -5,7 +5,7 @@ import { MISSING_RULES } from "./puzzles/puzzles.ts";
 /** The rules that the lab teaches, by the name of the planted bug that takes each away. */
 export const TAUGHT_RULES: ReadonlyMap<string, string> = new Map([
   ...Object.values(MISSING_RULES).map(({ bug, rule }) => [bug, rule] as const),
-  ["speak-before-save", "A machine saves first, then answers."],
+  ["speak-before-save", "A node saves first, then answers."],
   ["duel", "A proposer that is refused waits for a random time."],
   ["lease-outlives-master", "A master’s lease expires on its own clock."],
 ]);

@@ -7,7 +7,7 @@ import { STORY } from "./story.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-browserTest("the diagram rewinds the machines and the code of a lesson, and the buttons stay in place", async (lab) => {
+browserTest("the diagram rewinds the nodes and the code of a lesson, and the buttons stay in place", async (lab) => {
   const page = await lab.open("#lesson-round", [1280, 760]);
   await removePauses(page);
   await settle(page);

@@ -229,6 +229,6 @@ export async function holdLine(page: Page, press: Press): Promise<void> {
     assertEquals(await page.locator(".unequal").isVisible(), count === 0);
     if (count < RIGHT_ANSWERS) await press(page, "Next attack");
   }
-  assert((await caption(page)).includes("No machines disagree in any."));
+  assert((await caption(page)).includes("No nodes disagree in any."));
   assertEquals(await page.locator(".path code").allTextContents(), PATH.flatMap(({ code }) => code ?? []));
 }

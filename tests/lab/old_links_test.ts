@@ -33,14 +33,14 @@ const [DUPLICATE, STALE, FORGET, COPY, UNSAVED, IGNORED, SELFISH, FIRST, ALONE, 
 ];
 
 const LESSONS = {
-  copies: "Two machines, two answers",
+  copies: "Two nodes, two answers",
   quorums: "Two out of three",
   promises: "Changing your mind",
   adoption: "Finish what others began",
   crashes: "What must survive a crash",
   backoff: "After you!",
   chain: "One value after another",
-  leases: "One machine speaks",
+  leases: "One node speaks",
 };
 
 function numbered(place: string, subjects: readonly string[]): Record<string, string> {

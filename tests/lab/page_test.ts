@@ -12,7 +12,7 @@ browserTest(
   "the start page offers to continue the last lesson",
   async ({ open, requests, url }) => {
     const page = await open();
-    assertEquals(await page.textContent("h1"), "Three machines. One answer.");
+    assertEquals(await page.textContent("h1"), "Three nodes. One answer.");
     assertEquals(await page.locator(".entries b").allTextContents(), ["Start the lessons", "Break Paxos", "Free play"]);
     await page.click(".entries .main");
     await page.waitForSelector(".caption");
@@ -98,7 +98,7 @@ browserTest("a link plays the run from its first event, and names the missing ru
   await page.clock.install({ time: 0 });
   await page.clock.pauseAt(3_600_000);
   await go(page, "#moves=forget-disk.C1C2BrC3A1A2A3A4C4A5C5");
-  assertStringIncludes(await caption(page), "What a machine has promised and accepted survives a restart.");
+  assertStringIncludes(await caption(page), "What a node has promised and accepted survives a restart.");
   assertEquals(await page.locator(".unequal").isVisible(), false);
   await page.clock.resume();
   await settle(page);
@@ -183,7 +183,7 @@ browserTest("a card shows a promise for the next instance beside the learned val
 });
 
 browserTest(
-  "a phone shows the machines, the chains and each question of lesson 8 without scrolling",
+  "a phone shows the nodes, the chains and each question of lesson 8 without scrolling",
   async ({ open }) => {
     const page = await open("#lesson-chain", [390, 664]);
     await removePauses(page);

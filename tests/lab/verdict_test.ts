@@ -20,7 +20,7 @@ Deno.test("the verdict tells chosen from learned, and a round trip counts only o
   const waiting = "Tea is chosen, and all have learned it. A waits for a majority.";
   assertEquals(after("A>B prepare"), ["1 message, 0 round trips", waiting]);
   assertEquals(after("B>A promise"), ["2 messages, 1 round trip", waiting]);
-  assertEquals(after("A>B accept"), ["3 messages, 1 round trip", "Coffee is chosen, but no machine has learned it."]);
+  assertEquals(after("A>B accept"), ["3 messages, 1 round trip", "Coffee is chosen, but no node has learned it."]);
   assertEquals(after("B>A accepted"), ["4 messages, 2 round trips", "Coffee is chosen, and A has learned it."]);
 });
 

@@ -16,7 +16,7 @@ browserTest("the live view shows a decision, a crash and a catch-up of real proc
   await page.getByText("Watch the live cluster").click();
   const shows = (name: string, what: string) =>
     page.waitForFunction(([name, what]) => {
-      const card = document.querySelector(`.card[aria-label="Machine ${name}"] .value`);
+      const card = document.querySelector(`.card[aria-label="Node ${name}"] .value`);
       return new RegExp(`^${what}`).test(card?.textContent ?? "");
     }, [name, what]);
   for (const name of ["A", "B", "C"]) await shows(name, "nothing yet");

@@ -63,7 +63,7 @@ DEVICES.slice(0, 2).forEach(([device, size, press]) => {
   });
 
   browserTest(
-    `nothing overlaps in free play with up to seven machines and a wide value ${device}`,
+    `nothing overlaps in free play with up to seven nodes and a wide value ${device}`,
     async ({ open }) => {
       const page = await open("#play", size);
       await removePauses(page);
@@ -81,7 +81,7 @@ DEVICES.slice(0, 2).forEach(([device, size, press]) => {
         const last = Number(await page.getAttribute(".time input", "max"));
         for (let index = 0; index <= last; index += Math.ceil(last / 10)) {
           await page.fill(".time input", String(index));
-          assertEquals(await layoutFaults(page), [], `${count} machines, moment ${index}`);
+          assertEquals(await layoutFaults(page), [], `${count} nodes, moment ${index}`);
         }
       }
     },
@@ -95,7 +95,7 @@ browserTest("the start page's cluster stalls without a majority and resumes when
   await card(1).tap();
   await card(2).tap();
   await page.getByRole("button", { name: "Start over" }).tap();
-  await page.getByText("Nothing is chosen yet. A waits for a majority. One machine alone cannot choose.").waitFor();
+  await page.getByText("Nothing is chosen yet. A waits for a majority. One node alone cannot choose.").waitFor();
   await card(1).tap();
   await page.getByText("Tea is chosen, and A and B have learned it.").waitFor();
 });

@@ -39,7 +39,7 @@ export const AFTER_YOU: Lesson = {
         if (last.decided.length > 0) return "lost";
         return moments.filter(({ flight }) => flight?.type === "nack").length >= 3 ? "won" : null;
       },
-      hint: "Let the other machine ask B before each “accept” arrives.",
+      hint: "Let the other node ask B before each “accept” arrives.",
       solve: (run) => deliver(run, "A>B prepare", "B>A promise", ...PREEMPT_A, ...PREEMPT_C, ...PREEMPT_A),
     },
   }, {

@@ -30,9 +30,9 @@ export const ONE_AFTER_ANOTHER: Lesson = {
   title: "One value after another",
   ...MULTI_PAXOS,
   steps: [{
-    caption: "Tea is chosen, for good. To change the drink, the machines run Paxos again.",
+    caption: "Tea is chosen, for good. To change the drink, the nodes run Paxos again.",
     notes: [
-      "Each run is an *instance*, and @1 is the first. They form the *chain*, or log. The table shows each machine’s copy.",
+      "Each run is an *instance*, and @1 is the first. They form the *chain*, or log. The table shows each node’s copy.",
     ],
     start: { upTo: "Chain" },
     before: chooseTea,
@@ -41,11 +41,11 @@ export const ONE_AFTER_ANOTHER: Lesson = {
     caption: "This is *Multi-Paxos*. Instance @2 has chosen coffee. What is the value of @1 now?",
     notes: ["In “8.B @2”, 8.B is the proposal ID. It counts attempts, not instances, and this cluster began at 7."],
     options: ask(
-      right("Tea", "It is tea forever. Every machine applies tea first, then coffee."),
-      wrong("Coffee", "It is tea forever. Every machine applies tea first, then coffee."),
+      right("Tea", "It is tea forever. Every node applies tea first, then coffee."),
+      wrong("Coffee", "It is tea forever. Every node applies tea first, then coffee."),
     ),
   }, {
-    caption: "These machines have only the passive chain: they answer messages, and try each instance once.",
+    caption: "These nodes have only the passive chain: they answer messages, and try each instance once.",
     notes: ["Make it hard for them. Without C, a quorum is left. Then lose one message."],
     options: inOrder(
       { label: "Switch C off", clears: true, play: (run) => switchOff(run, "C") },
@@ -63,7 +63,7 @@ export const ONE_AFTER_ANOTHER: Lesson = {
     play: (run) => wait(run, 10_000),
     ring: ["yes A"],
     options: ask(
-      right("@3", "A machine starts an instance only when the one before has chosen."),
+      right("@3", "A node starts an instance only when the one before has chosen."),
       wrong("@4", "Some designs allow that, but it leaves a gap. Here, @3 must choose first."),
     ),
   }, {
@@ -179,8 +179,8 @@ export const CATCH_UP: Lesson = {
   }, {
     caption: "B and C are a quorum, and their messages arrive. A client tells B cocoa. Will @4 choose it?",
     options: ask(
-      wrong("Yes", "A machine votes only in its current instance, and C is two behind."),
-      right("No", "A machine votes only in its current instance, and C is two behind."),
+      wrong("Yes", "A node votes only in its current instance, and C is two behind."),
+      right("No", "A node votes only in its current instance, and C is two behind."),
     ),
   }, {
     caption: "B asks again and again about @4, but C is still at @2. Try the same with a second strategy.",
@@ -215,13 +215,13 @@ export const CATCH_UP: Lesson = {
       settle(run);
     },
     options: ask(
-      wrong("Yes", "C has discarded its votes of that instance, like a machine that lost its disk."),
+      wrong("Yes", "C has discarded its votes of that instance, like a node that lost its disk."),
       right("No", "C has discarded its votes of that instance. It can only help the sender to catch up."),
     ),
   }, {
-    caption: "A chosen value never changes, so a machine that is behind needs only the result.",
+    caption: "A chosen value never changes, so a node that is behind needs only the result.",
     notes: [
-      "Idle machines also send a sync to a random peer now and then. This is Multi-Paxos, complete but slow.",
+      "Idle nodes also send a sync to a random peer now and then. This is Multi-Paxos, complete but slow.",
       exerciseNote(3),
     ],
   }],

@@ -40,7 +40,7 @@ export const CHALLENGES: readonly Lesson[] = [{
       solve: restartBetweenRounds,
     },
   }, {
-    caption: "The machines disagree. B’s first vote counted, but never reached its disk.",
+    caption: "The nodes disagree. B’s first vote counted, but never reached its disk.",
   }, {
     caption: "With the rule, B saves first and answers later. So C hears of tea, and adopts it.",
     start: { byHand: true },
@@ -53,7 +53,7 @@ export const CHALLENGES: readonly Lesson[] = [{
   visibility: { numbers: true, promises: true },
   steps: [{
     caption: "A master stays master until it hears of another one.",
-    notes: ["Make two machines master at the same time."],
+    notes: ["Make two nodes master at the same time."],
     start: { rule: "lease-outlives-master", master: true },
     before: (run) => elect(run, "B"),
     options: () => [..."ABC"].map((node) => ({ label: `Cut ${node}’s wires`, play: (run) => isolate(run, node) })),

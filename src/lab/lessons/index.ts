@@ -5,13 +5,13 @@ import { SURVIVE_A_CRASH } from "./durability.ts";
 import type { Lesson } from "./lesson.ts";
 import { ONE_SPEAKS, SKIP_PHASE_ONE, YOUR_TURN } from "./master.ts";
 import { CHANGE_OF_MIND } from "./promises.ts";
-import { TWO_MACHINES, TWO_OF_THREE } from "./quorums.ts";
+import { TWO_NODES, TWO_OF_THREE } from "./quorums.ts";
 import { WHOLE_ROUND } from "./round.ts";
 
 /** The lessons, under the titles of the two halves of the course. */
 export const COURSE: Readonly<Record<string, readonly Lesson[]>> = {
   "Paxos: choose one value": [
-    TWO_MACHINES,
+    TWO_NODES,
     TWO_OF_THREE,
     CHANGE_OF_MIND,
     FINISH_OTHERS,

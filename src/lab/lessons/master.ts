@@ -70,7 +70,7 @@ function renew(run: Run): void {
 
 export const ONE_SPEAKS: Lesson = {
   id: "leases",
-  title: "One machine speaks",
+  title: "One node speaks",
   ...MULTI_PAXOS,
   visibility: { ...MULTI_PAXOS.visibility, lasting: true, leases: true },
   steps: [{
@@ -85,7 +85,7 @@ export const ONE_SPEAKS: Lesson = {
       right("Two", "C has prepared a higher ID, so A’s promises no longer count."),
     ),
   }, {
-    caption: "Each cancels the other’s promises. It would be better if only one machine proposed.",
+    caption: "Each cancels the other’s promises. It would be better if only one node proposed.",
     notes: ["The last strategy elects one. It starts a new cluster, with an empty chain."],
     clears: true,
     play: (run) => decide(run, "A", "juice"),
@@ -96,7 +96,7 @@ export const ONE_SPEAKS: Lesson = {
     }),
   }, {
     caption: "In the new cluster, @1 has chosen B as *master*. A client tells A tea. What does A do?",
-    notes: ["B is master for a limited time, its *lease*. Papers also say leader."],
+    notes: ["B is master for a limited time, its *lease*. Papers call it a leader with a lease."],
     options: ask(
       right("Send the client to B", "During B’s lease, all vote only for B’s proposals."),
       wrong("Propose it", "During B’s lease, all vote only for B’s proposals. So A sends the client to B."),
@@ -149,7 +149,7 @@ export const YOUR_TURN: Lesson = {
     notes: [
       "*Chain:* one instance of Paxos after another. It alone keeps the values safe.",
       "*Resolution:* retransmission, backoff and takeover finish an instance.",
-      "*Synchronization:* a snapshot brings back a machine that is behind.",
+      "*Synchronization:* a snapshot brings back a node that is behind.",
       "*Skipping phase 1:* a lone proposer needs one round trip.",
       "*Master leases:* there is only one master at a time.",
     ],

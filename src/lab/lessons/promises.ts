@@ -35,17 +35,17 @@ export const CHANGE_OF_MIND: Lesson = {
   id: "promises",
   title: "Changing your mind",
   steps: [{
-    caption: "Three machines propose at once, and each says yes to its own drink. May each say yes only once?",
+    caption: "Three nodes propose at once, and each says yes to its own drink. May each say yes only once?",
     start: { rule: "promise-ignored", byHand: true },
     before: tie,
     options: ask(
-      wrong("Only once", "Then no drink ever gets a second yes. Machines must be able to change their minds."),
+      wrong("Only once", "Then no drink ever gets a second yes. Nodes must be able to change their minds."),
       right("More than once", "Otherwise this tie lasts for ever. But it has a risk."),
     ),
   }, {
     caption: "A proposes tea, but its message to B is slow. Meanwhile C proposes coffee, and B says yes.",
     start: { rule: "promise-ignored" },
-    notes: ["A machine that proposes is a *proposer*. One that says yes or no is an *acceptor*. Each is both."],
+    notes: ["A node that proposes is a *proposer*. One that says yes or no is an *acceptor*. Each is both."],
     play: (run) => {
       slowTea(run);
       submit(run, "C", "coffee");
@@ -60,8 +60,7 @@ export const CHANGE_OF_MIND: Lesson = {
       right("No", "Watch what happens if it does."),
     ),
   }, {
-    caption:
-      "Tea has two yeses, and so has coffee: both are chosen. Sharing a machine is not enough: B changed its mind.",
+    caption: "Tea has two yeses, and so has coffee: both are chosen. Sharing a node is not enough: B changed its mind.",
     play: (run) => {
       handle(run, "release", ...SLOW);
       deliver(run, ...SLOW, "B>A accepted");
@@ -99,7 +98,7 @@ export const CHANGE_OF_MIND: Lesson = {
       wrong("Say yes", "It cannot: 1.A is older than its promise."),
     ),
   }, {
-    caption: "B refuses, and coffee stays. A machine may change its mind, but never for an older number.",
+    caption: "B refuses, and coffee stays. A node may change its mind, but never for an older number.",
     notes: ["A refusal is called a *nack*, short for negative acknowledgement."],
     play: (run) => {
       handle(run, "release", ...SLOW);

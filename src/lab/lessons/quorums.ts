@@ -15,12 +15,12 @@ const COMPARE: Scene = {
   ring: ["≠"],
 };
 
-export const TWO_MACHINES: Lesson = {
+export const TWO_NODES: Lesson = {
   id: "copies",
-  title: "Two machines, two answers",
+  title: "Two nodes, two answers",
   visibility: { late: true },
   steps: [{
-    caption: "Two machines should remember the same drink. Tell each a different one.",
+    caption: "Two computers, or *nodes*, should remember the same drink. Tell each a different one.",
     notes: ["With a keyboard: → continues, ← goes back, and 1 to 9 press the buttons."],
     start: { nodes: 2, rule: "quorum-minus-one" },
     options: all(
@@ -45,7 +45,7 @@ export const TWO_MACHINES: Lesson = {
     ),
   }, {
     caption: "A waits until B is back.",
-    notes: ["Machines that decide alone can disagree. If all must say yes, one crash stops them."],
+    notes: ["Nodes that decide alone can disagree. If all must say yes, one crash stops them."],
     play: (run) => {
       let asked = 0;
       run.until(({ flight }) => flight?.type === "prepare" && ++asked === 2);
@@ -75,7 +75,7 @@ export const TWO_OF_THREE: Lesson = {
   id: "quorums",
   title: "Two out of three",
   steps: [{
-    caption: "With a third machine, two yeses are enough. Switch one machine off, then send “tea” to another.",
+    caption: "With a third node, two yeses are enough. Switch one node off, then send “tea” to another.",
     start: { nodes: 3 },
     visibility: { hidesChosen: true },
     options: (done, run) => {
@@ -88,15 +88,15 @@ export const TWO_OF_THREE: Lesson = {
       ));
     },
   }, {
-    caption: "Could another pair choose coffee? Find two machines that have not said tea.",
+    caption: "Could another pair choose coffee? Find two nodes that have not said tea.",
     play: (run) => run.until((moment) => NAMES.every((name) => name === offIn(run) || knows(name, "tea")(moment))),
     options: (done, run) =>
       [pair(run, "A", "B"), pair(run, "A", "C"), pair(run, "B", "C")].filter(({ label }) => !done.includes(label)),
   }, {
     caption: "A majority has said yes to tea, so tea is *chosen*. Every pair contains one of them.",
     notes: [
-      "Any two majorities share a machine. A group that is large enough to choose is called a *quorum*.",
-      "A machine that knows what is chosen has *learned* it, and its card turns solid.",
+      "Any two majorities share a node. A group that is large enough to choose is called a *quorum*.",
+      "A node that knows what is chosen has *learned* it, and its card turns solid.",
     ],
     visibility: { hidesChosen: false },
     options: (done, run) => {
@@ -104,9 +104,9 @@ export const TWO_OF_THREE: Lesson = {
       return done.length > 0 ? [] : [{ label: `Switch ${off} on`, play: (run) => switchOn(run, off) }];
     },
   }, {
-    caption: "It asks the others, and learns tea. But what if the machine in both majorities changes its mind?",
+    caption: "It asks the others, and learns tea. But what if the node in both majorities changes its mind?",
     notes: [
-      "It asks with a message called *sync*. The answer is a *snapshot*: a copy of what the other machine has learned.",
+      "It asks with a message called *sync*. The answer is a *snapshot*: a copy of what the other node has learned.",
     ],
     play: (run) => run.until((moment) => isChosen("tea")(moment) && NAMES.every((name) => knows(name, "tea")(moment))),
   }],

@@ -39,7 +39,7 @@ export const WHOLE_ROUND: Lesson = {
   }, {
     caption: "Each acceptor sends its vote to every *learner*. A learner that counts a quorum has *learned* the value.",
     notes: [
-      "Every machine is a learner too. Faint arrows are messages that the stage leaves out.",
+      "Every node is a learner too. Faint arrows are messages that the stage leaves out.",
       exerciseNote(6, "the counting"),
     ],
     visibility: { hidesChosen: false },

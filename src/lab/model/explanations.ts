@@ -18,8 +18,8 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
   if (message.type === "snapshot") {
     return `This is ${from}’s state at the start of @${message.instanceNumber}. ${to} will take it over, if it is behind.`;
   }
-  if (message.type === "join") return `A machine without a disk needs a snapshot, and admission before it may vote.`;
-  if (!("proposalId" in message)) return "A poll asks a machine which instance it is at. It changes no value.";
+  if (message.type === "join") return `A node without a disk needs a snapshot, and admission before it may vote.`;
+  if (!("proposalId" in message)) return "A poll asks a node which instance it is at. It changes no value.";
   const instance = `@${message.instanceNumber}`;
   if (message.instanceNumber < receiver.instanceNumber) {
     return `${to} has learned the value of ${instance}, and votes in it no more.`;

@@ -40,7 +40,7 @@ function choiceOf(moment: Moment, visibility: Visibility): string {
   const names = nodes.filter(({ reached }) => (reached ?? 0) > latest.instanceNumber).map(({ name }) => name);
   if (names.length === nodes.length) return `${chosen}, and all have learned it.`;
   if (names.length > 0) return `${chosen}, and ${listOf(names)} ${names.length > 1 ? "have" : "has"} learned it.`;
-  return `${chosen}, but no ${nodes.some(({ isDown }) => isDown) ? "running " : ""}machine has learned it.`;
+  return `${chosen}, but no ${nodes.some(({ isDown }) => isDown) ? "running " : ""}node has learned it.`;
 }
 
 /** Names the proposers whose instance has chosen nothing so far. */

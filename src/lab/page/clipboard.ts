@@ -9,7 +9,7 @@ export function addressOf(hash: string): string {
 /** Returns a warning if the page is served on loopback, where others cannot open its links. */
 function warning(): string | null {
   const isLocal = ["localhost", "127.0.0.1", "[::1]", ""].includes(location.hostname);
-  return isLocal ? "This page runs on your machine, so its links work only here." : null;
+  return isLocal ? "This page runs on your computer, so its links work only here." : null;
 }
 
 /** Copies text to the clipboard. Resolves with a status message. */

@@ -25,7 +25,7 @@ export class Card {
       this.#yes,
     ];
     this.element = select === undefined
-      ? h("div", { class: "card", role: "group", "aria-label": `Machine ${name}` }, ...parts)
+      ? h("div", { class: "card", role: "group", "aria-label": `Node ${name}` }, ...parts)
       : h("button", { class: "card", type: "button", onclick: () => select(name) }, ...parts);
   }
 

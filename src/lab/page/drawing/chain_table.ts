@@ -5,7 +5,7 @@ import type { Stage } from "./stage.ts";
 
 /** Returns a table with a row for each node's chain. It follows the stage, and is empty while that shows no chain. */
 export function chainTable(stage: Stage): HTMLElement {
-  const table = h("table", { class: "chains", "aria-label": "The chain of each machine" });
+  const table = h("table", { class: "chains", "aria-label": "The chain of each node" });
   let drawn = "";
   stage.watch(() => {
     const chains = stage.visibility!.chain ? chainsOf(stage.visible!) : null;

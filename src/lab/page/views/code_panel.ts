@@ -43,9 +43,9 @@ export function codePanel(lesson: string, stage: Stage, startOf: () => Start): H
     status.textContent = [
       marked
         ? `${marked.node} ran line ${marked.excerpt.line + marked.offset} ${causeOf(moment, visibility!)}.`
-        : isMethod && "When a machine runs this code, the line is marked.",
+        : isMethod && "When a node runs this code, the line is marked.",
       start.rule !== null && isMethod &&
-      "This is the correct code. In this run, the machines break a rule.",
+      "This is the correct code. In this run, the nodes break a rule.",
     ].filter(Boolean).join(" ");
     const old = listing.querySelector("[aria-current]");
     const line = marked &&

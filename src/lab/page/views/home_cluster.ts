@@ -10,10 +10,10 @@ import { Stage } from "../drawing/stage.ts";
 
 /** What to try, by the number of nodes that are off. */
 const HINTS = [
-  "Tap a machine to switch it off.",
+  "Tap a node to switch it off.",
   "Two of three are enough to choose.",
-  "One machine alone cannot choose.",
-  "Tap two machines to switch them on.",
+  "One node alone cannot choose.",
+  "Tap two nodes to switch them on.",
 ];
 
 /** The nodes of the start screen. They run one instance of Paxos, and a tap switches one off or on. */

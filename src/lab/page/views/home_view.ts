@@ -21,7 +21,7 @@ export class HomeView implements View {
       "nav",
       { class: "entries", "aria-label": "Start" },
       entry(lessonHash(number), label, text, "main"),
-      entry(puzzleHash(1), "Break Paxos", "One rule is off. Make machines disagree."),
+      entry(puzzleHash(1), "Break Paxos", "One rule is off. Make nodes disagree."),
       entry("#play", "Free play", "Crash, cut and rewind your own cluster."),
     );
     void attachment().then(({ attached }) =>
@@ -37,7 +37,7 @@ export class HomeView implements View {
       h(
         "section",
         { class: "hello" },
-        h("h1", {}, "Three machines. ", h("br"), "One answer."),
+        h("h1", {}, "Three nodes. ", h("br"), "One answer."),
         h("p", {}, "Paxos lets computers agree on one answer, even when some crash and messages get lost."),
         entries,
       ),

@@ -38,7 +38,7 @@ export class MorePanel {
         "section",
         {},
         h("label", {}, "Switch a rule off", this.#rule),
-        h("label", {}, "How many machines", this.#nodes),
+        h("label", {}, "How many nodes", this.#nodes),
         h("label", {}, all, "Show every message"),
         button("Copy a link to this run", () => void this.#share()),
         h("label", {}, "Open a trace of paxos sim or paxos check", file),

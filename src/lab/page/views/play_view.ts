@@ -146,7 +146,7 @@ export class PlayView implements View {
     const isRepeated = other.last.index > 0;
     this.notice(
       isRepeated
-        ? "New machines have repeated the run so far, where they could."
+        ? "New nodes have repeated the run so far, where they could."
         : "This is a new cluster, with an empty chain.",
     );
     if (!start.byHand) this.play();

@@ -45,7 +45,7 @@ export class QuizView implements View {
     const answers = shuffle([right, wrong]);
     this.#caption.say(
       [
-        h("p", { class: "reply" }, "Somebody attacks these machines. Decide what each machine does."),
+        h("p", { class: "reply" }, "Somebody attacks these nodes. Decide what each node does."),
         h("p", {}, text),
       ],
       answers.map((label) => ({ label, act: () => void this.#answer(question, label === right) })),
@@ -82,12 +82,12 @@ export class QuizView implements View {
     distances.search();
     this.#caption.say(
       [
-        h("p", { class: "won" }, "You held the line. Nobody got past your machines."),
+        h("p", { class: "won" }, "You held the line. Nobody got past your nodes."),
         h(
           "p",
           { class: "question" },
           `With all rules on, this board has ${distances.size.toLocaleString("en")} positions. ` +
-            "No machines disagree in any. (B may restart once, and machines may ask again twice.)",
+            "No nodes disagree in any. (B may restart once, and nodes may ask again twice.)",
         ),
         h("p", { class: "status" }, "Where to go from here:"),
         pathList(),
