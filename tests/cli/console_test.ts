@@ -1,5 +1,6 @@
 // What a node prints by default, for the traffic of a virtual cluster.
 import { explanationJson, explanationLines } from "../../src/cli/explain/explanation.ts";
+import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
 import { HIDDEN_NOTICE } from "../../src/cli/serve/idle_filter.ts";
 import { nodeLog } from "../../src/cli/serve/node_log.ts";
 import { START_NOTICE } from "../../src/cli/serve/start_filter.ts";
@@ -82,13 +83,18 @@ Deno.test("a proposal right after the start shows both phases at the proposer an
   assertEquals(follower.filter((line) => /\d\.[ABC] @0/.test(line)), []);
 });
 
-Deno.test("the messages of an admission that is stuck are shown", () => {
+Deno.test("a node whose admission is stuck says why once, and its peer shows the messages", () => {
   const { cluster, take } = loggedCluster();
   cluster.crash("B");
   cluster.wipe("C");
   cluster.start("C");
   cluster.run(10_000);
-  assertShows(take("C"), ["-> A asks for a snapshot and admission"]);
+  assertEquals(take("C").filter((line) => /^(->|<-)/.test(line)), []);
+  const reasons: string[] = [];
+  const log = new ClusterLog(cluster.node("C"), (change, text) => change === "waiting" && reasons.push(text));
+  log.check();
+  log.check();
+  assertEquals(reasons, ["node C has no vote yet and waits to be admitted; no answer from B"]);
   assertShows(take("A"), ["<- C asks for a snapshot and admission"]);
 });
 

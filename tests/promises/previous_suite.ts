@@ -40,6 +40,19 @@ export const RENAMED: Readonly<Record<string, string>> = {
 export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   "0.4": [
     {
+      file: "tests/project/commands_test.ts",
+      test: "the commands in src/docs/guides/exercises.md behave as documented [long]",
+      reason: "the storms have more kinds of faults, so the starter file fails with another story",
+    },
+    ...[
+      "the console says once what it hides, and shows the round of instance 0",
+      "the console shows the poll behind a read",
+    ].map((test) => ({
+      file: "tests/cli/console_test.ts",
+      test,
+      reason: "a new node summarizes its first seconds, and the clock of this test's log stands still",
+    })),
+    {
       file: "tests/cli/lab_test.ts",
       test: "--attach takes the addresses of nodes and nothing else",
       reason: "it also takes HTTPS addresses",

@@ -3,8 +3,11 @@ import type { ReplicatedValue } from "../../service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
 const SILENT_INTERVALS = 6;
+/** A normal admission is over by then. */
+const ADMISSION_MS = 5000;
 
 type Change =
+  | "waiting"
   | "ready"
   | "quorum_lost"
   | "quorum_regained"
@@ -21,6 +24,7 @@ export class ClusterLog {
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
   #isStalled = false;
+  readonly #reasonsToWait = new Set<string>();
   #troubles: readonly string[] = [];
   /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
   #refilledAtMs = -Infinity;
@@ -35,6 +39,7 @@ export class ClusterLog {
     const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkTroubles();
+    if (!votes && transfer === undefined && uptimeMs > ADMISSION_MS) this.#explainWait();
     const stall = troubles.find(isStall);
     // Losing the quorum or beginning a transfer also ends the diagnostic, but is no recovery.
     const isStalled = stall !== undefined || (this.#isStalled && (!health.isInTouch || transfer !== undefined));
@@ -68,6 +73,13 @@ export class ClusterLog {
       else this.log("quorum_lost", `quorum lost: node ${self} reaches no majority of ${members.names.join(", ")}`);
     }
     this.#hasQuorum = hasQuorum;
+  }
+
+  #explainWait(): void {
+    const reason = this.node.voter.troubles.find(({ kind }) => kind === "waiting" || kind === "not_a_member");
+    if (reason === undefined || this.#reasonsToWait.has(reason.text)) return;
+    this.#reasonsToWait.add(reason.text);
+    this.log("waiting", reason.text);
   }
 
   /** A cloned node, or one with another state machine file, would otherwise not say why it takes no part. */

@@ -64,6 +64,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   return {
     showsMessages: !quiet,
     sent(to, message) {
+      start.sent(message);
       if (idle?.hidesSent(to, message)) return;
       const cause = idle?.takeCause("received", to, message);
       if (cause) writeMessage("received", to, cause);

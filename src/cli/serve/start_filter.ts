@@ -3,7 +3,7 @@ import type { Message } from "../../server/log.ts";
 /** Stands for the hidden messages. */
 export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
 
-/** An admission takes less than this. If it is stuck, the messages must show why. */
+/** An admission takes less than this. */
 const SETTLE_MS = 5000;
 /** Limits the messages of phase 1 that are kept. */
 const MAX_HELD = 16;
@@ -21,6 +21,11 @@ export class StartFilter {
   /** Call this when a node starts without state. */
   begin(): void {
     this.#untilMs = this.now() + SETTLE_MS;
+  }
+
+  /** While this node is not admitted, `ClusterLog` says why. The repeated messages would push that off the screen. */
+  sent(message: Message): void {
+    if (this.#untilMs !== null && "type" in message && message.type === "join" && !message.for) this.begin();
   }
 
   /** Call this for every message that arrives, even a hidden one. A peer that starts later is admitted then. */
