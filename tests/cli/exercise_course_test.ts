@@ -9,19 +9,26 @@ const AT = "super.decisionWanted();";
 
 systemTest("exercise --json has one shape for a pass, a miss, a thrown error and a syntax error", async () => {
   using folder = new Folder();
-  const cases = [[`${AT} `, 0, true], ["return;", 1, false], ["throw new Error('no');", 2, false], [
-    "Deno.exit(0);",
-    2,
-    false,
-  ], [
-    "((",
-    2,
-    null,
-  ]] as const;
+  const cases = [
+    ["Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);", 2, false],
+    [`${AT} `, 0, true],
+    ["return;", 1, false],
+    ["throw new Error('no');", 2, false],
+    [
+      "Deno.exit(0);",
+      2,
+      false,
+    ],
+    [
+      "((",
+      2,
+      null,
+    ],
+  ] as const;
   for (const [to, exitCode, met] of cases) {
     const { code, text, path } = await folder.grade("resolution", AT, to, "--goal", "messages", "--json");
     const { goals: [goal], error, ...rest } = JSON.parse(text);
-    assertEquals(rest, { exercise: "resolution", files: [path], seed: 0, passed: met === true });
+    assertEquals(rest, { exercise: "resolution", files: [path], missing: [], seed: 0, passed: met === true });
     assertEquals(Object.keys(goal), ["name", "rule", "met", "runs", "cost", "shipped_cost", "problem", "hint"]);
     assertEquals([code, goal.met, error !== null, goal.problem !== null], [
       exitCode,
@@ -36,7 +43,8 @@ systemTest("with --json or --seed, a missing answer fails instead of getting a s
   using folder = new Folder();
   for (const exercise of ["1", "all"]) {
     const { code, text } = await folder.run(exercise, "--json");
-    assertEquals([code, JSON.parse(text).passed], [2, false]);
+    const { passed, missing } = JSON.parse(text);
+    assertEquals([code, passed, missing[0]], [2, false, folder.pathOf("acceptor")]);
   }
   for (const args of ["1 --seed 1", "1 --seed x", "--json", "1 --json --lab", "1 --json --starter"]) {
     assertEquals((await folder.run(...args.split(" "))).code, 2, args);
@@ -46,9 +54,12 @@ systemTest("with --json or --seed, a missing answer fails instead of getting a s
 
 systemTest("what an answer prints while it is loaded stays out of the JSON", async () => {
   using folder = new Folder();
-  Deno.writeTextFileSync(folder.pathOf("resolution"), `${CORRECT.resolution}console.timeLog("hello");`);
+  Deno.writeTextFileSync(
+    folder.pathOf("resolution"),
+    `${CORRECT.resolution}console.timeLog("hello"); process.stdout.write("again");`,
+  );
   const { text, errors } = await folder.run("2", "--goal", "messages", "--json");
-  assertEquals([JSON.parse(text).passed, errors], [true, "hello"]);
+  assertEquals([JSON.parse(text).passed, errors], [true, "hello\nagain"]);
 });
 
 longTest("a seed changes the runs, repeats them, and appears in the suggested commands", async () => {

@@ -62,7 +62,7 @@ systemTest("a folder with other code gets no configuration", async () => {
   assertMatch((await folder.run("1")).text, /gets no types/);
   assertEquals(namesIn(folder.path), ["1_acceptor.ts", "app.ts"]);
   await paxosIn(folder.path, "2");
-  assertEquals(namesIn(folder.path), ["1_acceptor.ts", "app.ts", "paxos-exercises"]);
+  assertEquals(namesIn(folder.path), ["1_acceptor.ts", "2_resolution.ts", "app.ts"]);
 });
 
 systemTest("exercise hides no project that uses paxos, and keeps an edited configuration", async () => {
@@ -83,4 +83,11 @@ systemTest("answers take precedence over the nested folder that release 0.4 wrot
   assertMatch((await paxosIn(outer)).text, /paxos-exercises.1_acceptor/);
   await paxos(["exercise", "1", "--dir", outer]);
   assertMatch((await paxosIn(outer)).text, / 1_acceptor/);
+});
+
+systemTest("exercise says how to keep its folder out of the surrounding project's type check", async () => {
+  using folder = new Folder();
+  Deno.writeTextFileSync(`${folder.path}/tsconfig.json`, "{}");
+  const { printed } = await paxos(["exercise", "1", "--dir", `${folder.path}/answers`]);
+  assertMatch(printed.join("\n"), /"exclude" in .*tsconfig.json/);
 });

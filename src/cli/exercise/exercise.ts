@@ -78,13 +78,15 @@ const main = command({
     if (answers.length > 0) return answers;
     throw new ConfigurationError(`There are no answers yet. Begin with: paxos exercise 1${suffix}`);
   };
+  const paths = path === null ? EXERCISES.map((one) => answerPath(dir, one)) : [path];
+  const [files, missing] = [paths.filter(exists), paths.filter((one) => !exists(one))];
   if (given.json) {
-    const files = path === null ? EXERCISES.map((one) => answerPath(dir, one)).filter(exists) : [path];
-    return await gradeAsJson({ exercise: exercise?.name ?? ALL, files, goals, seed, load }, terminal);
+    return await gradeAsJson({ exercise: exercise?.name ?? ALL, files, missing, goals, seed, load }, terminal);
   }
   const answers = await load();
   const title = exercise === null ? "Your answers together" : `Exercise ${exercise.number}, ${exercise.name}`;
-  say(`${title}: ${answers.map(({ path }) => path).join(", ")}`);
+  say(`${title}: ${files.join(", ")}`);
+  if (missing.length > 0) say(`Shipped parts stand in for ${missing.join(", ")}`);
   terminal.print("");
   const { missed, story, error } = printResults(judge(title, goals, answers, seed), terminal);
   for (const slip of story === null ? [] : answers.flatMap(slipsOf)) terminal.print(escapeForTerminal(`Check ${slip}`));

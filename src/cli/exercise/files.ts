@@ -12,6 +12,8 @@ import { findInSources, formatPlace } from "../user_code/user_sources.ts";
 
 /** Matches comments and strings. */
 const NOT_CODE = /\/\/.*|\/\*[^]*?\*\/|(["'`]).*?\1/g;
+/** Loading takes milliseconds. */
+const LOAD_TIMEOUT_MS = 60_000;
 
 const DEFAULT_DIRECTORY = "paxos-exercises";
 export const DIRECTORY = {
@@ -29,7 +31,7 @@ export function answerDirectory(given: string | undefined): string {
   const hasAnswers = EXERCISES.some((exercise) => exists(answerPath(".", exercise)));
   // Release 0.4 wrote a nested folder when it ran among the answers.
   if (exists(DEFAULT_DIRECTORY)) return hasAnswers && hasDefaultName(".") ? "." : DEFAULT_DIRECTORY;
-  return hasDefaultName(".") || exists(TYPES_DIRECTORY) || (hasAnswers && isDedicated(".")) ? "." : DEFAULT_DIRECTORY;
+  return hasDefaultName(".") || exists(TYPES_DIRECTORY) || hasAnswers ? "." : DEFAULT_DIRECTORY;
 }
 
 function hasDefaultName(directory: string): boolean {
@@ -93,7 +95,7 @@ export interface Answer {
 
 /** Throws a `UserFileError` if the file has a mistake. */
 export async function loadAnswer(exercise: Exercise, path: string): Promise<Answer> {
-  const exports = await importUserFile(path);
+  const exports = await importInTime(path);
   refuseDeferredCode(
     exercise.name === "acceptor" ? ROLE_FUNCTIONS.map((name) => exports[name]) : [exports.default],
     path,
@@ -103,6 +105,13 @@ export async function loadAnswer(exercise: Exercise, path: string): Promise<Answ
   } catch (error) {
     throw userFileError(error, path);
   }
+}
+
+async function importInTime(path: string): Promise<Record<string, unknown>> {
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
+  const reason = `${path}: it has not finished loading after ${LOAD_TIMEOUT_MS / 1000} s. Remove its top-level await.`;
+  const timer = setTimeout(() => reject(new UserFileError(reason, {})), LOAD_TIMEOUT_MS);
+  return await Promise.race([importUserFile(path), timeout]).finally(() => clearTimeout(timer));
 }
 
 /** Code that waits for a promise would run after the simulation has ended, and so would its errors. */

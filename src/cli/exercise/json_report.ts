@@ -5,13 +5,16 @@ import { ReportedError } from "../../platform/errors.ts";
 import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { confine } from "./confine.ts";
 import type { Answer } from "./files.ts";
-import { confine, type GoalResult, judge } from "./verdict.ts";
+import { type GoalResult, judge } from "./verdict.ts";
 
 export interface Submission {
   /** The name of the exercise, or "all". */
   readonly exercise: string;
   readonly files: readonly string[];
+  /** The files that do not exist. */
+  readonly missing: readonly string[];
   readonly goals: readonly Goal[];
   readonly seed: number | undefined;
   load(): Promise<Answer[]>;
@@ -19,7 +22,7 @@ export interface Submission {
 
 /** Prints one object of the same shape whatever is wrong with the answers, so that a course's script needs no special case. */
 export async function gradeAsJson(submission: Submission, terminal: Terminal): Promise<number> {
-  const { exercise, files, goals, seed } = submission;
+  const { exercise, files, missing, goals, seed } = submission;
   const results: GoalResult[] = [];
   let error: Error | null;
   try {
@@ -35,6 +38,7 @@ export async function gradeAsJson(submission: Submission, terminal: Terminal): P
   terminal.print(JSON.stringify({
     exercise,
     files,
+    missing,
     seed: seed ?? 0,
     passed,
     error: error?.message ?? null,

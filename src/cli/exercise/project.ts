@@ -20,7 +20,9 @@ export async function writeProject(directory: string): Promise<string[]> {
   }
   const { loadExcerpts } = await import("../lab/page.ts");
   const files = typeFiles((await loadExcerpts()).types!);
-  for (const [name, text] of files) writeFile(join(directory, TYPES_DIRECTORY, name), text);
+  for (const [name, text] of files) {
+    writeFile(join(directory, TYPES_DIRECTORY, name), `// deno-lint-ignore-file\n${text}`);
+  }
 
   const missing = Object.entries({
     ...(!hasDenoConfiguration(resolve(directory)) && { "deno.json": denoConfiguration() }),
@@ -28,14 +30,24 @@ export async function writeProject(directory: string): Promise<string[]> {
   });
   for (const [name, data] of missing) writeFile(join(directory, name), `${JSON.stringify(data, null, 2)}\n`);
   const written = [...missing.map(([name]) => name), ...isNew ? [TYPES_DIRECTORY] : []];
-  return written.length === 0 ? [] : [`Wrote ${written.join(", ")} beside it, for types in an editor.`];
+  if (written.length === 0) return [];
+  const outer = ["deno.json", "deno.jsonc", "tsconfig.json"].map((name) => join(directory, "..", name))
+    .filter((path) => exists(path) && !usesPaxos(path));
+  return [
+    `Wrote ${written.join(", ")} beside it, for types in an editor.`,
+    ...outer.map((path) => `Add the folder to "exclude" in ${path}, or that project's type check will fail on it.`),
+  ];
+}
+
+function usesPaxos(configurationPath: string): boolean {
+  return linesOf(configurationPath).some((line) => /paxos(?!-exercises)/.test(line));
 }
 
 /** One further up counts if it belongs to a checkout, or to a project that uses paxos. Ours would hide its tasks and imports. */
 function hasDenoConfiguration(directory: string): boolean {
   for (let folder = directory;; folder = dirname(folder)) {
     const path = ["deno.json", "deno.jsonc"].map((name) => join(folder, name)).find(exists);
-    if (path !== undefined) return folder === directory || linesOf(path).some((line) => line.includes("paxos"));
+    if (path !== undefined) return folder === directory || usesPaxos(path);
     if (folder === dirname(folder)) return false;
   }
 }
@@ -60,7 +72,7 @@ function denoConfiguration(): object {
     ...(programName() !== "paxos" && { tasks: { paxos: task } }),
     compilerOptions: { strict: true },
     fmt: { lineWidth: 120, exclude: [TYPES_DIRECTORY, "state"] },
-    lint: { exclude: [TYPES_DIRECTORY], rules: { exclude: ["no-unused-vars"] } },
+    lint: { rules: { exclude: ["no-unused-vars"] } },
   };
 }
 

@@ -5,6 +5,7 @@ import { storyOf } from "../../exercises/narration.ts";
 import type { Story } from "../../exercises/story.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { withoutRealTime } from "../user_code/user_file.ts";
+import { confine } from "./confine.ts";
 import { withinCpuTime } from "./cpu_limit.ts";
 import { type Answer, blame, partsOf } from "./files.ts";
 
@@ -62,21 +63,4 @@ export function gradeSafely(
     `${files}: the goal "${goal.name}" did not end within ${limitMs / 1000} s of CPU time. Look for an endless loop: ` +
       "simulated time stands still while your code runs, so wait with this.out.setTimer.",
   );
-}
-
-/** Until the result is disposed of, `capture` gets the arguments of every method of `console`, and nothing can exit. */
-export function confine(capture: (args: unknown[]) => void): Disposable {
-  const methods = Object.entries(console).filter(([, value]) => typeof value === "function");
-  for (const [name] of methods) Reflect.set(console, name, (...args: unknown[]) => capture(args));
-  console.assert = (holds, ...args) => void (holds || capture(["Assertion failed:", ...args]));
-  const { exit } = Deno;
-  Deno.exit = () => {
-    throw new Error("an answer must not end the grader. To stop a run, throw an error.");
-  };
-  return {
-    [Symbol.dispose]() {
-      Object.assign(console, Object.fromEntries(methods));
-      Deno.exit = exit;
-    },
-  };
 }
