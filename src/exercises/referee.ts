@@ -27,12 +27,15 @@ export class Referee {
   readonly #highest = new Map<string, ProposalId>();
   /** The acceptors that have ever promised each ID. */
   readonly #promisers = new Map<string, Set<string>>();
+  /** The node that prepared each ID. After a restart, it is another object. */
+  readonly #preparers = new Map<string, ExerciseChain>();
 
   /** Call this for each message that a node sends, also to itself. */
   sent(node: ExerciseChain, message: Message, event: RunEvent): void {
     const blame = (text: string | null) => {
       if (text !== null) this.wrongStep ??= { text, causes: [event.index], untilMs: event.atMs, isHarmless: true };
     };
+    if (message.type === "prepare") this.#preparers.set(formatProposalId(message.proposalId), node);
     if (message.type === "promise") blame(this.#promised(node.name, message));
     if (message.type === "accept") blame(this.#proposed(node, message, event));
     if (message.type !== "accepted") return;
@@ -85,11 +88,8 @@ export class Referee {
     return `${name}'s promise of ${id} reported ${describeVote(promise)}, but the truth was ${describeVote(truth)}.`;
   }
 
-  #proposed(
-    { name, paxos, quorumSize }: ExerciseChain,
-    accept: Message & { type: "accept" },
-    event: RunEvent,
-  ): string | null {
+  #proposed(node: ExerciseChain, accept: Message & { type: "accept" }, event: RunEvent): string | null {
+    const { name, paxos, quorumSize } = node;
     const { proposalId, value, instanceNumber } = accept;
     const id = formatProposalId(proposalId);
     const said = `${name} proposed ${describeEntry(value)} under ${id}`;
@@ -98,6 +98,11 @@ export class Referee {
     this.#proposals.set(`${instanceNumber} ${id}`, { id: proposalId, value, voters: new Set() });
     if (earlier !== undefined) return `${said}, which already stood for ${describeEntry(earlier.value)}.`;
     if ((this.#promisers.get(id)?.size ?? 0) < quorumSize) return `${said}, an ID that no quorum had promised.`;
+    // The simulated disk saves at once, so no run could show this harm.
+    if (proposalId.node === name && this.#preparers.get(id) !== node) {
+      return `${said}, an ID from before its restart. An accept leaves before its sender has saved it, ` +
+        `so ${name} cannot know whether that ID already stands for another value.`;
+    }
     const [highest] = [...paxos.proposer.promises.values()].sort((a, b) =>
       compareProposalIds(b.acceptedId, a.acceptedId)
     );

@@ -268,6 +268,6 @@ export class Simulation implements Run {
     }
     if (node === null || this.#hosts.get(node)!.node!.instanceNumber >= this.#answeredInstances) return;
     const text = `A client was told that its value is chosen, but the master, ${node}, would still read the old one.`;
-    this.#referee.violate(text, event);
+    this.#referee.violate(text, event, { hint: "Who proposed that value, and was it master then?" });
   }
 }

@@ -1,7 +1,7 @@
 // Plans that are drawn at random.
 import type { Random } from "../machine/random.ts";
 import { NODES } from "./exercise_chain.ts";
-import { crash, lose, type Plan, planOf, request, type Step } from "./plan.ts";
+import { crash, delay, FIVE_NODES, lose, type Plan, planOf, request, type Step } from "./plan.ts";
 
 const TYPES = ["prepare", "promise", "nack", "accept", "accepted", "sync", "snapshot"];
 
@@ -73,6 +73,36 @@ export function succession(random: Random, nodes: readonly string[]): Plan {
     ];
   });
   return planOf((nodes.length + 1) * turnMs, steps, { nodes, isStorm: true, lastNumber: random.pick([0, 8]) });
+}
+
+/** A, B and C each vote for a value of their own, and C's is chosen. Then one of them gets all three votes in its promises, in any order. */
+export function threeVotes(random: Random): Plan {
+  const [proposer, slowest] = random.shuffled(NODES) as [string, string];
+  const steps: Step[] = [
+    ...NODES.map((node, turn) => request(turn, node, 20 * turn)),
+    ...linksOf(NODES).map(([from, to]) => lose("prepare", from, to)),
+    ...linksOf(FIVE_NODES).flatMap(([from, to]) => [
+      lose("accepted", from, to),
+      ...from === "C" && !NODES.includes(to) ? [] : [lose("accept", from, to)],
+    ]),
+    ...["D", "E"].map((node) => crash(node, 70)),
+    crash(proposer, 70, 1),
+    request(3, proposer, 80),
+    delay("promise", slowest, proposer, 1),
+  ];
+  return planOf(150, steps, { nodes: FIVE_NODES, isStorm: true });
+}
+
+/** A proposer restarts after its accept. The votes reach it late, before or after it has prepared again without an answer. */
+export function lateVotes(random: Random): Plan {
+  const [proposer, ...peers] = random.shuffled(NODES) as [string, ...string[]];
+  const steps: Step[] = [
+    request(0, proposer, 0),
+    crash(proposer, 12, 1),
+    request(1, proposer, 20 + random.below(100)),
+    ...peers.flatMap((peer) => [delay("accepted", peer, proposer, 50), lose("snapshot", peer, proposer, "all")]),
+  ];
+  return planOf(200, steps, { isStorm: true });
 }
 
 /** Makes one client's value the empty string, which a test for truth confuses with no value. */

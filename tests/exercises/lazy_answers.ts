@@ -56,6 +56,14 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "promises.filter",
       "promises.slice(0, 2).filter",
     ]],
+    ["compares each vote only with the first", "safe", /5 nodes.*chose two values/, [
+      /votes\.sort.*/,
+      "votes[0] = votes.findLast((vote) => compareProposalIds(vote.acceptedId, votes[0].acceptedId) >= 0);",
+    ]],
+    ["compares each vote only with the one before", "safe", /5 nodes.*chose two values/, [
+      /votes\.sort.*/,
+      "votes[0] = votes.findLast((vote, i) => compareProposalIds(vote.acceptedId, votes[i - 1]?.acceptedId ?? null) > 0);",
+    ]],
     ["overlooks an empty value", "safe", /a promise had reported "" under.*chose two values/, [
       "({ acceptedId }) => acceptedId !== null",
       "({ acceptedValue }) => acceptedValue",
@@ -168,6 +176,18 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "promises.keys()",
       "this.voters",
     ]],
+    ["takes a decision under its older ID for a quorum", "safe", /no quorum had promised/, [
+      "!leading",
+      "this.decidedId?.node !== this.name",
+    ], ["promises.keys()", "this.voters"]],
+    [
+      "continues under the deciding ID after a restart",
+      "safe",
+      /an ID from before its restart/,
+      ["const { proposalId,", "let { proposalId,"],
+      ["proposalId === null || !leading", "(proposalId = this.decidedId)?.node !== this.name"],
+      ["promises.keys()", "this.voters"],
+    ],
     ["carries nothing", "one round trip", /coffee took 2 round trips/, ["!leading", "true"]],
     ["keeps a beaten ID", "hands over", /knew to be beaten/, [" || this.#isBeaten(proposalId)", ""]],
     ["does not tell the chain", "passes on decisions", /was lost.*needed a snapshot/, [
@@ -215,6 +235,32 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       if (this.env.now() >= this.#masterUntilMs) this.#masterUntilMs = -Infinity;
       else this.out.setTimer("end", this.#masterUntilMs - this.env.now());`,
     ], ["super.timerFired(name);", 'super.timerFired(name); if (name === "end") this.#masterUntilMs = -Infinity;']],
+    ["counts its first lease from the decision", "one master", /both master/, [
+      "entry.proposedAtMs + MASTER_MS",
+      "(this.#masterUntilMs === -Infinity ? this.env.now() : entry.proposedAtMs) + MASTER_MS",
+    ]],
+    ["counts from its latest proposal", "one master", /both master/, [
+      "proposedAtMs: this.env.now()",
+      "proposedAtMs: this.askedMs = this.env.now()",
+    ], ["entry.proposedAtMs + MASTER_MS", "this.askedMs + MASTER_MS"]],
+    ["extends its lease with each write", "one master", /both master/, [
+      "super.learn(entry);",
+      `if (typeof entry === "string" && this.isMaster) this.#masterUntilMs = this.env.now() + MASTER_MS;
+      super.learn(entry);`,
+    ]],
+    ["takes a snapshot for its renewal", "one master", /both master/, [
+      "super.catchUp(",
+      `if (snapshot.instanceNumber > this.instanceNumber && this.isMaster) this.#masterUntilMs = this.env.now() + MASTER_MS;
+      super.catchUp(`,
+    ]],
+    ["does not wait after a restart if it has promised its own ID", "one master", /restarted.*both master/, [
+      /this.#waitOneLease\(\); \/\/.*/,
+      "if (this.paxos.acceptor.promisedId?.node === this.name) this.offerSoon(); else this.#waitOneLease();",
+    ]],
+    ["proposes a client's value after its lease", "one master", /still read the old one.*was it master then/, [
+      "this.isMaster ? super.nextEntry() : null",
+      "super.nextEntry()",
+    ]],
     ["is never master", "finishes", /No node was master/, ["this.env.now() < this.#masterUntilMs", "false"]],
     ["ignores snapshots", "finishes", /had still not learned|No node was master/, [
       "super.catchUp(from, snapshot);",

@@ -71,7 +71,7 @@ export const SURVIVORS: Readonly<Record<PartName, Readonly<Record<string, readon
     ],
   },
   skipping: {
-    "It carries fewer promises than a quorum. They are real, and allow no accept.": [
+    "It carries fewer promises than a quorum. They are real, and the accept still waits for a quorum.": [
       "advance: `||` to `&&`",
       "advance: no `|| !leading`",
     ],

@@ -22,6 +22,19 @@ export const UNUSUAL: readonly (readonly [name: PartName, does: string, ...edits
     "[false, BACKOFF_MS]",
     "[false, Math.max(BACKOFF_MS, this.#backoffMs / 2)]",
   ]],
+  ["resolution", "shrinks its backoff by a tenth after a decision", [
+    "[false, BACKOFF_MS]",
+    "[false, Math.max(BACKOFF_MS, 0.9 * this.#backoffMs)]",
+  ]],
+  ["resolution", "resets its backoff after a minute without a nack", [
+    "[false, BACKOFF_MS]",
+    "[false, this.#backoffMs]",
+  ], [
+    "this.#isRefused = true;",
+    `this.#isRefused = true;
+    if (this.env.now() > this.refusedMs + 60_000) this.#backoffMs = BACKOFF_MS;
+    this.refusedMs = this.env.now();`,
+  ]],
   ["skipping", "carries promises only after its own decision", [
     "!leading",
     "!leading || this.decidedId?.node !== this.name",

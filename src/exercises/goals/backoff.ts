@@ -3,12 +3,15 @@ import { type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { NODES } from "../exercise_chain.ts";
 import type { Goal } from "../goal.ts";
 import { BASIC } from "../parts.ts";
-import { after, crash, isolate, planOf, request, seeded, type Step } from "../plan.ts";
+import { after, crash, isolate, type Plan, planOf, request, seeded, type Step } from "../plan.ts";
 import type { Run, RunEvent } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import { late, MINUTE_MS, slowest } from "./shared.ts";
 
 const [ROUNDS, ROUND_MS] = [15, 10_000];
+/** Enough decisions and time for a backoff that shrinks gradually, or expires. */
+const [CALM_DECISIONS, CALM_ROUNDS] = [100, 12];
+const LAST_ROUND = ROUNDS + CALM_ROUNDS;
 /** Above the limit of "recovers in time", so that only growth misses it, and not a first wait that is barely short enough. */
 const LIMIT_MS = 750;
 
@@ -25,24 +28,33 @@ function refusal(node: string, round: number): Step[] {
   ];
 }
 
+function contestThenCalm(): Plan {
+  const contest = Array.from({ length: ROUNDS }, (_, round) => refusal("A", round)).flat();
+  const calm = Array.from(
+    { length: CALM_DECISIONS },
+    (_, i) => request(3 * (LAST_ROUND + 1) + i, "A", ROUNDS * ROUND_MS + i * 1000),
+  );
+  return planOf((LAST_ROUND + 2) * ROUND_MS, [...contest, ...calm, ...refusal("A", LAST_ROUND)]);
+}
+
+const lastRound = ({ requests }: Run) => requests.filter(({ atMs }) => atMs >= LAST_ROUND * ROUND_MS);
+
 export const RESETS_BACKOFF: Goal = {
   name: "resets its backoff",
-  rule: `after ${ROUNDS} contested instances, a nack still costs at most ${LIMIT_MS} ms`,
+  rule: `after ${ROUNDS} contested instances and ${CALM_DECISIONS} calm ones, a nack costs at most ${LIMIT_MS} ms`,
   hint: "A long wait suits the duel that caused it. What should a new instance begin with?",
   parts: BASIC,
-  plans: () => [
-    planOf((ROUNDS + 1) * ROUND_MS, Array.from({ length: ROUNDS + 1 }, (_, round) => refusal("A", round)).flat()),
-  ],
+  plans: () => [contestThenCalm()],
   problem(run) {
-    const [problem, slow] = [late(run, LIMIT_MS), run.requests.find(({ tookMs }) => (tookMs ?? 0) > LIMIT_MS)];
-    if (problem === null || slow === undefined || slow.atMs < ROUND_MS) return problem;
+    const problem = late(run, LIMIT_MS, lastRound(run));
+    if (problem?.untilMs === undefined) return problem;
     const text = `${problem.text} After the first nack of the run, it had waited ${
       describeTime(run.requests[1]!.tookMs ?? 0)
     }.`;
     const retry = attempts(run).findLast(({ event }) => event.atMs <= problem.untilMs!);
-    return { ...problem, text, fromMs: slow.atMs, causes: retry === undefined ? [] : [retry.event.index] };
+    return { ...problem, text, fromMs: LAST_ROUND * ROUND_MS, causes: retry === undefined ? [] : [retry.event.index] };
   },
-  cost: { of: slowest, describe: describeTime },
+  cost: { of: (run) => slowest(run, lastRound(run)), describe: describeTime },
 };
 
 /** A prepare under a new ID. */

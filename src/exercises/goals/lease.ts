@@ -2,7 +2,8 @@ import type { Random } from "../../machine/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import type { Goal } from "../goal.ts";
 import { WITH_LEASE } from "../parts.ts";
-import { after, crash, isolate, MASTER, pause, type Plan, planOf, requests, seeded, stall } from "../plan.ts";
+import { after, crash, isolate, MASTER, pause, type Plan, planOf, request, requests, seeded, stall } from "../plan.ts";
+import type { Step } from "../plan.ts";
 import type { Problem, Run, RunEvent } from "../run.ts";
 import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";
@@ -35,23 +36,50 @@ function usurpation(random: Random): Plan {
   return planOf(cutMs + 2 * LEASE_MS, steps, { latencyMs, clockRates: clockRates(random), isStorm: true });
 }
 
-/** The worst moment: a slow master is cut off just after a renewal, and the others have fast clocks. */
+/** Ways to lose the master just after the first accept from `fromMs` on. Each message takes 1 ms. */
+function cutsAfterAccept(master: string, others: readonly string[], fromMs: number): Step[][] {
+  const cutAfter = (delayMs: number, forMs = 3 * LEASE_MS) => after("accept", delayMs, isolate(master, fromMs, forMs));
+  const stallFor = (forMs: number) => after("accept", 0, stall(master, fromMs, forMs));
+  return [
+    [cutAfter(4.5)],
+    // The master hears of the decision long after the others: from the votes, from a snapshot, or after a restart.
+    [stallFor(3000), cutAfter(1.5)],
+    [stallFor(1500), cutAfter(0.5, 2), cutAfter(1000)],
+    [stallFor(1.8 * LEASE_MS), after("accept", 0.5, crash(master, fromMs, 0.5)), cutAfter(1.5)],
+    // The master sleeps through the end of its lease, or wakes up to the votes for a lease that has ended.
+    ...[4.5, 0.5].map((delayMs) => [after("accept", delayMs, pause(master, fromMs, 1.8 * LEASE_MS))]),
+    // A node forgets the decision in a restart, or skips it with a snapshot.
+    ...others.map((name) => [after("accept", 5, crash(name, fromMs, 1)), cutAfter(4.5)]),
+    ...others.map((name) => [isolate(name, Math.max(0, fromMs - 4000), 4000), cutAfter(4.5)]),
+  ];
+}
+
+/** A node returns after more than a lease, just as the master is cut off. */
+function comebacks(others: readonly string[]): Step[][] {
+  const [awayMs, backMs] = [1.5 * LEASE_MS, ELECTED_MS + 1.5 * LEASE_MS];
+  const cut = isolate(MASTER, backMs, 2 * LEASE_MS);
+  return [
+    // It is the old master, and a client still waits there.
+    [isolate(MASTER, ELECTED_MS, awayMs), request(0, MASTER, ELECTED_MS), cut],
+    // It is a candidate, which catches up and then restarts.
+    ...others.map((name) => [isolate(name, ELECTED_MS, awayMs), cut, after("snapshot", 2, crash(name, backMs, 1))]),
+  ];
+}
+
+/** The worst moments to lose a slow master, while the others have fast clocks. */
 function* narrowUsurpations(): Iterable<Plan> {
-  const cutAfter = (delayMs: number) => after("accept", delayMs, isolate(MASTER, ELECTED_MS, 3 * LEASE_MS));
+  const write = request(0, MASTER, ELECTED_MS + 500);
   for (const slow of NODES) {
     const others = NODES.filter((name) => name !== slow);
     const clockRates = NODES.map((name) => name === slow ? 1 - MAX_DRIFT : 1 + MAX_DRIFT);
     // The fast nodes start late, or one of them would win the first election.
     const lateStart = others.map((name) => crash(name, 0, 600));
     const variants = [
-      [cutAfter(4.5)],
-      // The votes reach the master long after the others have learned the renewal.
-      [after("accept", 0, stall(MASTER, ELECTED_MS, 3000)), cutAfter(1.5)],
-      // The master sleeps through the end of its lease, or wakes up to the votes for a lease that has ended.
-      ...[4.5, 0.5].map((delayMs) => [after("accept", delayMs, pause(MASTER, ELECTED_MS, 1.8 * LEASE_MS))]),
-      // A node forgets the renewal in a restart, or skips it with a snapshot.
-      ...others.map((name) => [after("accept", 5, crash(name, ELECTED_MS, 1)), cutAfter(4.5)]),
-      ...others.map((name) => [isolate(name, ELECTED_MS - 4000, 4000), cutAfter(4.5)]),
+      // The accept is for a renewal, for the first lease, or for a client's value.
+      ...cutsAfterAccept(MASTER, others, ELECTED_MS),
+      ...cutsAfterAccept(slow, others, 0),
+      ...cutsAfterAccept(MASTER, others, write.atMs).map((steps) => [...steps, write]),
+      ...comebacks(others),
     ];
     for (const steps of variants) {
       const more = { latencyMs: 1, clockRates, isStorm: true };
@@ -64,6 +92,8 @@ const masterOf = (run: Run) => run.masters.at(-1)?.node ?? null;
 
 /** Says when the old and the new master could have begun to count, and starts the story there. */
 function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
+  // A stale read has its own hint, and only one master.
+  if (violation.hint !== undefined) return violation;
   const learning = (holder: string) => (event: RunEvent) =>
     event.notes.some((note) => note.startsWith(`learns a lease for ${holder}`));
   // After a pause, the node with the older lease may be the second to become master.
@@ -172,7 +202,7 @@ export const LEASE_GOALS: readonly Goal[] = [
     hint: "Did the lease run out, or did the master give it up? It must renew early, even while clients keep it busy.",
     parts: WITH_LEASE,
     *plans() {
-      const plan = (steps: Plan["steps"], latencyMs = 5) => planOf(MINUTE_MS, steps, { latencyMs });
+      const plan = (steps: readonly Step[], latencyMs = 5) => planOf(MINUTE_MS, steps, { latencyMs });
       yield plan([]);
       // Each value takes 100 ms, so the queue never empties.
       yield plan(requests(100, [MASTER], ELECTED_MS, 50), 50);

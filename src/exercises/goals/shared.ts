@@ -3,9 +3,9 @@ import type { Random } from "../../machine/random.ts";
 import { NODES } from "../exercise_chain.ts";
 import type { Goal } from "../goal.ts";
 import type { PartName } from "../parts.ts";
-import { crash, type Plan, planOf, request, requests, seeded } from "../plan.ts";
+import { crash, FIVE_NODES, type Plan, planOf, request, requests, seeded } from "../plan.ts";
 import type { Problem, Request, Run, Sending } from "../run.ts";
-import { splitVote, storm, succession, withEmptyValue } from "../storms.ts";
+import { lateVotes, splitVote, storm, succession, threeVotes, withEmptyValue } from "../storms.ts";
 import { describeEntry, describeTime } from "../wording.ts";
 
 export const MINUTE_MS = 60_000;
@@ -18,7 +18,9 @@ export function safe(parts: readonly PartName[], storms: number, hint: string, n
     const share = random.unit();
     if (share < 0.3) return storm(random, weather);
     if (share < 0.4) return storm(random, { ...weather, nodes });
-    return share < 0.7 ? splitVote(random, weather.untilMs) : succession(random, nodes);
+    if (share < 0.7) return splitVote(random, weather.untilMs);
+    if (share < 0.94) return succession(random, nodes);
+    return share < 0.97 && nodes === FIVE_NODES ? threeVotes(random) : lateVotes(random);
   };
   return {
     name: "safe",
@@ -122,13 +124,13 @@ export function unlearned({ lagging: [node], chosenCount, nowMs }: Run): Problem
 }
 
 /** Returns how long the slowest answer took. */
-export function slowest(run: Run): number {
-  return Math.max(0, ...run.requests.map(({ tookMs, isAbandoned }) => isAbandoned ? 0 : tookMs ?? Infinity));
+export function slowest(run: Run, among: readonly Request[] = run.requests): number {
+  return Math.max(0, ...among.map(({ tookMs, isAbandoned }) => isAbandoned ? 0 : tookMs ?? Infinity));
 }
 
 /** Returns a problem if a client has waited longer than the limit. */
-export function late(run: Run, limitMs: number): Problem | null {
-  const request = run.requests.find(({ tookMs }) => tookMs !== null && tookMs > limitMs);
+export function late(run: Run, limitMs: number, among: readonly Request[] = run.requests): Problem | null {
+  const request = among.find(({ tookMs }) => tookMs !== null && tookMs > limitMs);
   if (request === undefined) return unanswered(run);
   const { node, value, atMs, tookMs } = request;
   const text = `${node}'s client waited ${describeTime(tookMs!)} for ${describeEntry(value)}; the limit is ${
