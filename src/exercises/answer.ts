@@ -25,7 +25,7 @@ export function partOf(name: PartName, exports: Exports): Strategy {
   if (name === "acceptor") return rolesOf(exports);
   if (name === "counting") return countingOf(exports);
   const strategy = exports.default as Strategy;
-  const isMixin = typeof strategy === "function" && !/^class\b/.test(Function.prototype.toString.call(strategy));
+  const isMixin = typeof strategy === "function" && !isClass(strategy);
   const prototype: unknown = isMixin ? strategy(ExerciseChain)?.prototype : null;
   if (!(prototype instanceof ExerciseChain)) {
     throw new MalformedAnswer("its default export must be a function that takes `Base` and returns a subclass of it");
@@ -43,6 +43,10 @@ export function partOf(name: PartName, exports: Exports): Strategy {
     };
 }
 
+function isClass(value: unknown): boolean {
+  return typeof value === "function" && /^class\b/.test(Function.prototype.toString.call(value));
+}
+
 /** Changes the roles of each instance, whichever classes the other strategies have given them. */
 function changingRoles(change: (instance: PaxosInstance<unknown>) => void): Strategy {
   return (Base) =>
@@ -57,7 +61,7 @@ function changingRoles(change: (instance: PaxosInstance<unknown>) => void): Stra
 
 function countingOf(exports: Exports): Strategy {
   const Given = exports.default as new (quorumSize: number) => Counter;
-  const sample = typeof Given === "function" && Given.prototype !== undefined ? new Given(2) : null;
+  const sample = isClass(Given) ? new Given(2) : null;
   for (const method of ["prepare", "receivePromise", "receiveAccepted"] as const) {
     if (typeof sample?.[method] === "function") continue;
     throw new MalformedAnswer(`its default export must be a class with the method ${method}`);

@@ -279,6 +279,10 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "promisers.add(from)",
       "promisers.add({})",
     ]],
+    ["ignores a promise only if it repeats the last one", "safe", /arrived twice.*promises for 1.A.*only A, B and C/, [
+      "this.#promisers.add(from);",
+      "if ([...this.#promisers].at(-1)?.from !== from) this.#promisers.add({ from });",
+    ]],
     ["counts a vote twice", "safe", /arrived twice.*votes for 1.A.*only A and B/, [
       "voters.add(from)",
       "voters.add({})",

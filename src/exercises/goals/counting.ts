@@ -21,12 +21,20 @@ function staleReply(type: string): Plan {
   ]);
 }
 
-/** B's reply reaches A twice before C's. */
-function repeatedReply(type: string): Plan {
-  return among(3, FIVE_NODES, [request(0, "A", 0), duplicate(type, "B", "A", 1), delay(type, "C", "A", 2)]);
+/** B's reply reaches A twice before the last one of a quorum. With seven nodes, C's lies between the two copies. */
+function repeatedReply(type: string, nodes: readonly string[]): Plan {
+  const quorumSize = (nodes.length + 1) / 2;
+  const steps = [request(0, "A", 0), duplicate(type, "B", "A", 1), delay(type, nodes[quorumSize - 1]!, "A", 2)];
+  return among(quorumSize, nodes, steps);
 }
 
-const strayReplies = (): Plan[] => ["promise", "accepted"].flatMap((type) => [repeatedReply(type), staleReply(type)]);
+function strayReplies(): Plan[] {
+  const types = ["promise", "accepted"];
+  return [
+    ...types.flatMap((type) => [repeatedReply(type, FIVE_NODES), staleReply(type)]),
+    ...types.map((type) => repeatedReply(type, [...FIVE_NODES, "F", "G"])),
+  ];
+}
 
 export const COUNTING_GOALS: readonly Goal[] = [
   {

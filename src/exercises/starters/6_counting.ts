@@ -5,7 +5,7 @@
 // proposal. As it stands, this class counts messages. But the network duplicates and reorders them, acceptors answer a
 // repeated question again, and a reply can arrive long after its proposal was given up.
 //
-// There are three or five nodes. Each makes a new counter for every instance, and after a crash. Its own acceptor's
+// There are up to seven nodes. Each makes a new counter for every instance, and after a crash. Its own acceptor's
 // replies arrive like the others.
 //
 // An ID is { number, node }, and equal IDs need not be the same object. sameProposalId(a, b) compares two, and
