@@ -10,6 +10,7 @@ export const MIN_DENO = "2.9.0";
 
 /** Runs this process's command line, and exits. */
 export async function main(): Promise<never> {
+  if (Deno.pid === 1) (await import("./shared/signals.ts")).exitOnUnhandledSignals();
   const code = await run(Deno.args, systemTerminal);
   await flushNotes();
   Deno.exit(code);

@@ -54,6 +54,8 @@ export interface HttpOptions extends MonitoringOptions {
   readonly configuration: ClusterConfiguration;
   /** Whether clients without a token may write values. */
   readonly mayWrite: boolean;
+  /** Whether other hosts are served like this one, without TLS or a token. */
+  readonly trustsNetwork?: boolean;
   /** Additional names accepted in the Host header. */
   readonly hosts?: readonly string[];
   /** Enables TLS. */
@@ -147,12 +149,17 @@ export class HttpService {
     const isEncrypted = certificate !== undefined;
     if (this.#server) this.url = urlOf(this.#server.addr, isEncrypted);
     if (this.#metricsServer) this.metricsUrl = urlOf(this.#metricsServer.addr, false);
-    const isLocal = this.#server !== null && isLoopback(this.#server.addr.hostname);
+    const isLocal = this.#server !== null && (options.trustsNetwork || isLoopback(this.#server.addr.hostname));
     this.#gate = new Gate(this.#store, { isLocal, isEncrypted, tokens, mayWrite, audit });
     this.#quorumTimer = setInterval(() => {
       quorum.check(feed.showsMessages);
       feed.reportQuorum(!quorum.isCutOff);
     }, CHECK_INTERVAL_MS);
+  }
+
+  /** Whether any caller can get values at this address. */
+  get servesValues(): boolean {
+    return this.#gate.closedBecause === null;
   }
 
   /** Drains in-flight requests and stops. Call it before stopping the node, so that pending writes get definite outcomes. */

@@ -44,14 +44,24 @@ export async function resolveAddresses(
 ): Promise<readonly [Deno.NetAddr, ...Deno.NetAddr[]]> {
   const ips = literal(host) ?? await lookup(host).catch((error: unknown) => {
     throw new ConfigurationError(
-      `Cannot find the address of host ${JSON.stringify(host)}: ${osReason(error)}. ` +
-        `Correct the name, or write its IP address into the configuration.`,
+      `Cannot find the address of host ${JSON.stringify(host)}: ${osReason(error)}. ${adviceOnName(host)}.`,
       { cause: error },
     );
   });
   const [first = host, ...others] = [...new Set(ips)].sort((a, b) => Number(isIpv6(a)) - Number(isIpv6(b)));
   const at = (hostname: string): Deno.NetAddr => ({ transport: "udp", hostname, port });
   return [at(first), ...others.map(at)];
+}
+
+/**
+ * By default, Kubernetes gives a pod its name and starts the next one only when it is ready, which a node without peers
+ * never is. The pods of a StatefulSet are called SET-NUMBER.SERVICE, followed by any part of .NAMESPACE.svc.DOMAIN.
+ */
+function adviceOnName(host: string): string {
+  return /^[\w-]+-\d+\.[\w-]+(\.[\w-]+(\.svc(\..*)?)?)?$/.test(host)
+    ? "Check the name. If it is a pod's, its StatefulSet needs podManagementPolicy: Parallel, " +
+      "and its Service needs publishNotReadyAddresses: true"
+    : "Correct the name, or write its IP address into the configuration";
 }
 
 /** Resolves one IP address of a node, preferring IPv4. Throws a `ConfigurationError` on failure. */

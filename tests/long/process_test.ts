@@ -79,3 +79,51 @@ systemTest("a failed node exits although nobody reads its output", async () => {
 systemTest("watch warns when it is to run a command as PID 1", async () => {
   assertEquals((await run('exec "$@" watch --config missing.json -- true 2>&1')).includes("runs as PID 1"), true);
 }, NEEDS);
+
+/** Defines `init`, which starts a command as PID 1, and `stop SIGNAL PATTERN`, which waits for its output and prints its code. */
+const AS_INIT = `
+  init() { : >log; env --default-signal=INT unshare -pf --mount-proc "$@" >log 2>&1 & outer=$!; }
+  stop() { until grep -q "$2" log; do sleep 0.1; done; kill -$1 $(pgrep -P $outer); wait $outer; echo $?; }`;
+
+systemTest("as PID 1, a command that is still waiting exits on each stop signal", async () => {
+  const script = `${AS_INIT}
+    "$@" init A=a.invalid B=b.invalid --state-dir . >/dev/null
+    for signal in TERM INT HUP; do init "$@" serve A; stop $signal 'as soon as the name is known'; done
+    rm paxos.json
+    echo 'console.log("loading"); await new Promise((done) => setTimeout(done, 60000));' >slow.ts
+    init "$@" serve A --state-dir . --node slow.ts; stop TERM loading
+    init "$@" kv get k --timeout 60; stop TERM waiting`;
+  assertEquals(await run(script), "143\n130\n129\n143\n143");
+}, { needs: [...NEEDS.needs, "pgrep"] });
+
+systemTest("as PID 1, a command that handles SIGTERM still ends in its own way", async () => {
+  const script = `${AS_INIT}
+    init "$@" kv put k v --timeout 60; stop TERM waiting
+    init "$@" serve --dev; stop TERM 'is ready'
+    TMPDIR=. "$@" serve --dev --http 80 >/dev/null & live
+    init "$@" elect w --key e -- sh -c 'trap "echo ended >note; exit" TERM; echo working; sleep 60 & wait'; stop TERM working
+    cat note; "$@" kv get e 2>/dev/null; echo $?`;
+  assertEquals(await run(script), "3\n0\nok\n0\nended\n1");
+}, { needs: [...NEEDS.needs, "pgrep"] });
+
+systemTest("plain HTTP on every address serves values only with both --dev and --insecure", async () => {
+  const script = `
+    put() { curl -s --noproxy '*' -o /dev/null -w '%{http_code} ' -X PUT -d v -H "$1" 127.0.0.1/values/k; }
+    for flags in '--dev --insecure' --dev 'A --insecure --state-dir .'; do
+      "$@" serve $flags --http 0.0.0.0:80 >log & live >/dev/null
+      put 'Host: paxos'; put 'Host: example.com'; put 'Origin: http://example.com'
+      kill $!; wait; grep -c 'add --insecure' log
+    done`;
+  assertEquals(await run(script), "200 403 403 0\n403 403 403 1\n403 403 403 0");
+}, NEEDS);
+
+systemTest("a lone first pod is live but not ready, and logs which settings let the others start", async () => {
+  const script = `
+    "$@" init A=db-0.db B=db-1.db C=db-2.db.shop.svc.cluster.local --state-dir . >/dev/null
+    "$@" serve A --listen 0.0.0.0 --metrics 80 --quiet >log & live
+    curl -s --noproxy '*' -o /dev/null -w '%{http_code}' 127.0.0.1/readyz
+    for peer in B C; do
+      until grep -q "node $peer .*podManagementPolicy: Parallel.*publishNotReadyAddresses: true" log; do sleep 0.1; done
+    done; echo ' explained'`;
+  assertEquals(await run(script), "ok\n503 explained");
+}, NEEDS);

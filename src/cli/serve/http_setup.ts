@@ -30,7 +30,7 @@ export interface HttpSetup {
 export async function prepareHttp(
   name: string,
   configuration: ClusterConfiguration,
-  given: HttpFlags,
+  given: HttpFlags & { readonly dev: boolean; readonly insecure: boolean },
   { log, isJson, print }: { readonly log: NodeLog; readonly isJson: boolean; readonly print: (line: string) => void },
 ): Promise<HttpSetup | null> {
   const address = given.http === undefined ? null : parseHttpAddress(given.http);
@@ -66,6 +66,8 @@ export async function prepareHttp(
         address,
         metricsAddress,
         mayWrite: configuration.secretFile === undefined || given["http-write"],
+        // Real clusters combine --insecure with a public --http for monitoring, and must not begin to serve values there.
+        trustsNetwork: given.dev && given.insecure,
         hosts: given["http-host"]?.split(",").map((host) => host.trim()) ?? [],
         tokens: credentials?.tokens,
         certificate: credentials?.certificate,
@@ -77,6 +79,9 @@ export async function prepareHttp(
       if (url) print(isJson ? logLine(name, "http", { url }) : `serves HTTP on ${url}`);
       if (url && !isJson) print(`shows the cluster at ${url}/ui/`);
       if (metricsUrl) print(isJson ? logLine(name, "metrics", { url: metricsUrl }) : `serves metrics on ${metricsUrl}`);
+      if (given.dev && !service.servesValues) {
+        warn(`${url} serves no values, because other hosts can reach it: add --insecure to let them read and write`);
+      }
       if (given["http-tokens"] !== undefined && configuration.secretFile === undefined) {
         warn(
           `the cluster has no secret, so whoever reaches node ${name}'s own port bypasses the tokens: see paxos secret --help`,

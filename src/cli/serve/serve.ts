@@ -36,7 +36,8 @@ const DESCRIPTION = {
     ...HTTP_OPTIONS,
     "listen ADDRESS":
       "listen on HOST or HOST:PORT instead of the address in the configuration, as in containers and behind NAT; 0.0.0.0 is every IPv4 address of the host",
-    insecure: "without a secret, listen on an address that other hosts can reach; all of them may then write",
+    insecure:
+      "without a secret, listen on an address that other hosts can reach; all of them may then write, and with --dev also over HTTP",
     "node FILE.ts": "run your own state machine or node class, which this file exports",
     quiet: "print only start, stop, problems, and changes of quorum, members and master",
     verbose: "print every message in full, even heartbeats, without a rate limit; this slows a busy node down",

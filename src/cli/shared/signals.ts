@@ -3,7 +3,12 @@ import { IS_UNDER_NPX } from "./self.ts";
 
 const SHELL = "/bin/sh";
 
+/** As a shell reports a process that the signal has ended. */
+const EXIT_CODES: Partial<Record<Deno.Signal, number>> = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
+
 let isUnderNohup: boolean | undefined;
+/** One entry for each call of `onStopSignal` that is still in effect. */
+const registrations = new Set<object>();
 
 /**
  * Windows has Ctrl+C and Ctrl+Break. Deno also reports a closed console there as SIGHUP, and a logoff or shutdown as SIGTERM. Those are
@@ -25,9 +30,21 @@ export function onStopSignal(stop: (signal: Deno.Signal) => void, survives = fal
     listeners.push(["SIGHUP", ignoresHangUp ? () => {} : () => stop("SIGHUP")], ["SIGUSR1", closeDebugger]);
   }
   for (const [signal, listener] of listeners) Deno.addSignalListener(signal, listener);
+  registrations.add(listeners);
   return () => {
+    registrations.delete(listeners);
     for (const [signal, listener] of listeners) Deno.removeSignalListener(signal, listener);
   };
+}
+
+/**
+ * Exits on a stop signal that the command does not handle. PID 1 needs this: Deno would raise the signal again with its
+ * default action, which the kernel ignores for PID 1, and then crash.
+ */
+export function exitOnUnhandledSignals(): void {
+  onStopSignal((signal) => {
+    if (registrations.size === 1) Deno.exit(EXIT_CODES[signal]);
+  });
 }
 
 /**

@@ -5,7 +5,7 @@ import type { StoreOptions } from "../store.ts";
 import type { Audit } from "./audit.ts";
 
 export interface AccessRules {
-  /** Whether the service is bound to a loopback address. */
+  /** Whether the service is bound to a loopback address, or trusts its network as much. */
   readonly isLocal: boolean;
   /** Whether connections are encrypted. */
   readonly isEncrypted: boolean;
