@@ -63,7 +63,17 @@ export function generalHelp(commands: readonly ListedCommand[], typed: (text: st
       [typed("paxos kv put color red"), "set a key"],
       [typed("paxos kv get color"), "read it"],
     ]),
-    ...section("Environment:", Object.entries(ENVIRONMENT_VARIABLES)),
+    ...section("Environment:", [
+      [
+        "PAXOS_NODES",
+        "without a file, the cluster, as in A=host1,B=host2; with PAXOS_CLUSTER, PAXOS_SECRET and other settings",
+      ],
+      [
+        "PAXOS_URLS",
+        "without a file, HTTPS addresses for an application; with PAXOS_TOKEN or PAXOS_TOKEN_FILE, and PAXOS_CA_FILE",
+      ],
+      ...Object.entries(ENVIRONMENT_VARIABLES),
+    ]),
     wrap(typed(
       "`paxos help COMMAND` explains a command, with examples.\n" +
         "Exit codes: 0 success, 1 definite failure, 2 invalid usage or configuration, 3 unknown outcome.",

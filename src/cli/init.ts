@@ -1,6 +1,7 @@
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
 import { builtInConfiguration, type ClusterConfiguration, parseConfiguration } from "../config/configuration.ts";
-import { isLoopback, literal, type NodeAddress, parseAddress } from "../net/addresses.ts";
+import { DEFAULT_PORT, parseNodeList } from "../config/environment.ts";
+import { isLoopback, literal } from "../net/addresses.ts";
 import { osReason, UsageError } from "../platform/errors.ts";
 import { newSecret, SECRET_FILE } from "../security/secret.ts";
 import { type Command, command, EXIT } from "./shared/command.ts";
@@ -8,7 +9,6 @@ import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 
 const FILE = "paxos.json";
-const DEFAULT_PORT = 1234;
 
 type Key = Exclude<keyof ClusterConfiguration, "source" | "http" | "settings">;
 
@@ -65,7 +65,7 @@ export const init: Command = command({
   },
 }, (given, terminal) => {
   const named = given["NAME=HOST"];
-  const nodes = named.length === 0 ? builtInConfiguration.nodes : parseNodes(named);
+  const nodes = named.length === 0 ? builtInConfiguration.nodes : parseNodeList(named, (why) => new UsageError(why));
   const secret = given.secret ||
     [...nodes.values()].some(({ host }) => host !== "localhost" && !literal(host)?.every(isLoopback));
   const configuration = {
@@ -86,28 +86,12 @@ export const init: Command = command({
     }
   }
   if (!write(terminal, FILE, text)) return EXIT.no;
+  const hidden = ["PAXOS_NODES", "PAXOS_URLS"].filter((name) => terminal.env(name)).join(" and ");
+  if (hidden) terminal.note(`warning: commands in this directory now use ${FILE} instead of ${hidden}`);
   const [first] = nodes.keys();
   terminal.print(asTyped(`wrote ${FILE}: give it to all nodes, then start each of them: paxos serve ${first}`));
   return EXIT.done;
 });
-
-/** Nodes that share a host and name no port get consecutive ones. */
-function parseNodes(words: readonly string[]): Map<string, NodeAddress> {
-  const nodes = new Map<string, NodeAddress>();
-  for (const word of words) {
-    const [, name, address] = /^([^=]+)=(.+)$/.exec(word) ?? [];
-    if (name === undefined || address === undefined) {
-      throw new UsageError(`${JSON.stringify(word)} is not NAME=HOST: write, for example, A=10.0.0.5 or A=db1:1234`);
-    }
-    if (nodes.has(name)) throw new UsageError(`node ${name} is given twice`);
-    const host = address.replace(/^\[(.*)\]$/, "$1");
-    const taken = [...nodes.values()].filter((node) => node.host === host).map(({ port }) => port);
-    let port = DEFAULT_PORT;
-    while (taken.includes(port)) port++;
-    nodes.set(name, parseAddress(address) ?? { host, port });
-  }
-  return nodes;
-}
 
 function write(terminal: Terminal, path: string, text: string, mode?: number): boolean {
   try {

@@ -1,4 +1,5 @@
 import { nodeAddress } from "../config/configuration.ts";
+import { ENVIRONMENT_SOURCE } from "../config/environment.ts";
 import { writeAddress } from "../net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { ConfigurationError, UsageError } from "../platform/errors.ts";
@@ -29,7 +30,7 @@ export const recover: Command = command(
       "state-dir DIR": "the state directory, if the nodes were started with this option",
     },
     help: [
-      'Stop all nodes, set "join": true in the configuration of every host, and run this on one host only. It makes NODE ' +
+      'Stop all nodes, set "join": true (or PAXOS_JOIN=true) in the configuration of every host, and run this on one host only. It makes NODE ' +
       "the first member of a new cluster with the surviving data. The other nodes then join with empty disks.",
       "A state file from another host needs its directory NODE.ID.log beside it. From a backup, the cluster takes the " +
       "recorded quota, or a larger one if the data needs it. As root, it keeps the owner of the state directory.",
@@ -75,13 +76,17 @@ export const recover: Command = command(
       const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
       const others = [...nodes.keys()].filter((other) => other !== name);
       const lacksJoin = others.length > 0 && !configuration.join;
+      const hasVariables = configuration.source === ENVIRONMENT_SOURCE;
+      const setJoin = hasVariables
+        ? "set PAXOS_JOIN=true on every host"
+        : 'set "join": true in the configuration of every host';
       if (isDryRun) {
         note(
           `node ${name} would become the only member of a new cluster with this data, and old state files would be kept`,
         );
         if (others.length > 0) note(`${others.join(" and ")} would then join with empty disks`);
         if (running.length > 0) note(`first stop the running nodes: ${running.map((node) => node.name).join(", ")}`);
-        if (lacksJoin) note('first set "join": true in the configuration of every host');
+        if (lacksJoin) note(`first ${setJoin}`);
         note("nothing was changed");
         return EXIT.done;
       }
@@ -95,7 +100,7 @@ export const recover: Command = command(
       if (lacksJoin) {
         throw new ConfigurationError(
           `Nothing was changed, because ${others.join(" and ")} could start an empty cluster: ` +
-            'set "join": true in the configuration of every host (`paxos init` writes one), and repeat this command.',
+            `${setJoin}${hasVariables ? "" : " (`paxos init` writes one)"}, and repeat this command.`,
         );
       }
       const segments = segmentsOf(source, "writing", search);

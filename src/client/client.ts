@@ -144,7 +144,8 @@ export class PaxosClient extends ComposedCalls {
 
   /**
    * Opens a client for the cluster in a configuration file. It finds the file like the command `paxos`: the given path, `$PAXOS_CONFIG`,
-   * `paxos.json` in the current directory, or the built-in configuration. It reads the addresses again while the cluster cannot be reached.
+   * or `paxos.json` in the current directory. Without one, it uses `PAXOS_URLS` or `PAXOS_NODES` and their related variables, or
+   * else the built-in configuration. It reads the addresses of a file again while the cluster cannot be reached.
    */
   static fromConfig(path?: string, options: Pick<ClientOptions, "maxOutageMs"> = {}): Promise<PaxosClient> {
     const configuration = loadConfiguration({ configFile: path, allowsUrls: true });

@@ -6,7 +6,7 @@ import { fingerprintIn, PLAIN, type Protection } from "../security/message_secur
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
 import { TCP_ID_SUFFIX } from "../wire/large_answers.ts";
-import { noTcp } from "./blocked_tcp.ts";
+import { noTcp } from "../net/addresses.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Link, Pending } from "./link.ts";

@@ -1,5 +1,5 @@
 import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
-import { noTcp } from "./blocked_tcp.ts";
+import { noTcp } from "../net/addresses.ts";
 import type { Exchange, Question } from "./exchange.ts";
 import { slowWriteMs } from "./large_writes.ts";
 import { hasQuorum } from "./quorum.ts";

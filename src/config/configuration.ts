@@ -1,7 +1,14 @@
-// Loads and validates `paxos.json`.
+// Loads and validates `paxos.json`, or the variables that replace it.
 import { DEFAULT_SETTINGS, type Settings } from "../node/ports.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
+import {
+  APPLICATION_KEYS,
+  CLUSTER_KEYS,
+  type Environment,
+  ENVIRONMENT_SOURCE,
+  environmentDocument,
+} from "./environment.ts";
 import { fieldsOf, type JsonDocument, parseJson, refuse } from "./json_document.ts";
 import { dirname, isAbsolute, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
@@ -21,7 +28,7 @@ export interface HttpAccess {
 
 /** The content of a configuration file. */
 export interface ClusterConfiguration {
-  /** The path of the file, or `built-in configuration`. */
+  /** The path of the file, `the environment` or `built-in configuration`. */
   readonly source: string;
   /** The name of the cluster. Nodes ignore messages from clusters with other names. */
   readonly cluster: string;
@@ -41,14 +48,11 @@ export interface ClusterConfiguration {
   readonly http?: HttpAccess;
 }
 
-/** Returns an environment variable, like `Deno.env.get`. */
-export type Environment = (name: string) => string | undefined;
-
 /** Where to look for the configuration. */
 export interface LoadOptions {
   /** The file given with `--config`. */
   readonly configFile?: string | undefined;
-  /** Returns environment variables, for `PAXOS_CONFIG`. */
+  /** Returns environment variables. */
   readonly env?: Environment;
   /** Whether an application's configuration will do. */
   readonly allowsUrls?: boolean;
@@ -67,8 +71,8 @@ export const builtInConfiguration: ClusterConfiguration = {
 };
 
 /**
- * Loads the file given with `--config`, or `$PAXOS_CONFIG`, or `paxos.json` in the current directory. Without any, returns the built-in
- * configuration. Throws a `ConfigurationError` if the file cannot be used.
+ * Loads the file given with `--config`, or `$PAXOS_CONFIG`, or `paxos.json` in the current directory. Without any, reads the
+ * PAXOS_* variables, or else returns the built-in configuration. Throws a `ConfigurationError` if the source cannot be used.
  */
 export function loadConfiguration(options: LoadOptions = {}): ClusterConfiguration {
   const { configFile, env = platform.env, readFile = readBytes } = options;
@@ -80,7 +84,10 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
   try {
     bytes = readFile(path);
   } catch (error) {
-    if (named === undefined && osCode(error) === "ENOENT") return builtInConfiguration;
+    if (named === undefined && osCode(error) === "ENOENT") {
+      const document = environmentDocument(env, options.allowsUrls ?? false);
+      return document === null ? builtInConfiguration : validate(document, options);
+    }
     if (isNamed(error, "NotCapable")) throw error;
     const by = configFile !== undefined ? "named by --config" : named ? "named by $PAXOS_CONFIG" : "found here";
     throw new ConfigurationError(
@@ -92,36 +99,39 @@ export function loadConfiguration(options: LoadOptions = {}): ClusterConfigurati
   return parseConfiguration(decodeText(bytes, path), path, options);
 }
 
+/** Returns the file that a configuration came from, if any. */
+export function fileOf({ source }: Pick<ClusterConfiguration, "source">): string | undefined {
+  return source === builtInConfiguration.source || source === ENVIRONMENT_SOURCE ? undefined : source;
+}
+
 /** Reads the addresses again from the same file. Returns none if the file now describes another cluster. */
 export function currentNodes({ source, cluster }: ClusterConfiguration): Record<string, NodeAddress> {
-  const current = source === builtInConfiguration.source ? null : loadConfiguration({ configFile: source });
+  const current = fileOf({ source }) === undefined ? null : loadConfiguration({ configFile: source });
   return current?.cluster === cluster ? Object.fromEntries(current.nodes) : {};
 }
 
 /** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
 export function parseConfiguration(text: string, source: string, options: LoadOptions = {}): ClusterConfiguration {
-  const document = parseJson(text, source);
+  return validate(parseJson(text, source), options);
+}
+
+function validate(document: JsonDocument, options: LoadOptions): ClusterConfiguration {
+  const { source } = document;
   if ("urls" in fieldsOf(document, "", document.value)) {
     const http = parseHttpAccess(document);
     if (options.allowsUrls) return applicationConfiguration(source, http);
     throw new ConfigurationError(
-      `${source} has "urls", so it is for applications. This needs the cluster's own configuration, with its "nodes" and ` +
-        "secret: name that with --config.",
+      source === ENVIRONMENT_SOURCE
+        ? "PAXOS_URLS is for applications. This needs the cluster's own configuration: set PAXOS_NODES, or use --config."
+        : `${source} has "urls", so it is for applications. This needs the cluster's own configuration, with its "nodes" and ` +
+          "secret: name that with --config.",
     );
   }
   const { cluster, join: joins = false, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
     document,
     "",
     document.value,
-    [
-      "cluster",
-      "join",
-      "nodes",
-      "stateDir",
-      "secretFile",
-      "node",
-      ...Object.keys(DEFAULT_SETTINGS),
-    ],
+    CLUSTER_KEYS,
   );
   return {
     source,
@@ -143,7 +153,7 @@ function parseHttpAccess(document: JsonDocument): HttpAccess {
   const { token, ...fields } = fieldsOf(document, "", document.value);
   // The usual message would show it.
   if (token !== undefined) refuse(document, "token", "...", 'put it into a file, and name that with "tokenFile"');
-  const { urls, ...files } = fieldsOf(document, "", fields, ["urls", "tokenFile", "caFile"]);
+  const { urls, ...files } = fieldsOf(document, "", fields, APPLICATION_KEYS);
   if (!Array.isArray(urls) || urls.length === 0 || urls.some((url) => typeof url !== "string")) {
     return refuse(document, "urls", urls, 'use a list such as ["https://a.example.com:8443"]');
   }
@@ -259,12 +269,9 @@ function parseSettings(document: JsonDocument, given: Record<string, unknown>): 
     return [key, parseInteger(document, key, value, min, 86_400_000)] as const;
   });
   const settings: Settings = { ...DEFAULT_SETTINGS, ...Object.fromEntries(entries) };
-  const { retransmitMinMs, retransmitMaxMs, backoffMinMs, backoffMaxMs } = settings;
-  if (retransmitMinMs > retransmitMaxMs) {
-    refuse(document, "retransmitMinMs", retransmitMinMs, `it is above retransmitMaxMs, ${retransmitMaxMs}`);
-  }
-  if (backoffMinMs > backoffMaxMs) {
-    refuse(document, "backoffMinMs", backoffMinMs, `it is above backoffMaxMs, ${backoffMaxMs}`);
+  for (const [min, max] of [["retransmitMinMs", "retransmitMaxMs"], ["backoffMinMs", "backoffMaxMs"]] as const) {
+    if (settings[min] <= settings[max]) continue;
+    refuse(document, min, settings[min], `it is above ${max}, ${settings[max]}`, min in given ? min : max);
   }
   return settings;
 }

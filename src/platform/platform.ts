@@ -20,7 +20,7 @@ async function denoPlatform(): Promise<Platform> {
   let timers = 0;
   return {
     os: Deno.build.os,
-    env: (name) => Deno.env.get(name),
+    env: (name) => isHidden(name) ? undefined : Deno.env.get(name),
     readFileSync: (path) => Deno.readFileSync(path),
     openSync: (path) => Deno.openSync(path),
     statSync: (path) => Deno.statSync(path),
@@ -36,6 +36,12 @@ async function denoPlatform(): Promise<Platform> {
       return () => signal.removeEventListener("abort", fire);
     },
   };
+}
+
+/** The permission lists of 0.4 have only PAXOS_CONFIG, and must cause neither a prompt nor an error. */
+function isHidden(variable: string): boolean {
+  return /^PAXOS_(?!CONFIG$)/.test(variable) &&
+    Deno.permissions.querySync({ name: "env", variable }).state !== "granted";
 }
 
 async function nodePlatform(): Promise<Platform> {

@@ -2,7 +2,7 @@
 // builds the named ones, by default all five, and their checksums.
 import { bundlePage } from "../cli/lab/site.ts";
 import { bundleUi } from "../cli/serve/ui_files.ts";
-import { ENVIRONMENT, HOST_LIMITS, V8_FLAGS } from "../cli/shared/self.ts";
+import { ALLOW_ENV, HOST_LIMITS, V8_FLAGS } from "../cli/shared/self.ts";
 import { currentCommit } from "../cli/version.ts";
 import { COMMIT } from "../version.ts";
 
@@ -62,7 +62,7 @@ async function compile(name: string, target: string): Promise<void> {
     "--allow-net",
     "--allow-read",
     "--allow-write",
-    `--allow-env=${ENVIRONMENT.join(",")}`,
+    ALLOW_ENV,
     // For the nodes of the demo, and the commands of `elect` and `watch`.
     "--allow-run",
     // Lets `elect` adopt the orphans of its command. Running any program already allows as much.

@@ -79,10 +79,18 @@ function parseSingleSecret(content: Uint8Array, path: string): Uint8Array<ArrayB
   return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `it holds ${tooShort(secret)}`);
 }
 
+/** Returns the credential that a path such as `$PAXOS_SECRET` stands for; `undefined` for the path of a file. */
+export function variableAt(path: string): string | undefined {
+  return /^\$PAXOS_\w+$/.test(path) ? platform.env(path.slice(1)) : undefined;
+}
+
 /** Reads a file with one secret or several. Throws a `ConfigurationError` if it cannot be used. */
 export function readSecrets(path: string, files: SecretFiles = platform, os: string = platform.os): Secrets {
+  const value = variableAt(path);
   // Read only once, because the file may be replaced at any time. The factor 2 allows for base64.
-  const content = readPrivateFile(path, files, os, 2 * MAX_SECRETS * MAX_SECRET_BYTES);
+  const content = value !== undefined
+    ? encoder.encode(value)
+    : readPrivateFile(path, files, os, 2 * MAX_SECRETS * MAX_SECRET_BYTES);
   const text = decoder.decode(content);
   const [first, ...lines] = text.split("\n").map((line) => line.trim()).filter((line) => line !== "");
   if (first !== KEY_RING_HEADER) return { ring: [parseSingleSecret(content, path)], allowsSigned: true };
@@ -169,7 +177,11 @@ export function privacyProblem(
 }
 
 function refuse(path: string, why: string, cause?: unknown): never {
-  throw new ConfigurationError(`Cannot use the secret file ${path}: ${why}.`, { cause });
+  // `init` would also write a paxos.json, which hides the variables.
+  const message = variableAt(path) === undefined
+    ? `Cannot use the secret file ${path}: ${why}.`
+    : `Cannot use the secret in ${path}: ${why.replace("paxos init --secret", "openssl rand -hex 32")}.`;
+  throw new ConfigurationError(message, { cause });
 }
 
 function tooShort(secret: Uint8Array): string {

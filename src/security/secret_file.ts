@@ -1,5 +1,5 @@
 import { PolledFile } from "./polled_file.ts";
-import { readSecrets, type Secrets } from "./secret.ts";
+import { readSecrets, type Secrets, variableAt } from "./secret.ts";
 
 export { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "./polled_file.ts";
 
@@ -8,6 +8,7 @@ export class SecretFile extends PolledFile<Secrets> {
   /** Throws a `ConfigurationError` if the file is unusable. `check` can veto a later reload by throwing. */
   static async open(path: string, check: (secrets: Secrets) => void = () => {}): Promise<SecretFile> {
     const first = readSecrets(path);
+    if (variableAt(path) !== undefined) return new SecretFile(first, () => first);
     // The working directory may change later.
     const absolute = (await import("node:path")).resolve(path);
     return new SecretFile(first, () => {

@@ -1,5 +1,5 @@
 // What `backup` and `kv export` do.
-import { ALLOW_TCP } from "../../client/blocked_tcp.ts";
+import { ALLOW_TCP } from "../../net/addresses.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { osReason, ReportedError } from "../../platform/errors.ts";
 import { checksumOf } from "../../backup/checksum.ts";

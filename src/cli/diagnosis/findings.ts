@@ -197,7 +197,7 @@ export function recoverySteps(reports: readonly NodeReport[], options: StartOpti
   const { name } = answersOf(reports).sort((a, b) =>
     +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
   )[0]!;
-  return `stop all nodes; set "join": true in every configuration; on the host of ${name}, run ` +
+  return `stop all nodes; set "join": true in every configuration (or PAXOS_JOIN=true); on the host of ${name}, run ` +
     `\`${
       commandLine(`recover ${name}`, options)
     }\` and start ${name}; move the other nodes' state files away and start them`;
@@ -262,7 +262,7 @@ function nextStep(
         ? `start ${silent.join(" and ")}, and leave ${name} running until then: the members may need its data`
         : `to make it a member: ${start} --join`;
     case "other_configuration":
-      return `make the configuration files of all nodes agree, then stop ${name} and start it again: ${start}`;
+      return `make the configurations of all nodes agree, then stop ${name} and start it again: ${start}`;
     case "wrong_secret":
       return `give all nodes and clients the same secret file; if ${name} has none, or does not read it, start it again: ${start}`;
     case "slow_disk":

@@ -1,6 +1,7 @@
 // Summarizes the status of a cluster in a few sentences.
 import { writeAddress } from "../../net/addresses.ts";
-import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
+import { builtInConfiguration, type ClusterConfiguration, fileOf } from "../../config/configuration.ts";
+import { ENVIRONMENT_SOURCE } from "../../config/environment.ts";
 import { splitOf } from "./clusters.ts";
 import { backupSteps } from "./findings.ts";
 import { counted } from "../shared/counted.ts";
@@ -133,13 +134,20 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
 export function missingConfiguration(reports: readonly NodeReport[], { source }: ClusterConfiguration): string | null {
   if (source !== builtInConfiguration.source || answersOf(reports).length > 0) return null;
   return "found no configuration (--config, $PAXOS_CONFIG, or paxos.json in this directory), so it asked for nodes " +
-    "A, B and C on this host; name the file of your cluster with --config FILE";
+    "A, B and C on this host; set PAXOS_NODES, or name the file of your cluster with --config FILE";
 }
 
 /** Suggests edits that bring the configuration file in line with the current membership. */
 export function adviceOf(reports: readonly NodeReport[], configuration: ClusterConfiguration): string[] {
   const { source, nodes, join, http } = configuration;
   if (http) return [];
+  const [list, renew, setJoin] = source === ENVIRONMENT_SOURCE
+    ? ["PAXOS_NODES", "change PAXOS_CLUSTER and unset PAXOS_JOIN", "set PAXOS_JOIN=true on all hosts"]
+    : [
+      source,
+      `give ${source} a new "cluster" and no "join"`,
+      `put "join": true into ${source}, the same file for all hosts`,
+    ];
   const answers = answersOf(reports);
   const members = membersOf(reports);
   // A single member is a development cluster, which no configuration can describe.
@@ -150,8 +158,10 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
   ) {
     if (!join || members.some(({ memory }) => memory !== null)) return [];
     return [
-      `no node has any data: start them with their volumes; ${backupSteps(answers[0]!.name, { config: source })}`,
-      `all nodes wait to be admitted; to bootstrap a new cluster, give ${source} a new "cluster" and no "join"`,
+      `no node has any data: start them with their volumes; ${
+        backupSteps(answers[0]!.name, { config: fileOf(configuration) })
+      }`,
+      `all nodes wait to be admitted; to bootstrap a new cluster, ${renew}`,
     ];
   }
   const differences = [
@@ -163,11 +173,9 @@ export function adviceOf(reports: readonly NodeReport[], configuration: ClusterC
     ...[...nodes.keys()].filter((name) => !members.some((member) => member.name === name))
       .map((name) => `${name} is not a member`),
   ];
-  const outdated = differences.length === 0 ? [] : [`${source} is out of date: ${differences.join(", ")}`];
+  const outdated = differences.length === 0 ? [] : [`${list} is out of date: ${differences.join(", ")}`];
   const isBootstrapped = members.every(({ memory }) => memory !== null);
-  return isBootstrapped && !join
-    ? [...outdated, `all members are known: put "join": true into ${source}, the same file for all hosts`]
-    : outdated;
+  return isBootstrapped && !join ? [...outdated, `all members are known: ${setJoin}`] : outdated;
 }
 
 function seconds(ms: number): string {

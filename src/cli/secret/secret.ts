@@ -1,8 +1,9 @@
 import { absentAsNull } from "../../storage/atomic_file.ts";
 import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
+import { ENVIRONMENT_SOURCE } from "../../config/environment.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../platform/errors.ts";
 import { dirname, join } from "../../platform/paths.ts";
-import { readSecrets, SECRET_FILE, type Secrets } from "../../security/secret.ts";
+import { readSecrets, SECRET_FILE, type Secrets, variableAt } from "../../security/secret.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -36,6 +37,11 @@ export const secret: Command = command({
   return withClient(terminal, given.config, async (client, configuration) => {
     const { secretFile, source } = configuration;
     const path = secretFile ?? firstSecretFile(configuration, step);
+    if (step !== undefined && variableAt(path) !== undefined) {
+      throw new ConfigurationError(
+        "This command cannot change PAXOS_SECRET: put its value into a file, and name that with PAXOS_SECRET_FILE instead.",
+      );
+    }
     const before = secretFile === undefined ? NO_SECRET : readSecrets(path);
     const after = step === undefined ? before : secretsAfter(step, before, given.FINGERPRINT);
     const fingerprints = fingerprintsOf(after);
@@ -60,7 +66,7 @@ export const secret: Command = command({
     for (const line of silent) terminal.note(escapeForTerminal(line));
     print(`wrote ${description}`);
     print("copy it to all nodes and clients");
-    if (secretFile === undefined) print(`put ${ENTRY} into ${source} everywhere, and restart them one at a time`);
+    if (secretFile === undefined) print(`${howToName(source)} everywhere, and restart them one at a time`);
     if (step === "add" || step === "promote") {
       const next = `secret ${step === "add" ? "promote" : "retire"} ${fingerprints[1]}`;
       print(`then: ${asTyped(commandLine(next, { config: given.config }))}`);
@@ -79,6 +85,12 @@ function parseStep(word: string | undefined, fingerprint: string | undefined): S
   return word as Step | undefined;
 }
 
+function howToName(source: string, file: string = source): string {
+  return source === ENVIRONMENT_SOURCE
+    ? `set PAXOS_SECRET_FILE to the path of ${SECRET_FILE}`
+    : `put ${ENTRY} into ${file}`;
+}
+
 /** Returns the path for a cluster's first secret file, next to its configuration. */
 function firstSecretFile({ source, cluster }: ClusterConfiguration, step: Step | undefined): string {
   if (source === builtInConfiguration.source) {
@@ -89,7 +101,9 @@ function firstSecretFile({ source, cluster }: ClusterConfiguration, step: Step |
   }
   const path = join(dirname(source), SECRET_FILE);
   if (absentAsNull(() => Deno.lstatSync(path)) !== null) {
-    throw new ConfigurationError(`${source} does not name ${path}: put ${ENTRY} into it, or move that file away.`);
+    throw new ConfigurationError(
+      `${source} does not name ${path}: ${howToName(source, "it")}, or move that file away.`,
+    );
   }
   if (step !== "add") {
     throw new ConfigurationError(`${source} names no secret: make the first one with: paxos secret add`);

@@ -1,4 +1,5 @@
 import { PolledFile } from "../../security/polled_file.ts";
+import { variableAt } from "../../security/secret.ts";
 
 export interface ReloadLog {
   reloaded(text: string): void;
@@ -30,7 +31,7 @@ export class CredentialFile<T> {
     const { paths, read, parse, mustSettle } = format;
     const first = paths.map((path) => read(path));
     // A pipe can be read only once, and opening it again may block the node.
-    const isRegular = paths.map((path) => Deno.statSync(path).isFile);
+    const isRegular = paths.map((path) => variableAt(path) === undefined && Deno.statSync(path).isFile);
     let latest = first;
     this.#file = new PolledFile({ texts: first as readonly string[], parsed: parse(first, null) }, () => {
       const before = this.#file.content;

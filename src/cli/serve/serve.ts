@@ -1,4 +1,5 @@
 import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
+import { textOf } from "../../config/environment.ts";
 import { ReportedError, UsageError } from "../../platform/errors.ts";
 import { logLine } from "../../http/event_json.ts";
 import { blameNodeFile, loadComposition } from "../user_code/node_file.ts";
@@ -13,6 +14,7 @@ import { HTTP_OPTIONS } from "./http_options.ts";
 import { prepareHttp } from "./http_setup.ts";
 import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
+import { nameVariables, withVariables } from "./variables.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { ClusterLog } from "./cluster_log.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
@@ -45,11 +47,14 @@ const DESCRIPTION = {
     rejoin: "has no effect; older versions needed it after a node had lost its state",
   },
   help: [
-    "Start one node on each host, with the same configuration file. The nodes keep the same values. Three nodes keep working when one of them " +
+    "Start one node on each host, with the same configuration. The nodes keep the same values. Three nodes keep working when one of them " +
     "is down, and five when two are. `paxos init` writes a configuration. Without one, nodes A, B and C run on this host.",
     "The node runs until Ctrl+C or SIGTERM, or on a terminal without `nohup` until SIGHUP. It prints messages and " +
     "chosen values. This log is rate-limited. " +
     "After a restart, the node resumes from its saved state. If that is lost, the other nodes readmit it automatically.",
+    "Without a file, PAXOS_NODES=A=host1,B=host2,C=host3 makes the environment the configuration. Each key of paxos.json and " +
+    "each option then has a variable, such as PAXOS_STATE_DIR, PAXOS_MASTER=true or PAXOS_HTTP_CERT_FILE. PAXOS_NODE_NAME " +
+    "replaces NODE. PAXOS_SECRET and PAXOS_HTTP_TOKEN take a value instead of a file. PAXOS_DEV=true needs no PAXOS_NODES.",
   ],
   examples: {
     "paxos serve --dev": "one node to develop against; needs no NODE",
@@ -61,16 +66,31 @@ const DESCRIPTION = {
 } as const satisfies Description;
 
 /** `paxos serve`: runs a node. */
-export const serve: Command = command(DESCRIPTION, async (given, terminal) => {
+export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
   // A node that has failed must exit even if nobody reads its errors, so that its supervisor restarts it.
   terminal.unblockNotes?.();
-  if (given.NODE === undefined && !given.dev) throw new UsageError("NODE is missing; for a single node, use --dev");
-  if (given.dev && (given.join || given["state-dir"] !== undefined)) {
-    throw new UsageError("--dev starts a new cluster with temporary state: leave out --join and --state-dir");
-  }
+  const env = (name: string) => terminal.env(name);
+  // An invalid variable must already be reported in the format that the log's reader expects.
+  let given = typed.NODE === undefined && !typed.dev ? { ...typed, log: typed.log ?? textOf(env, "PAXOS_LOG") } : typed;
   let name = given.NODE;
   try {
-    const configuration = loadConfiguration({ configFile: given.config, env: (name) => terminal.env(name) });
+    const configuration = loadConfiguration({ configFile: typed.config, env });
+    const completed = withVariables(typed, DESCRIPTION.options, configuration, env);
+    given = completed.given;
+    name = given.NODE;
+    for (const text of completed.warnings) {
+      terminal.note(
+        given.log === "json" ? logLine(name ?? "", "trouble", { text }) : escapeForTerminal(`warning: ${text}`),
+      );
+    }
+    if (name === undefined && !given.dev) {
+      throw new UsageError(
+        "NODE is missing: name it, or set PAXOS_NODES and PAXOS_NODE_NAME; for a single node, use --dev",
+      );
+    }
+    if (given.dev && (given.join || given["state-dir"] !== undefined)) {
+      throw new UsageError("--dev starts a new cluster with temporary state: leave out --join and --state-dir");
+    }
     name ??= [...configuration.nodes.keys()][0]!;
     if (!given.dev) return await runNode(name, configuration, given, terminal);
     const single = singleNode(configuration, name);
@@ -82,6 +102,7 @@ export const serve: Command = command(DESCRIPTION, async (given, terminal) => {
     };
     return await runNode(name, single, { ...given, ...defaults }, terminal);
   } catch (error) {
+    if (error instanceof ReportedError) error.message = nameVariables(error.message, DESCRIPTION.options, typed, given);
     if (given.log !== "json" || !(error instanceof ReportedError) || error instanceof UsageError) throw error;
     terminal.note(logLine(name ?? "", "error", { text: error.message, exit_code: error.exitCode }));
     return error.exitCode;

@@ -4,8 +4,10 @@ import {
   applicationConfiguration,
   type ClusterConfiguration,
   currentNodes,
+  fileOf,
   loadConfiguration,
 } from "../../config/configuration.ts";
+import { ENVIRONMENT_SOURCE, textOf } from "../../config/environment.ts";
 import { UsageError } from "../../platform/errors.ts";
 import type { Connection } from "./command.ts";
 import { duration } from "./arguments.ts";
@@ -57,13 +59,25 @@ export async function withClient<T>(
 }
 
 function configurationFor(given: Connection | string | undefined, terminal: Terminal): ClusterConfiguration {
-  const env = (name: string) => terminal.env(name);
-  if (typeof given !== "object") return loadConfiguration({ configFile: given, env });
+  if (typeof given !== "object") return load(given, false, terminal);
   const { config, url, "token-file": tokenFile, "ca-file": caFile } = given;
   if (url !== undefined && config !== undefined) throw new UsageError("use only one of --url and --config");
   if (url !== undefined) return applicationConfiguration("--url", { urls: url.split(","), tokenFile, caFile });
   if ((tokenFile ?? caFile) !== undefined) throw new UsageError("--token-file and --ca-file need --url");
-  return loadConfiguration({ configFile: config, env, allowsUrls: true });
+  return load(config, true, terminal);
+}
+
+/** Loads the configuration, and warns if the variables suggest that the user means another cluster. */
+function load(configFile: string | undefined, allowsUrls: boolean, terminal: Terminal): ClusterConfiguration {
+  const env = (name: string) => terminal.env(name);
+  const configuration = loadConfiguration({ configFile, env, allowsUrls });
+  if (configFile !== undefined || configuration.source === ENVIRONMENT_SOURCE) return configuration;
+  const file = fileOf(configuration);
+  const hints = file === undefined ? ["URL", "CLUSTER", "SECRET", "SECRET_FILE", "TOKEN", "TOKEN_FILE"] : [];
+  const ignored = ["NODES", "URLS", ...hints].map((name) => `PAXOS_${name}`).filter((name) => textOf(env, name));
+  const why = file === undefined ? "neither PAXOS_NODES nor PAXOS_URLS has an address" : `${file} takes precedence`;
+  if (ignored.length > 0) terminal.note(escapeForTerminal(`warning: ignoring ${ignored.join(", ")}, because ${why}`));
+  return configuration;
 }
 
 /** The value of `--timeout`, in milliseconds: at least 1. */

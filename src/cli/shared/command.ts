@@ -74,7 +74,7 @@ export function command<const D extends Description>(
 
 export const CONFIG = {
   "config FILE":
-    "the configuration file (default: $PAXOS_CONFIG, or paxos.json here, or nodes A, B and C on this host)",
+    "the configuration file (default: $PAXOS_CONFIG, or paxos.json here, or PAXOS_* variables, or nodes A, B and C on this host)",
 } as const;
 
 /** For the commands that an application may run with its token. */

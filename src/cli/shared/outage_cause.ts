@@ -1,7 +1,7 @@
 // Finds out whether an outage is really a cluster that was replaced, or that has another secret.
 import { PaxosClient } from "../../client/client.ts";
 import type { OutageCause } from "../../client/outages.ts";
-import { builtInConfiguration, type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
+import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../config/configuration.ts";
 
 const ASK_MS = 1000;
 /** Nodes of every version use this wording, and send no code of its own. */
@@ -61,7 +61,7 @@ async function nodesAnswering({ cluster, nodes, secretFile }: ClusterConfigurati
 }
 
 function reload(configuration: ClusterConfiguration): ClusterConfiguration {
-  if (configuration.source === builtInConfiguration.source) return configuration;
+  if (fileOf(configuration) === undefined) return configuration;
   try {
     return loadConfiguration({ configFile: configuration.source });
   } catch {

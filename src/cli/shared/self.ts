@@ -3,7 +3,7 @@ import { fromFileUrl, join } from "../../platform/paths.ts";
 
 export { quoted } from "../../platform/shell.ts";
 
-/** The environment variables that the program reads. It needs no permission for others. */
+/** The environment variables that the program reads, besides those that replace a configuration file. */
 export const ENVIRONMENT_VARIABLES = {
   PAXOS_CONFIG: "the configuration file, unless --config names one",
   HOME: "nodes keep their state in $HOME/.local/state/paxos; on a Mac, in $HOME/Library/Application Support/paxos",
@@ -13,6 +13,9 @@ export const ENVIRONMENT_VARIABLES = {
 } as const;
 
 export const ENVIRONMENT: readonly string[] = Object.keys(ENVIRONMENT_VARIABLES);
+
+/** The wildcard adds the variables whose names derive from settings and options. */
+export const ALLOW_ENV: string = `--allow-env=${ENVIRONMENT.join(",").replace("PAXOS_CONFIG", "PAXOS_*")}`;
 
 /** What a node asks the operating system, to warn if it cannot hold the quota. It also runs without this permission. */
 export const HOST_LIMITS = "statfs,systemMemoryInfo";
@@ -46,7 +49,7 @@ export interface SelfCommand {
 export function selfCommand(args: readonly string[], more: readonly string[] = []): SelfCommand {
   const command = EXECUTABLE;
   if (Deno.build.standalone) return { command, args };
-  const permissions = ["--allow-net", "--allow-read", "--allow-write", `--allow-env=${ENVIRONMENT.join(",")}`, ...more];
+  const permissions = ["--allow-net", "--allow-read", "--allow-write", ALLOW_ENV, ...more];
   const main = new URL("main.ts", ROOT).href;
   return {
     command,

@@ -1,5 +1,6 @@
 // The streams and environment of a command.
 import { osCode, osReason } from "../../platform/errors.ts";
+import { platform } from "../../platform/platform.ts";
 import { renderForTerminal } from "./escape.ts";
 
 /**
@@ -53,7 +54,7 @@ const isInteractive = Deno.stdout.isTerminal();
 export const systemTerminal: Terminal = {
   isInteractive,
   isAttended: () => Deno.stdin.isTerminal() && Deno.stderr.isTerminal(),
-  env: (name) => Deno.env.get(name),
+  env: platform.env,
   print(line, end = "\n", isRaw = false) {
     try {
       const bytes = bytesFor(isInteractive && !isRaw, typeof line === "string" ? line + end : line);

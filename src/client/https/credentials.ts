@@ -5,6 +5,7 @@ import { ConfigurationError } from "../../platform/errors.ts";
 import { absolutePath } from "../../platform/runtime.ts";
 import { platform } from "../../platform/platform.ts";
 import { PolledFile } from "../../security/polled_file.ts";
+import { variableAt } from "../../security/secret.ts";
 
 /** Returns a text that was read within this time, or else the last valid one. */
 type Source = (maxAgeMs: number) => string | undefined;
@@ -39,6 +40,11 @@ export async function credentialsOf({ token, tokenFile, caFile }: HttpAccess): P
 }
 
 async function reloading(given: string, what: string, pattern: RegExp, content: string): Promise<Source> {
+  const value = variableAt(given)?.trim();
+  if (value !== undefined) {
+    if (pattern.test(value)) return () => value;
+    throw new ConfigurationError(`Cannot use ${given}: it has another format. Put ${content} into it.`);
+  }
   // The working directory may change later.
   const [path, advice] = [await absolutePath(given), `Name a file that contains ${content}`];
   const read = (): string => {
