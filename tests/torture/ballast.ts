@@ -20,11 +20,12 @@ export class Ballast {
     this.keys = Math.ceil(bytes / KEY_BYTES);
   }
 
-  /** Writes the keys. The store must have its quota. Throws if that fails. */
-  async store(client: PaxosClient): Promise<void> {
+  /** Writes the keys from the given index on. The store must have its quota. Throws if that fails. */
+  async store(client: PaxosClient, from = 0): Promise<void> {
     if (2 * this.bytes > DEFAULT_QUOTA_BYTES) await client.setQuota(MAX_QUOTA_BYTES, { timeoutMs: TIMEOUT_MS });
     await Promise.all(Array.from({ length: WRITERS }, async (_, writer) => {
-      for (let first = writer * KEYS_PER_TRANSACTION; first < this.keys; first += WRITERS * KEYS_PER_TRANSACTION) {
+      const start = from + writer * KEYS_PER_TRANSACTION;
+      for (let first = start; first < this.keys; first += WRITERS * KEYS_PER_TRANSACTION) {
         const result = await this.#write(client, first, TIMEOUT_MS);
         if (result.outcome !== "chosen") throw new Error(`${keyOf(first)} could not be written: ${result.reason}`);
       }

@@ -2,9 +2,13 @@
  * Starts a rolling upgrade from an earlier release, rolls it back halfway, then completes it, while clients of both
  * versions write, read and watch:
  *
- *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--grow MB]
+ *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--stored MB] [--grow MB]
  *
  * VERSION is 0.1 (the default), a later release, "previous" for the newest release, or a commit.
+ *
+ * With `--stored`, the old release (0.4 or later) first stores MB megabytes, and rewrites them during the upgrade. Each
+ * restarted node must return all of them. If the protocol version stays the same, the complete upgrade is also rolled
+ * back and repeated.
  *
  * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer
  * than an election takes. The store must then get its quota and grow by MB megabytes (2 by default) under the same
@@ -23,7 +27,7 @@ import { sleep, until } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
 import { SteadyLoad } from "./steady_load.ts";
 
-export interface UpgradeReport {
+interface UpgradeReport {
   /** Operations of clients, by kind and outcome. */
   readonly operations: Readonly<Record<string, number>>;
   /** The longest interval without a chosen write, per step. */
@@ -31,11 +35,20 @@ export interface UpgradeReport {
   readonly violations: readonly string[];
 }
 
-/** Which node restarts on which version, in order. Rollback is impossible once the last node is upgraded. */
-const STEPS = [["A", "new"], ["B", "new"], ["B", "old"], ["A", "old"], ["A", "new"], ["B", "new"], [
-  "C",
-  "new",
-]] as const;
+interface UpgradeOptions {
+  readonly master: boolean;
+  readonly secret: boolean;
+  /** The size of the store before the upgrade. */
+  readonly storedBytes: number;
+  /** What is added after the upgrade. */
+  readonly growthBytes: number;
+}
+
+const restarts = (names: string, program: "old" | "new") => [...names].map((name) => [name, program] as const);
+/** Which node restarts on which version, in order. */
+const STEPS = [...restarts("AB", "new"), ...restarts("BA", "old"), ...restarts("ABC", "new")];
+/** Possible only if the upgrade has not raised the protocol version. */
+const LATE_ROLLBACK = [...restarts("ABC", "old"), ...restarts("ABC", "new")];
 const LEASE_WINDOW_MS = 2000;
 /** Protocol version 1 has no leadership transfer, so the lease must expire. The margin is for busy hosts. */
 const LONGEST_ELECTION_MS = 1.5 * LEASE_WINDOW_MS;
@@ -47,7 +60,7 @@ const TIMEOUT_MS = 30_000;
 const OLD_KEYS = ["old/z", "old/é", "old/a", "old/\u{1f600}"];
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
-export async function upgrade(old: URL, master: boolean, secret: boolean, growthBytes: number): Promise<UpgradeReport> {
+async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: UpgradeOptions): Promise<UpgradeReport> {
   const programs = new Map<string, "old" | "new">();
   await using cluster = await Cluster.create({
     secret,
@@ -64,6 +77,16 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
     [PaxosClient, PaxosClient, OldClient, OldClient].map((client) => client.open(configuration)),
   );
   for (const key of OLD_KEYS) await clients.at(-1)!.propose(`value of ${key}`, { key, timeoutMs: TIMEOUT_MS });
+  const stored = new Ballast(storedBytes);
+  const steps = [...STEPS];
+  if (storedBytes > 0) {
+    await awaitQuota(cluster);
+    const status = await cluster.client.status("A", { timeoutMs: TIMEOUT_MS });
+    if (status!.rules?.version === NEWEST_VERSION) steps.push(...LATE_ROLLBACK);
+    await stored.store(clients.at(-1)!);
+  }
+  let isUpgraded = false;
+  const churn = stored.churn(clients.at(-1)!, () => isUpgraded);
   const load = new SteadyLoad(clients);
   const gapsMs: Record<string, number> = {};
   const violations: string[] = [];
@@ -73,7 +96,7 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
       for await (const event of client.watch()) if (event.kind === "update") watched[index] = event.value;
     })().catch((error) => violations.push(`the watch of client ${index} failed: ${error}`));
   }
-  for (const [name, program] of STEPS) {
+  for (const [name, program] of steps) {
     load.longestGapMs = 0;
     await sleep(STEP_MS);
     await cluster.kill([name], "SIGTERM");
@@ -87,14 +110,17 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
     if (load.longestGapMs > LONGEST_ELECTION_MS) {
       violations.push(`${step}: no write was chosen for ${gapsMs[step]} ms`);
     }
+    if (storedBytes > 0) violations.push(...await stored.check(cluster.client, name));
   }
+  isUpgraded = true;
+  await churn;
   for (const name of cluster.names) {
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
   }
-  await cluster.until("A", "it has the quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES, TIMEOUT_MS);
-  const ballast = new Ballast(growthBytes);
+  await awaitQuota(cluster);
+  const ballast = new Ballast(storedBytes + growthBytes);
   load.longestGapMs = 0;
-  await ballast.store(cluster.client);
+  await ballast.store(cluster.client, stored.keys);
   await sleep(STEP_MS);
   gapsMs[`growth by ${growthBytes / 1e6} MB`] = Math.round(load.longestGapMs);
   const history = await load.end();
@@ -113,6 +139,10 @@ export async function upgrade(old: URL, master: boolean, secret: boolean, growth
   const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
   return { operations, gapsMs, violations };
+}
+
+function awaitQuota(cluster: Cluster) {
+  return cluster.until("A", "it has the quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES, TIMEOUT_MS);
 }
 
 /** Kills all nodes, and restarts one of them without its files. Returns the violations. */
@@ -135,15 +165,17 @@ async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<stri
 }
 
 if (import.meta.main) {
-  const { from, grow, master, secret } = parseArgs(Deno.args, {
-    string: ["from", "grow"],
+  const { from, stored, grow, master, secret } = parseArgs(Deno.args, {
+    string: ["from", "stored", "grow"],
     boolean: ["master", "secret"],
-    default: { from: "0.1", grow: "2" },
+    default: { from: "0.1", stored: "0", grow: "2" },
   });
   if (!(Number(grow) > 0)) throw new Error(`--grow takes a number of megabytes, not ${grow}`);
+  if (!(Number(stored) >= 0)) throw new Error(`--stored takes a number of megabytes, not ${stored}`);
+  const options = { master, secret, storedBytes: Number(stored) * 1e6, growthBytes: Number(grow) * 1e6 };
   const directory = await Deno.makeTempDir({ prefix: "paxos-upgrade-" });
   try {
-    const report = await upgrade(await checkOut(from, directory), master, secret, Number(grow) * 1e6);
+    const report = await upgrade(await checkOut(from, directory), options);
     console.log(JSON.stringify(report, null, 2));
     Deno.exitCode = report.violations.length === 0 ? 0 : 1;
   } finally {
