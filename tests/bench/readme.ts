@@ -7,14 +7,17 @@ export function speedSummary(): string {
   /** The default mode follows the peer's column. */
   const row = (title: string) =>
     new RegExp(`^\\| ${title} +\\|[^|]+\\| (?<rate>\\S+) \\((?<ratio>.*?)×`, "m").exec(page)?.groups;
-  const [many, cold] = [row("put, 64 clients")!, row("put, 1 client, cold")];
-  return `- **Speed:** On two cores, 64 clients commit ${many.rate} writes per second, ${many.ratio} times as many ` +
-    `as with ${/\| (etcd \d+\.\d+)/.exec(page)![1]}. A single client gets ${row("put, 1 client")!.ratio} times ` +
-    `etcd's rate${
-      cold ? ` on a warm cluster, and ${cold.ratio} times on a fresh one` : ""
-    }. Over HTTP, 64 clients write at ` +
-    `${row("PUT, 64 clients")!.ratio} times Consul's rate, and read at ${row("GET, 64 clients")!.ratio} times ` +
-    `([method and all figures](${PAGE})).`;
+  const ratio = (title: string) => row(title)!.ratio;
+  const peer = (name: string) => new RegExp(`\\| (${name} \\d+\\.\\d+)`).exec(page)![1];
+  return `- **Speed:** On two cores, 64 clients of the leader commit ${
+    row("put, 64 clients")!.rate
+  } writes per second, ` +
+    `${ratio("put, 64 clients")} times as many as with ${peer("etcd")}. The ratio is ` +
+    `${ratio("put, 64 clients on all nodes")} if they use all nodes, and ${
+      ratio("put, 1 client")
+    } for a single client. ` +
+    `Over HTTP, 64 clients write at ${ratio("PUT, 64 clients")} times the rate of ${peer("Consul")}, and read at ` +
+    `${ratio("GET, 64 clients")} times its rate ([method and all figures](${PAGE})).`;
 }
 
 export function writeSpeedSummary(): void {

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 // `deno task generate pictures` generates the documentation's images from real runs: a shrunk counterexample, a proposal's
-// timeline and outcomes, and screenshots of the lab.
+// timeline and outcomes, and screenshots of the lab and of the page at /ui.
 import type { Page } from "playwright-core";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
@@ -11,6 +11,7 @@ import { go, removePauses, settle, solvePuzzle, tap } from "../lab/learner.ts";
 import { drawOutcomes, runScenarios } from "./outcomes.ts";
 import { drawProposal, recordProposal } from "./proposal.ts";
 import { drawSpaceTime } from "./space_time.ts";
+import { screenshotUi } from "./ui.ts";
 
 const SIZE = [1280, 760] as const;
 const FOLDER = new URL("../../src/docs/pictures/", import.meta.url);
@@ -75,7 +76,6 @@ export async function screenshotLab(folder: URL, page: URL): Promise<void> {
     await solvePuzzle(puzzle, 4, tap);
     await capture(puzzle, new URL("lab-puzzle.png", folder));
   });
-  await closeBrowser();
 }
 
 /** The SVG generators, by file name. */
@@ -89,6 +89,8 @@ if (import.meta.main) {
   Deno.mkdirSync(FOLDER, { recursive: true });
   for (const [name, draw] of Object.entries(DRAWINGS)) Deno.writeTextFileSync(new URL(name, FOLDER), draw());
   await screenshotLab(FOLDER, new URL("../../src/lab/page/", import.meta.url));
+  await screenshotUi(new URL("ui.png", FOLDER));
+  await closeBrowser();
   for (const { name } of [...Deno.readDirSync(FOLDER)].sort((a, b) => a.name.localeCompare(b.name))) {
     console.log(`src/docs/pictures/${name}: ${Deno.statSync(new URL(name, FOLDER)).size} bytes`);
   }
