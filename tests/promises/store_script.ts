@@ -235,6 +235,22 @@ export const MORE_STORE_CALLS: readonly Call[] = [
   consulTransaction({ Verb: "get-or-empty", Key: "p/absent" }),
   http("DELETE", "/values?prefix=p/dir/&atomic=false"),
   paxos("lease revoke $LEASE --json"),
+  saving("FIRST", "revision", paxos("kv put h/dir/k one --json")),
+  paxos("kv put h/dir/k two"),
+  paxos("kv history h/dir/k --limit 2 --json"),
+  paxos("kv get h/dir/k --revision $FIRST"),
+  paxos("kv rollback h/dir/k $FIRST --expect other --json"),
+  paxos("kv rollback h/dir/k $FIRST --json"),
+  paxos("kv list --prefix h/ --json"),
+  http("GET", "/history?key=h/dir/k&limit=2"),
+  http("GET", "/values?prefix=h/&keys&separator=/"),
+  http("PUT", "/v1/kv/cron/report?flags=710001000001007", "failed 3 web-1 2026-01-31T03:00:00Z 5f3a91c2"),
+  paxos("jobs cron/ --json"),
+  http("GET", "/jobs?prefix=cron/"),
+  paxos("backup checked.json --checksum"),
+  paxos("verify checked.json"),
+  ...["add shop --write shop/", "set shop --read-all", "rotate shop", "retire shop", "list", "remove absent"]
+    .map((line) => paxos(`token ${line}`)),
 ];
 
 /** Writes what the state files and the backup must keep. Leases are timed from a node's start, so none ends in a test. */
