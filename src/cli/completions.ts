@@ -2,6 +2,7 @@ import { loadConfiguration } from "../config/configuration.ts";
 import { UsageError } from "../platform/errors.ts";
 import { type Command, command, type CommandRegistry, EXIT, select } from "./shared/command.ts";
 import type { Terminal } from "./shared/terminal.ts";
+import { optionsOf } from "./shared/arguments.ts";
 
 /** Each script passes the typed words to `paxos completion-words`, and falls back to file names. */
 const SCRIPTS: Readonly<Record<string, string>> = {
@@ -60,8 +61,9 @@ async function nextWords(
   if (loaded === null) return [];
   const [command] = await select(loaded, rest);
   if (command.subcommands !== undefined) return Object.keys(command.subcommands);
-  const options = Object.keys(command.options ?? {}).map((option) => `--${option}`);
+  const options = Object.keys(optionsOf(command)).map((option) => `--${option}`);
   const [, value] = options.find((option) => option.startsWith(`${rest.at(-1)} `))?.split(" ") ?? [];
+  if (value === "NODE") return nodeNames(terminal);
   if (value !== undefined) return await valuesOf(value);
   const names = command.parameters?.some((parameter) => parameter.startsWith("NODE")) ? nodeNames(terminal) : [];
   return [...(name === "help" ? commands.names : names), ...options.map((option) => option.split(" ")[0]!), "--help"];

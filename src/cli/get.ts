@@ -20,13 +20,15 @@ export const get: Command = command({
   parameters: ["NODE?"],
   options: {
     "key KEY": 'the key to read (default: the unnamed value), or a query of your state machine: ["NAME",ARGUMENT]',
-    all: "print all keys with text, one per line: KEY VALUE",
+    all: "print a line KEY VALUE for each key whose value is text",
+    "prefix PREFIX": "run `paxos kv list` instead, for all keys that begin with this",
     local: "read the node's local copy, which may be stale",
-    raw: "print the exact value, even on a terminal, and no newline",
+    raw: "print the exact value without adding a newline, even on a terminal",
     ...TIMEOUT,
     json: "print one JSON object",
     ...CONNECTION,
   },
+  forwards: { prefix: () => import("./kv/list.ts").then(({ list }) => list) },
   help: [
     "The answer includes every write that finished before you asked. Without NODE, any node may answer.",
     "Exit codes: 0 found, 1 no value or the request was refused, 3 timed out.",

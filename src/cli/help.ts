@@ -8,9 +8,11 @@ import {
   type ListedCommand,
   loadSubcommands,
   select,
+  VERBS,
 } from "./shared/command.ts";
 import { kvCommandFor } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
+import { optionsOf } from "./shared/arguments.ts";
 
 const COLUMNS = 88;
 const MAX_NAME_COLUMNS = 38;
@@ -34,13 +36,17 @@ export function helpFor(commands: CommandRegistry): Command {
 
 /** `typed` replaces `paxos` with the command that starts this installation. */
 export async function commandHelp(command: Command, typed: (text: string) => string = asTyped): Promise<string> {
-  const { usage, summary, help = [], options = {}, tables = {}, examples = {} } = command;
+  const { usage, summary, help = [], tables = {}, examples = {} } = command;
+  const others = (word: string): string => word in VERBS ? ` (also: ${VERBS[word]!.join(", ")})` : "";
   return [
     typed(`usage: paxos ${usage}`),
     `${summary[0]!.toUpperCase()}${summary.slice(1)}.`,
     ...help.map((paragraph) => wrap(typed(paragraph))),
-    ...section("Options:", Object.entries(options).map(([option, text]) => [`--${option}`, typed(text)])),
-    ...section("Commands:", (await loadSubcommands(command)).map(([word, { summary }]) => [word, summary])),
+    ...section("Options:", Object.entries(optionsOf(command)).map(([option, text]) => [`--${option}`, typed(text)])),
+    ...section(
+      "Commands:",
+      (await loadSubcommands(command)).map(([word, { summary }]) => [word, summary + others(word)]),
+    ),
     ...Object.entries(tables).flatMap(([title, rows]) => section(title, Object.entries(rows))),
     ...section("Examples:", Object.entries(examples).map(([line, text]) => [typed(line), typed(text)])),
   ].join("\n\n");
@@ -75,7 +81,8 @@ export function generalHelp(commands: readonly ListedCommand[], typed: (text: st
       ...Object.entries(ENVIRONMENT_VARIABLES),
     ]),
     wrap(typed(
-      "`paxos help COMMAND` explains a command, with examples.\n" +
+      "`paxos help COMMAND` explains a command, with examples. Options may come before or after its arguments. " +
+        "A TIME is in seconds, or has one of the units ms, s, m, h and d.\n" +
         "Exit codes: 0 success, 1 definite failure, 2 invalid usage or configuration, 3 unknown outcome.",
     )),
   ].join("\n\n");
@@ -112,6 +119,7 @@ export function wrap(text: string, indent: string = ""): string {
 
 /** Throws a `UsageError` for an unknown command, suggesting the closest name. */
 export function refuseCommand(name: string, names: readonly string[]): never {
+  if (/^--\w/.test(name)) throw new UsageError(`the command must come first: write ${JSON.stringify(name)} after it`);
   const ranked = names.map((known) => ({ known, distance: known.startsWith(name) ? 0 : editDistance(name, known) }));
   const { known, distance } = ranked.sort((a, b) => a.distance - b.distance)[0]!;
   const meant = kvCommandFor(name) ?? (distance > 2 || distance >= known.length ? null : known);

@@ -47,10 +47,10 @@ export const init: Command = command({
   parameters: ["NAME=HOST..."],
   options: {
     secret: `also write ${SECRET_FILE}, the shared secret of all nodes and clients; implied if a HOST is not loopback`,
-    "state-dir DIR": "set stateDir",
+    "state-dir DIR": "the directory in which the nodes will keep their state (stateDir)",
   },
   help: [
-    `Writes ${FILE} into this directory: a new cluster, by default with nodes A, B and C on this host. HOST may end in :PORT ` +
+    `Writes ${FILE} for a new cluster into this directory. By default, the cluster has nodes A, B and C on this host. HOST may end in :PORT ` +
     `(default: ${DEFAULT_PORT}). Copy the file to all hosts. Existing files are never changed.`,
     "A cluster that other hosts can reach needs a secret: nodes then ignore unauthenticated messages. To add one to " +
     "a running cluster, use `paxos secret add`.",

@@ -5,7 +5,7 @@ import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
 import { timeoutMs, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, NODE, QUIET } from "./shared/command.ts";
 import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
@@ -20,7 +20,7 @@ export const propose: Command = command({
   parameters: ["NODE?", "VALUE?"],
   options: {
     "key KEY":
-      'the key to set (default: the unnamed value; your state machine takes that as a command, ["NAME",ARGUMENT])',
+      'the key to set (default: the unnamed value); without it, a custom state machine takes VALUE as a command: ["NAME",ARGUMENT]',
     delete: "delete the value; omit VALUE",
     ...LITERAL,
     "expect VALUE": "write only if this is the current value",
@@ -28,11 +28,15 @@ export const propose: Command = command({
     "expect-instance N": "write only if instance N chose the current value (`paxos get --json` prints it)",
     ...WRITE_TIMEOUT,
     "no-wait": "send the value and exit immediately; it may be lost",
+    // As a mere spelling of NODE, it would be taken for the value if that is missing.
+    ...NODE,
+    ...QUIET,
     json: "print one JSON object",
     ...CONNECTION,
   },
   help: [
-    "Without NODE, any node may answer; VALUE must then not be a node's name, unless --literal is given. The command returns when a majority of the nodes has saved the value.",
+    "Without NODE, any node may answer. In that case, a VALUE that is the name of a node needs --literal. The " +
+    "command returns when a majority of the nodes has saved the value.",
     "If VALUE is `-`, it is read from standard input, as UTF-8 text. Write -- before a value that begins with a dash.",
     "Prints one of these lines:\n" +
     "  chosen INSTANCE VALUE   the value is set (exit code 0)\n" +
@@ -50,7 +54,9 @@ export const propose: Command = command({
   const waitMs = timeoutMs(given.timeout);
   const { key } = given;
   const isValueAlone = given.VALUE === undefined && !given.delete;
-  const [node, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
+  const [named, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
+  if (named !== undefined && given.node !== undefined) throw new UsageError("use only one of NODE and --node");
+  const node = named ?? given.node;
   if (!given.delete) refuseGarbled({ value: typed, key });
   if (given.delete !== (typed === undefined)) throw new UsageError("give either VALUE or --delete");
   const value = typed === "-" && !given.literal ? await readValue(terminal) : typed ?? null;
@@ -66,7 +72,7 @@ export const propose: Command = command({
   const unanswered = given["no-wait"] ? unansweredSizeError(value!) : null;
   if (unanswered !== null) throw new UsageError(unanswered);
   return await withClient(terminal, given, async (client, configuration) => {
-    if (isValueAlone && !given.literal && await isNodeName(client, typed!)) {
+    if (isValueAlone && node === undefined && !given.literal && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
     }
     if (given["no-wait"]) {

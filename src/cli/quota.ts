@@ -3,7 +3,7 @@ import { UsageError } from "../platform/errors.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, NODE, nodeOf, QUIET } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
@@ -20,16 +20,17 @@ export const quota: Command = command({
   name: "quota",
   summary: "show or set the limit on the size of the store",
   parameters: ["SIZE?"],
-  options: { ...TIMEOUT, json: "print one JSON object", ...CONNECTION },
+  options: { ...NODE, ...QUIET, ...TIMEOUT, json: "print one JSON object", ...CONNECTION },
   help: [
     "SIZE is from 1kB to 1GB, such as 500MB or 64MiB, and applies to all nodes. A full store refuses writes that add data. " +
-    "Reads, deletions and renewals still work, and keys with a lease may take 20 kB more. A quota below the present use deletes nothing.",
+    "Reads, deletions and renewals still work, and keys with a lease may exceed the quota by 20 kB. A quota below " +
+    "the present use deletes nothing.",
     "Exit codes: 0 shown or set, 1 refused, 3 no answer in time.",
   ],
   examples: { "paxos quota": "how full the store is", "paxos quota 1GB": "raise the limit" },
 }, (given, terminal) => {
   const bytes = given.SIZE === undefined ? null : parseQuota(given.SIZE);
-  const options = { timeoutMs: timeoutMs(given.timeout) };
+  const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
   const display = (text: string) => escapeForTerminal(asTyped(text));
   return withClient(terminal, given, async (client, configuration) => {
     if (bytes === null) {

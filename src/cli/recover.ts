@@ -14,6 +14,7 @@ import { commandLine } from "./diagnosis/findings.ts";
 import { answersOf, askNodes } from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { stateDirectory } from "./shared/state_directory.ts";
+import { isFile } from "./shared/hints.ts";
 
 const STATUS_MS = 1000;
 
@@ -24,7 +25,8 @@ export const recover: Command = command(
     parameters: ["NODE"],
     options: {
       "from FILE": "a state file of any node, or a backup (default: the newest state file on this host)",
-      "above INSTANCE": "the highest fencing token that was ever seen; needed only after a wrong clock or extreme load",
+      "above INSTANCE":
+        "the highest fencing token that was ever seen; it is needed only if a clock was wrong or the load was extreme",
       "dry-run": "say what would happen, and change nothing",
       ...CONFIG,
       "state-dir DIR": "the state directory, if the nodes were started with this option",
@@ -32,9 +34,11 @@ export const recover: Command = command(
     help: [
       'Stop all nodes, set "join": true (or PAXOS_JOIN=true) in the configuration of every host, and run this on one host only. It makes NODE ' +
       "the first member of a new cluster with the surviving data. The other nodes then join with empty disks.",
-      "A state file from another host needs its directory NODE.ID.log beside it. From a backup, the cluster takes the " +
-      "recorded quota, or a larger one if the data needs it. As root, it keeps the owner of the state directory.",
-      "Writes after the surviving copy are lost. Old state files are kept. Fencing tokens and ETags continue above the old ones.",
+      "A state file from another host needs its directory NODE.ID.log beside it. A cluster that is recovered from a " +
+      "backup gets the quota recorded there, or a larger one if the data needs it. If you run this command as root, " +
+      "the state directory keeps its owner.",
+      "Writes that are newer than the surviving copy are lost. Old state files are kept. Fencing tokens and ETags " +
+      "continue above the old ones.",
       "Exit codes: 0 prepared, 1 a node is still running or a file cannot be written, 2 nothing to recover from.",
     ],
     examples: {
@@ -49,6 +53,9 @@ export const recover: Command = command(
       const note = (text: string) => terminal.note(escapeForTerminal(text));
       if (!/^\d+$/.test(above) || Number(above) > MAX_SKIP_TO) {
         throw new UsageError(`--above is ${JSON.stringify(above)}: use an instance number up to ${MAX_SKIP_TO}`);
+      }
+      if (from === "-" && !isFile(from)) {
+        throw new UsageError("--from cannot read standard input: save the backup to a file, and name that");
       }
       const { cluster, nodes } = configuration;
       const address = writeAddress(nodeAddress(configuration, name));

@@ -1,9 +1,10 @@
 import type { PaxosClient } from "../client/client.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "./shared/command.ts";
+import { type Command, command, CONFIG, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { answersOf, askNodes, membersOf } from "./diagnosis/reports.ts";
+import { failureText, WRITE_EXIT } from "./shared/requests.ts";
 
 const [POLL_MS, STATUS_TIMEOUT_MS] = [50, 500];
 
@@ -11,7 +12,13 @@ export const remove: Command = command({
   name: "remove",
   summary: "permanently remove a node from the cluster",
   parameters: ["NODE"],
-  options: { force: "remove it even if the remaining members would have no live quorum", ...TIMEOUT, ...CONFIG },
+  options: {
+    force: "remove it even if the remaining members would have no live quorum",
+    ...TIMEOUT,
+    ...JSON_OUTPUT,
+    ...QUIET,
+    ...CONFIG,
+  },
   help: [
     "Use it to retire a host. The other nodes keep working, and no longer count its vote. When the command returns, " +
     "the host may be switched off. If the node is still running, it exits.",
@@ -19,7 +26,7 @@ export const remove: Command = command({
     "To let a removed node return, start it with: `paxos serve NODE --join`",
   ],
   examples: { "paxos remove C": "continue without C" },
-}, async ({ NODE: name, force, timeout, config }, terminal) => {
+}, async ({ NODE: name, force, timeout, config, json }, terminal) => {
   const waitMs = timeoutMs(timeout);
   const untilMs = performance.now() + waitMs;
   terminal.note(
@@ -32,24 +39,23 @@ export const remove: Command = command({
       terminal,
       client.remove(name, { timeoutMs: waitMs, force }),
     );
-    if (outcome.outcome !== "chosen") {
-      terminal.print(escapeForTerminal(`${outcome.outcome.replace("_", " ")}: ${outcome.reason}`));
-      return outcome.outcome === "unknown" ? EXIT.unknown : EXIT.no;
-    }
-    const { instanceNumber } = outcome;
-    while (!await majorityHasLearned(client, name, instanceNumber)) {
+    const report = (code: number, text: string): number => {
+      const [instance_number, reason] = outcome.outcome === "chosen"
+        ? [outcome.instanceNumber, null]
+        : [null, outcome.reason];
+      const fields = { outcome: outcome.outcome, instance_number, reason, complete: code === EXIT.done };
+      terminal.print(json ? JSON.stringify(fields) : escapeForTerminal(text));
+      return code;
+    };
+    if (outcome.outcome !== "chosen") return report(WRITE_EXIT[outcome.outcome], failureText(outcome));
+    const removed = `removed ${name} by instance ${outcome.instanceNumber}`;
+    while (!await majorityHasLearned(client, name, outcome.instanceNumber)) {
       if (performance.now() > untilMs) {
-        terminal.print(
-          escapeForTerminal(
-            `removed ${name} by instance ${instanceNumber}, but too few members know it: keep it running`,
-          ),
-        );
-        return EXIT.unknown;
+        return report(EXIT.unknown, `${removed}, but too few members know it: keep it running`);
       }
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
-    terminal.print(escapeForTerminal(`removed ${name} by instance ${instanceNumber}: its host may be switched off`));
-    return EXIT.done;
+    return report(EXIT.done, `${removed}: its host may be switched off`);
   });
 });
 

@@ -12,16 +12,17 @@ export const restore: Command = command({
   parameters: ["FILE"],
   options: {
     "prefix PREFIX": "restore only the keys that begin with this; app also matches app2/",
-    "strip-prefix OLD": "take only the keys that begin with this, and remove it from them",
+    "strip-prefix OLD": "restore only the keys that begin with OLD, and remove OLD from them",
     delete: "also delete the keys that the backup lacks",
     ...LOAD_OPTIONS,
   },
   help: [
     "Sets the values in FILE (`-` for standard input): a backup, an export of paxos, Consul or etcd, or a flat JSON object. " +
-    "It checks them all first. Up to 2 MB are one transaction, and more are written in batches. It leaves equal values, " +
-    "elections and locks alone. You can repeat it after an interruption.",
-    "A state machine's keys, under _machine/, are restored as a whole, and it refuses commands until that is finished. " +
-    "If it has other items, replacing them needs both --overwrite and --delete.",
+    "It checks them all first. It writes up to 2 MB in one transaction, and larger inputs in batches. It does not " +
+    "touch keys that already have the right value, or the keys of elections and locks. You can repeat it after an " +
+    "interruption.",
+    "A state machine's keys, under _machine/, are restored as a whole, and the machine refuses commands until that is finished. " +
+    "If its items differ from those in the backup, replacing them needs both --overwrite and --delete.",
     LOAD_EXIT_CODES,
   ],
   examples: {

@@ -1,9 +1,10 @@
 import { isNamed, ReportedError, UsageError } from "../platform/errors.ts";
-import { type Command, EXIT, select } from "./shared/command.ts";
+import { beforeDashes, type Command, EXIT, select } from "./shared/command.ts";
 import { COMMANDS } from "./commands.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped } from "./shared/self.ts";
 import { flushNotes, systemTerminal, type Terminal } from "./shared/terminal.ts";
+import { UnknownOption } from "./shared/arguments.ts";
 
 /** Minimum supported Deno version. */
 export const MIN_DENO = "2.9.0";
@@ -47,6 +48,11 @@ export async function run(
     terminal.print(await commandHelp(command));
     return EXIT.done;
   } catch (error) {
+    if (error instanceof UnknownOption && command !== null) {
+      const { adviceFor } = await import("./option_advice.ts");
+      const advice = adviceFor(command, error.option);
+      if (advice !== undefined) error.message = `${error.option} is not an option of ${command.name}: ${advice}`;
+    }
     return report(error, command, terminal);
   }
 }
@@ -60,8 +66,7 @@ function isOlder(version: string, min: string): boolean {
 }
 
 function asksForHelp(args: readonly string[]): boolean {
-  const end = args.indexOf("--");
-  return (end < 0 ? args : args.slice(0, end)).some((arg) => arg === "--help" || arg === "-h");
+  return beforeDashes(args).some((arg) => arg === "--help" || arg === "-h");
 }
 
 function report(error: unknown, command: Command | null, terminal: Terminal): number {

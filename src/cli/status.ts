@@ -2,24 +2,37 @@ import type { PaxosClient } from "../client/client.ts";
 import { statusToJson } from "../http/json.ts";
 import { formatProposalId } from "../paxos/proposal_id.ts";
 import { withClient } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
 import { textField } from "./shared/listing.ts";
 import { commandLine, type Finding, findingsOf, noticesOf } from "./diagnosis/findings.ts";
-import { type Answer, answersOf, askNodes, membersOf, type NodeReport } from "./diagnosis/reports.ts";
+import {
+  type Answer,
+  answersOf,
+  askNodes,
+  membersOf,
+  type NodeReport,
+  programOf,
+  STATUS_TIMEOUT,
+  statusTimeoutMs,
+} from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "./diagnosis/summary.ts";
 import { usageSummary } from "./diagnosis/usage.ts";
-
-const TIMEOUT_MS = 1000;
 
 export const status: Command = command({
   name: "status",
   summary: "show the nodes, and whether they have a quorum",
   parameters: ["NODE..."],
-  options: { json: "print a JSON array with one object per node; the summary goes to standard error", ...CONNECTION },
+  options: {
+    json: "print a JSON array with one object per node; the summary goes to standard error",
+    ...QUIET,
+    ...STATUS_TIMEOUT,
+    ...CONNECTION,
+  },
   help: [
-    "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is available, and what to do if something is " +
+    "Prints a table of all nodes, or of the named ones. The lines below it say whether a majority is available, " +
+    "which version of the program each node runs, and what to do if something is " +
     "wrong.",
     "Exit codes: 0 the nodes respond, reach each other and report no problems, 1 otherwise.",
   ],
@@ -27,7 +40,8 @@ export const status: Command = command({
 }, (given, terminal) =>
   withClient(terminal, given, async (client, configuration) => {
     const names = given.NODE.length > 0 ? given.NODE : undefined;
-    const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: true }, names);
+    const timeoutMs = statusTimeoutMs(given.timeout);
+    const reports = await askNodes(client, { timeoutMs, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
     // Scripts wait for a healthy status, which a filling store must not hold up.
     const isHealthy = findings.every(isAboutSpace);
@@ -42,11 +56,12 @@ export const status: Command = command({
       print(`no node answers: ${missing}`, colour.red);
       return EXIT.no;
     }
-    if (given.json) terminal.print(await toJson(reports, client));
+    if (given.json) terminal.print(await toJson(reports, client, timeoutMs));
     else for (const line of table(reports, names !== undefined, terminal.isInteractive)) terminal.print(line);
     for (const sentence of [...summaryOf(reports), ...usageSummary(answersOf(reports))]) {
       print(sentence, isHealthy ? colour.green : colour.red);
     }
+    if (!given.json && answersOf(reports).length > 0) print(versionsLine(reports));
     for (const one of findings) print(isAboutSpace(one) ? `${one.text}; ${one.next}` : one.text, colour.red);
     for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
@@ -58,14 +73,20 @@ export const status: Command = command({
   }));
 
 /** A status report lacks the instance that chose the value, so this also does a local read on each node. */
-async function toJson(reports: readonly NodeReport[], client: PaxosClient): Promise<string> {
+async function toJson(reports: readonly NodeReport[], client: PaxosClient, timeoutMs: number): Promise<string> {
   const nodes = await Promise.all(reports.map(async ({ name, status }) => {
-    const read = status === null || client.isScoped
-      ? null
-      : await client.get({ node: name, local: true, timeoutMs: TIMEOUT_MS });
-    return statusToJson(name, status, read?.outcome === "value" ? read : null);
+    const read = status === null || client.isScoped ? null : await client.get({ node: name, local: true, timeoutMs });
+    const json = statusToJson(name, status, read?.outcome === "value" ? read : null);
+    return { ...json, program_version: programOf(name, reports) };
   }));
   return JSON.stringify(nodes);
+}
+
+/** This is no column, because scripts count the columns of the table, and the last one may contain spaces. */
+function versionsLine(reports: readonly NodeReport[]): string {
+  const names = answersOf(reports).map(({ name }) => name);
+  const groups = Map.groupBy(names, (name) => programOf(name, reports) ?? "0.4 or older");
+  return `version: ${[...groups].map(([version, names]) => `${version} on ${names.join(", ")}`).join("; ")}`;
 }
 
 const HEADER = ["NODE", "STATE", "INSTANCE", "PROMISED", "ACCEPTED", "MASTER", "PID", "UP", "VALUE"];

@@ -7,7 +7,7 @@ import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "..
 import { REFUSALS } from "../state/refusals.ts";
 import { inputOf } from "./backup/open_input.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
-import { type Command, command, EXIT } from "./shared/command.ts";
+import { type Command, command, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 
@@ -15,13 +15,14 @@ export const verify: Command = command({
   name: "verify",
   summary: "check a backup, without a cluster",
   parameters: ["FILE"],
+  options: { ...JSON_OUTPUT, ...QUIET },
   help: [
     "Reads FILE (`-` for standard input) as `paxos restore` does, compares its checksum if it has one, and says what it holds. It needs " +
-    "no configuration. Above 4 MB, it needs room for all values in $TMPDIR.",
-    "Exit codes: 0 valid, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable, invalid or no backup.",
+    "no configuration. If the values exceed 4 MB, it needs room for all values in $TMPDIR.",
+    "Exit codes: 0 valid, 1 edited or damaged (or $TMPDIR is unusable), 2 unreadable, invalid or not a backup.",
   ],
   examples: { "paxos verify values.json": "before you delete an older backup" },
-}, async ({ FILE: file }, terminal) => {
+}, async ({ FILE: file, json }, terminal) => {
   using progress = new TaskProgress();
   let hasWarned = false;
   const warn = progress.around((text) => {
@@ -45,6 +46,19 @@ export const verify: Command = command({
     : !isDamaged
     ? [EXIT.done, "is valid, but without backup --checksum, a changed value or a missing key goes unnoticed"]
     : [EXIT.no, "has changed since it was saved, although it can still be restored"];
+  if (json) {
+    const origin = { cluster: cluster ?? null, instance_number: instance ?? null, prefix: prefix ?? null };
+    print(
+      JSON.stringify({
+        valid: code === EXIT.done,
+        checksum_matches: !!backup.isIntact,
+        keys: backup.count,
+        bytes,
+        ...origin,
+      }),
+    );
+    return code;
+  }
   print(`${backup.source} ${verdict}`);
   print(`holds: ${counted(backup.count, "value")}, ${bytes} bytes in a store`);
   const part = prefix ? `the prefix ${prefix}` : "the whole store";

@@ -1,15 +1,17 @@
 import { COMMIT, VERSION } from "../version.ts";
-import { type Command, command, EXIT } from "./shared/command.ts";
+import { type Command, command, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 
 export const version: Command = command({
   name: "version",
   summary: "print the version",
+  options: JSON_OUTPUT,
   help: ["Prints the version, its commit, the platform, and the version of Deno that runs it."],
   examples: { "paxos --version": "for a bug report" },
-}, (_given, terminal) => {
+}, ({ json }, terminal) => {
   const commit = currentCommit();
   const details = [...commit === null ? [] : [`commit ${commit}`], Deno.build.target, `Deno ${Deno.version.deno}`];
-  terminal.print(`paxos ${VERSION} (${details.join(", ")})`);
+  const fields = { program_version: VERSION, commit, platform: Deno.build.target, deno: Deno.version.deno };
+  terminal.print(json ? JSON.stringify(fields) : `paxos ${VERSION} (${details.join(", ")})`);
   return EXIT.done;
 });
 

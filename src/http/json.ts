@@ -28,6 +28,7 @@ export function statusToJson(
     master_uid: status?.master ?? null,
     lease_remaining_ms: round(status?.leaseRemainingMs ?? null),
     mode: status?.mode ?? null,
+    program_version: status?.programs?.find((program) => program.name === name)?.version ?? null,
     pid: status?.pid ?? null,
     uptime_ms: round(status?.uptimeMs ?? null),
     votes: status?.votes ?? false,

@@ -8,8 +8,8 @@ import { splitNote } from "../security/lease_owner.ts";
 /** The field that shows each attribute; `null` if there is none. */
 const FIELDS: Record<keyof KeyAttributes, string | null> = {
   binary: null,
-  flags: null,
   lease: "lease",
+  flags: "flags",
   lockIndex: null,
 };
 const SHOWN = Object.entries(FIELDS).filter(([, field]) => field !== null) as [keyof KvEntry, string][];
@@ -27,12 +27,24 @@ export function entryToJson(entry: KvEntry): Record<string, unknown> {
   return json;
 }
 
+/** A missing or deleted key has the fields of an entry. */
+export function absentToJson(key: string, revision: number): Record<string, unknown> {
+  return { key, value: null, revision, ...Object.fromEntries(SHOWN.map(([, field]) => [field, null])) };
+}
+
 export function updateToJson({ revision, written, deleted }: KvUpdate): Record<string, unknown> {
   return { revision, written: written.map(entryToJson), deleted };
 }
 
 export function historyToJson({ key, since, more, versions }: KeyHistory): Record<string, unknown> {
-  return { key, since, more, versions: versions.map((one) => "deleted" in one ? one : entryToJson(one)) };
+  return {
+    key,
+    since,
+    more,
+    versions: versions.map((one) =>
+      "deleted" in one ? { ...one, ...absentToJson(key, one.revision) } : entryToJson(one)
+    ),
+  };
 }
 
 export function leaseToJson(lease: KeyLease & KeyLeaseDetails): Record<string, unknown> {

@@ -34,6 +34,8 @@ import {
 import { entryToJson } from "./store_json.ts";
 import type { Access } from "./access/access.ts";
 import { type Write, writeKey } from "./writes.ts";
+import { Values } from "../state/values.ts";
+import { attributesOf } from "../state/store/row.ts";
 
 /** The representations of a value. Only text works with custom state machines and before protocol version 3. */
 const TYPES = { text: "text/plain; charset=utf-8", binary: "application/octet-stream", json: "application/json" };
@@ -164,7 +166,10 @@ export class ValueService {
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
     const { reads, node } = this.options;
     const wouldRunQuery = isQuery(key) && node.state.runner.program !== null;
-    const asText = format === "text" && !wouldRunQuery ? await reads.text(key, isLocal) : null;
+    // A text read of a binary value would be refused, and the log would show that. An override of `read` must still be asked.
+    const isBinary = node.state.machine.read === Values.prototype.read &&
+      attributesOf(node.state.store?.rows.get(key)).binary;
+    const asText = format === "text" && !wouldRunQuery && !isBinary ? await reads.text(key, isLocal) : null;
     // The state machine refuses to read a binary value as text. Its instance still serves for conditions.
     if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
     const found = await reads.entry(key, isLocal);

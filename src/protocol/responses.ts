@@ -178,6 +178,8 @@ export interface StatusResult extends Result<"status"> {
     /** A near expiry, and files that could not be reloaded, each with what to do. They leave the node healthy. */
     readonly warnings: readonly { readonly text: string; readonly next: string }[];
   };
+  /** With `reach`, the program versions of this node and of the peers that have lately sent a heartbeat. Absent before 0.5. */
+  readonly programs?: readonly { readonly name: string; readonly version: string }[];
   /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
   readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
   /** Present while the node receives the store from a peer. */

@@ -104,6 +104,8 @@ export class Health {
   status(poll: Poll | null): StatusResult {
     const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
     const { value } = defaultKeyValue(node);
+    // Clients ask for a plain status often, so that one stays small.
+    const programs = poll === null ? [] : this.#programs();
     const noQuota = whyNoQuota(node);
     this[PROGRESS].review(poll);
     return {
@@ -124,6 +126,7 @@ export class Health {
       voters: this.#voters(poll),
       troubles: this.#diagnostics(),
       rules: node.upgrade.report,
+      ...(programs.length > 0 && { programs }),
       ...node.machines.report,
       ...this.size,
       ...(noQuota !== null && { noQuota }),
@@ -143,6 +146,20 @@ export class Health {
     const noRoom = room?.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES) ??
       [];
     return { usage, ...(transfer !== null && { transfer }), ...(noRoom.length > 0 && { noRoom }) };
+  }
+
+  #programs(): NonNullable<StatusResult["programs"]> {
+    const { name: self, options, peers, heartbeats } = this.node;
+    return [self, ...peers].flatMap((name) => {
+      const hello = heartbeats.of(name);
+      // Releases 0.2 and 0.3 call themselves 0.1.0, but their protocol versions tell them apart.
+      const version = name === self
+        ? options.program
+        : hello?.program === "0.1.0"
+        ? `0.${hello.version}.0`
+        : hello?.program;
+      return version === undefined ? [] : [{ name, version }];
+    });
   }
 
   #usage(): StoreUsage {

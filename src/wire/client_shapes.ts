@@ -165,6 +165,7 @@ export const clientResponse: Shape = variant("result", {
       certificateExpiresMs: orNull(whole()),
       warnings: listOf(openRecord({ text: text(), next: text() })),
     }),
+    programs: listOf(openRecord({ name, version: text() })),
     noRoom: listOf(openRecord({ name, resource: text() })),
     transfer,
     tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),

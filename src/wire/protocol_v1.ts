@@ -15,6 +15,7 @@ const LATER_KEYS: Readonly<Record<string, readonly string[]>> = {
     "noQuota",
     "capacity",
     "credentials",
+    "programs",
     "noRoom",
     "transfer",
     "tcp",

@@ -5,6 +5,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "../asse
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { type CommandResult, FakeTerminal, paxos } from "./fake_terminal.ts";
+import { VERSION } from "../../src/version.ts";
 
 /** Runs a command against the nodes. Passes the configuration through PAXOS_CONFIG, to cover that path too. */
 async function ask(
@@ -140,7 +141,10 @@ systemTest("propose, get, watch and explain have the documented output and exit 
 systemTest("status reports the members and the quorum, and a blocked propose prints the reason", async () => {
   await using servers = await bootstrap();
   const healthy = await ask(servers, ["status"]);
-  assertEquals([healthy.code, healthy.printed.slice(4)], [0, ["quorum: yes, 3 of 3 members vote and 2 are needed"]]);
+  assertEquals([healthy.code, healthy.printed.slice(4)], [0, [
+    "quorum: yes, 3 of 3 members vote and 2 are needed",
+    `version: ${VERSION} on A, B, C`,
+  ]]);
   assertMatch(healthy.printed[0]!, /^NODE +STATE +INSTANCE +PROMISED +ACCEPTED +MASTER +PID +UP +VALUE$/);
   assertMatch(healthy.printed[1]!, /^A +member +\d+ +\d+\.[ABC] +none +- +\d+ +\d+ s +\(none\)$/);
 

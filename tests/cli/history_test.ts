@@ -35,7 +35,14 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
     assertEquals(printed, [`${third} del`, `${second} put \\u001b[2J\\n\\ud800`, `${first} put (2 bytes)`]);
     assertMatch(noted.at(-1)!, /every change after revision \d+;/);
     const { more, versions } = JSON.parse((await run("history k --limit 1 --json")).printed[0]!);
-    assertEquals([more, versions], [true, [{ key: "k", revision: third, deleted: true }]]);
+    assertEquals([more, versions], [true, [{
+      key: "k",
+      revision: third,
+      deleted: true,
+      value: null,
+      lease: null,
+      flags: null,
+    }]]);
     await assertRefused("history none", /no key none/);
   });
 

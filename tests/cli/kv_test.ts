@@ -24,13 +24,13 @@ systemTest("kv refuses bad arguments before it contacts a node", async () => {
   const run = commandsFor(servers);
   const errors = {
     "kv": /one of: put, get/,
-    "kv ls": /did you mean .*paxos kv list/,
+    "kv keys": /did you mean .*paxos kv list/,
     "kv constructor": /one of/,
     "kv put k": /VALUE is missing/,
     "kv put * v": /reserved/,
     "kv put k v --ttl soon": /use a time/,
     "kv put k v --keep-alive": /needs --ttl/,
-    "kv get flags/ --prefix": /paxos kv list PREFIX/,
+    "kv get flags/ --recurse": /paxos kv list PREFIX/,
     "kv watch k --from soon": /--from takes the revision/,
     "kv watch k --from 1 -- true": /only one of --from and COMMAND/,
     "kv del  --prefix": /KEY is empty/,

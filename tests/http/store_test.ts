@@ -47,7 +47,7 @@ systemTest("a prefix is listed in order, watched through writes and deletions, a
   const waiting = list(empty.etag);
   await http.ask("PUT", "/values/apple", { body: "outside the prefix" });
   const { json: { revision } } = await call(http, "PUT", "/values/app/b", { body: "2" });
-  assertEquals((await waiting).json, [{ key: "app/b", value: "2", revision, lease: null }]);
+  assertEquals((await waiting).json, [{ key: "app/b", value: "2", revision, lease: null, flags: null }]);
   await http.ask("PUT", "/values/app/a", { body: "1" });
   const both = await list();
   assertEquals(keysOf(both), ["app/a", "app/b"]);
@@ -66,7 +66,13 @@ systemTest("?cas and /txn write all or nothing", async () => {
   const put = (cas: number) => call(http, "PUT", `/values/a?cas=${cas}`, { body: "1" });
   const { json: { revision } } = await put(0);
   assertEquals([(await put(0)).status, (await put(revision + 1)).status], [412, 412]);
-  assertEquals((await call(http, "GET", "/values/a?json")).json, { key: "a", value: "1", revision, lease: null });
+  assertEquals((await call(http, "GET", "/values/a?json")).json, {
+    key: "a",
+    value: "1",
+    revision,
+    lease: null,
+    flags: null,
+  });
   const move = (ifRevision: number) => {
     const steps = [{ op: "set", key: "b", value: "1" }, { op: "delete", key: "a", ifRevision }];
     return call(http, "POST", "/txn", { body: JSON.stringify(steps) });
@@ -231,7 +237,7 @@ systemTest("/changes waits for whole transactions, resumes on another node, and 
   const body = JSON.stringify(["p/b", "p/a", "q"].map((key) => ({ op: "set", key, value: "v" })));
   const { revision } = (await call(http, "POST", "/txn", { body })).json;
   const { json: first } = await waiting;
-  const written = ["p/a", "p/b"].map((key) => ({ key, value: "v", revision, lease: null }));
+  const written = ["p/a", "p/b"].map((key) => ({ key, value: "v", revision, lease: null, flags: null }));
   assertEquals(first.changes, [{ revision, written, deleted: [] }]);
   await call(http, "DELETE", "/values/p/a");
   assertEquals((await changes(`key=p/a&after=${first.revision}`, "C")).json.changes[0].deleted, ["p/a"]);

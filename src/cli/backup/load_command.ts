@@ -3,7 +3,7 @@ import { UsageError } from "../../platform/errors.ts";
 import { advancePastBackup } from "../shared/advance.ts";
 import type { Given } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { CONNECTION, EXIT } from "../shared/command.ts";
+import { CONNECTION, EXIT, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal, escapeLine } from "../shared/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
@@ -21,12 +21,14 @@ export const LOAD_OPTIONS = {
   force: "with --delete: go on even if the deletions look like a mistake",
   overwrite: "also replace values that are different in the cluster",
   "dry-run": "list the changes, and write nothing",
+  json: "print the numbers of changed keys as one JSON object, instead of their names",
+  ...QUIET,
   ...TASK_TIMEOUT,
   ...CONNECTION,
 } as const;
 
 export const LOAD_EXIT_CODES =
-  "Exit codes: 0 done, 1 some keys have different values or the store is too full, 2 the input is invalid or contradicts --delete, 3 some outcomes are unknown.";
+  "Exit codes: 0 done, 1 some keys have different values or the store is too full, 2 the input is invalid or cannot be used with --delete, 3 some outcomes are unknown.";
 
 export interface Load extends Wording {
   readonly source: Items;
@@ -42,7 +44,9 @@ export class LoadCommand implements ReadOptions, Disposable {
   readonly #timeoutMs: number;
   readonly onProgress = this.#progress.report;
   readonly warn = this.#progress.around((text) => this.terminal.note(escapeForTerminal(text)));
-  readonly #print = this.#progress.around((text) => this.terminal.print(escapeLine(text, this.terminal.isInteractive)));
+  readonly #print = this.#progress.around((text) => {
+    if (!this.given.json) this.terminal.print(escapeLine(text, this.terminal.isInteractive));
+  });
 
   constructor(
     private readonly given: Given<{ options: typeof LOAD_OPTIONS }> & { readonly prefix: string | undefined },
@@ -58,11 +62,11 @@ export class LoadCommand implements ReadOptions, Disposable {
   }
 
   /** Compares, writes and reports. Returns the exit code. */
-  run({ source, origin, success, deletion, ...wording }: Load): Promise<number> {
+  async run({ source, origin, success, deletion, ...wording }: Load): Promise<number> {
     const { terminal, onProgress, warn, given: { overwrite, "dry-run": isDryRun } } = this;
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
-    return withClient(terminal, this.given, async (client) => {
+    const code = await withClient(terminal, this.given, async (client) => {
       // A signal may end the process until it writes. From then on, it must report, and open a machine that it has only compared.
       using listeners = new DisposableStack();
       const stop = new AbortController();
@@ -120,6 +124,9 @@ export class LoadCommand implements ReadOptions, Disposable {
         return report.stopped(error.failure, false);
       }
     }, { taskTimeoutMs: options.timeoutMs });
+    this.#progress.clear();
+    if (this.given.json) terminal.print(JSON.stringify({ complete: code === EXIT.done, ...report.toJson() }));
+    return code;
   }
 
   [Symbol.dispose](): void {

@@ -98,6 +98,17 @@ export class LoadReport implements LoadListener {
     );
   }
 
+  toJson(): Record<string, unknown> {
+    return {
+      dry_run: this.isDryRun,
+      created_count: this.#counts.create,
+      replaced_count: this.#counts.replace,
+      deleted_count: this.#counts.delete,
+      unchanged_count: this.unchanged,
+      skipped_count: this.#skipped + this.kept,
+    };
+  }
+
   #nameOf(key: string): string {
     return textField(key === "" ? null : key, this.isTerminal, "the unnamed value");
   }

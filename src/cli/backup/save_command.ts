@@ -1,7 +1,7 @@
 // What `backup` and `kv export` do.
 import { ALLOW_TCP } from "../../net/addresses.ts";
 import type { PaxosClient } from "../../client/client.ts";
-import { osReason, ReportedError } from "../../platform/errors.ts";
+import { osReason, ReportedError, UsageError } from "../../platform/errors.ts";
 import { checksumOf } from "../../backup/checksum.ts";
 import type { Item } from "../../backup/item.ts";
 import { firstOfMachine, headerProblem } from "../../backup/machine_header.ts";
@@ -10,33 +10,42 @@ import { type Failure, ReadError, readPage } from "../../backup/store_contents.t
 import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
 import { TaskProgress } from "./task_progress.ts";
 import { asciiJson, writeBackup } from "../../backup/writer.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Connection, EXIT } from "../shared/command.ts";
+import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
+import { CONNECTION, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { commandLine } from "../diagnosis/findings.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import type { Given } from "../shared/arguments.ts";
 
 /** Deno would open the second only with `--allow-all`. */
 const STANDARD_OUTPUT = ["-", "/dev/stdout"];
 
-export const CHECKSUM = { checksum: "add a checksum for paxos verify; 0.3 refuses such a file" } as const;
+export const SAVE_OPTIONS = {
+  local: "save the newest local copy of any node, which works without a quorum",
+  checksum: "add a checksum for `paxos verify`; release 0.3 cannot read such a file",
+  json: "after writing a file, print the summary as one JSON object",
+  ...NODE,
+  ...QUIET,
+  ...TASK_TIMEOUT,
+  ...CONNECTION,
+} as const;
 
 class ClosedOutput extends Error {}
 
-export interface SaveOptions extends Connection {
+export interface SaveOptions extends Given<{ options: typeof SAVE_OPTIONS }> {
   readonly file: string;
   readonly prefix: string;
-  readonly local: boolean;
-  readonly checksum: boolean;
-  readonly timeout: string | undefined;
 }
 
 /** Copies the store into a file, and returns the exit code. */
 export async function save(given: SaveOptions, terminal: Terminal): Promise<number> {
   const { file, prefix, local, checksum, config, timeout } = given;
   const waitMs = timeoutMs(timeout);
+  if (given.quiet && STANDARD_OUTPUT.includes(file)) {
+    throw new UsageError("--quiet would discard the values: name a file with --output, or leave --quiet out");
+  }
   using progress = new TaskProgress();
   const note = progress.around((text) => terminal.note(escapeForTerminal(text)));
   const adviceFor = (failure: Failure): string =>
@@ -75,7 +84,9 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
     progress.clear();
     terminal.print(
-      escapeForTerminal(`saved ${counted(count, "value")} of instance ${origin.instance} from ${from}: ${file}`),
+      given.json
+        ? JSON.stringify({ file, keys: count, instance_number: origin.instance, node: copy.node })
+        : escapeForTerminal(`saved ${counted(count, "value")} of instance ${origin.instance} from ${from}: ${file}`),
     );
     return EXIT.done;
   };
@@ -83,7 +94,8 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
   return await withClient(terminal, given, async (client, { cluster }) => {
     let found: StoreCopy;
     try {
-      const options = { timeoutMs: waitMs, prefix, ...(local && { local, node: await newestNode(client, waitMs) }) };
+      const node = given.node ?? (local ? await newestNode(client, waitMs) : undefined);
+      const options = { timeoutMs: waitMs, prefix, ...(local && { local }), ...nodeOf({ node }) };
       const retrying = (reason: string) => note(`starting again: ${reason}`);
       found = await copyStore(client, options, { onProgress: progress.report, retrying });
     } catch (error) {

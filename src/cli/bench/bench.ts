@@ -49,11 +49,11 @@ export const bench: Command = command({
   summary: "measure a cluster's throughput and latency",
   options: {
     "clients N": `number of concurrent clients, 1 to ${MAX_CLIENTS} (default: 64)`,
-    "seconds N": "how long to measure writes, and then reads (default: 5)",
+    "seconds TIME": "how long to measure writes, and then reads (default: 5s)",
     master: "elect a master, which lowers latency",
     secret: "give the nodes a secret, so that all messages are encrypted",
-    "config FILE": "measure this running cluster instead; its value is overwritten",
-    json: "print one JSON object: the writes, with the reads in `reads`",
+    "config FILE": "measure this running cluster instead, which overwrites its unnamed value",
+    json: "print one JSON object with the results of the writes, and those of the reads in `reads`",
   },
   help: [
     "Starts a temporary three-node cluster on this host. Clients write 200-byte values, then read them, each with one request " +

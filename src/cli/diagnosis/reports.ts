@@ -3,6 +3,16 @@ import type { AuthFailure, PaxosClient, StatusResult } from "../../client/client
 import { REACH_MS } from "../../service/health.ts";
 import type { Member } from "../../state/members.ts";
 import type { VersionReport } from "../../protocol/requests.ts";
+import { timeoutMs } from "../shared/cluster.ts";
+
+export const STATUS_TIMEOUT = {
+  "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",
+} as const;
+
+/** A node waits `REACH_MS` for a silent peer, so with less time a live node would seem to be down too. */
+export function statusTimeoutMs(time: string = "1"): number {
+  return Math.max(timeoutMs(time), REACH_MS + 100);
+}
 
 /** The status of a node; `null` if it does not answer. */
 export interface NodeReport {
@@ -55,6 +65,14 @@ export function votersOf({ name: self, votes, voters, peers }: Answer, answers: 
 export function protocolOf(reports: readonly NodeReport[]): VersionReport | null {
   const known = answersOf(reports).flatMap(({ rules }) => rules ?? []);
   return known.sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0))[0] ?? null;
+}
+
+/** Returns the program version of a node that answers. Before 0.5, a node tells it only to its peers. */
+export function programOf(name: string, reports: readonly NodeReport[]): string | null {
+  const answers = answersOf(reports);
+  const own = answers.find((answer) => answer.name === name);
+  return (own &&
+    [own, ...answers].flatMap(({ programs = [] }) => programs).find((one) => one.name === name)?.version) ?? null;
 }
 
 /** A link that drops messages in one direction. */

@@ -8,7 +8,7 @@ import { statePath } from "../../storage/state_store.ts";
 import { withClient } from "../shared/cluster.ts";
 import { splitOf } from "../diagnosis/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
-import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
+import { type Command, command, CONFIG, EXIT, QUIET } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
 import {
   absentMembers,
@@ -18,14 +18,14 @@ import {
   recoverySteps,
   unresponsiveMembers,
 } from "../diagnosis/findings.ts";
-import { askNodes, membersOf, type NodeReport } from "../diagnosis/reports.ts";
+import { askNodes, membersOf, type NodeReport, STATUS_TIMEOUT, statusTimeoutMs } from "../diagnosis/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../diagnosis/summary.ts";
 import { secretWarnings } from "../../security/secret.ts";
 
-/** Timeouts for the status request, and for follow-up requests to an unresponsive node. */
-const [STATUS_MS, RETRY_MS] = [1000, 300];
+/** The timeout of follow-up requests to an unresponsive node. */
+const RETRY_MS = 300;
 
 export const doctor: Command = command({
   name: "doctor",
@@ -33,13 +33,17 @@ export const doctor: Command = command({
   options: {
     json:
       'print one JSON object: {"healthy", "findings": [{"kind", "node", "text", "next"}]}, and "notices" if there are any',
+    ...QUIET,
+    ...STATUS_TIMEOUT,
     ...CONFIG,
     "state-dir DIR": "the state directory of local nodes, if they were started with this option",
   },
   help: [
-    "Asks all nodes for their status and which peers they reach. If a local node does not respond, checks its port, process, state " +
-    "files and disk. Changes nothing, and takes at most three seconds. Each problem comes with a command to run next.",
-    "Exit codes: 0 healthy, 1 problems were found. A notice is no problem.",
+    "Asks all nodes for their status and which peers they reach. If a local node does not respond, it checks that " +
+    "node's port, process, state " +
+    "files and disk. It changes nothing, and takes at most three seconds with the default timeout. Each problem " +
+    "comes with a command to run next.",
+    "Exit codes: 0 healthy, 1 problems were found. Notices do not affect the exit code.",
   ],
   examples: {
     "paxos doctor": "check the cluster and the nodes on this host",
@@ -48,7 +52,7 @@ export const doctor: Command = command({
 }, (given, terminal) =>
   withClient(terminal, given.config, async (client, configuration) => {
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
-    const reports = await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
+    const reports = await askNodes(client, { timeoutMs: statusTimeoutMs(given.timeout), reach: true });
     const { secretFile, join } = configuration;
     const [blocked, blockedHere, ...probes] = await Promise.all([
       tcpFindings(client, reports),

@@ -31,8 +31,7 @@ export const elect: Command = command({
   summary: "run a job or a service on exactly one of several hosts",
   parameters: ["NAME?", "-- COMMAND..."],
   options: {
-    "key KEY":
-      "names the job or service: the key that stores its lease, the same on all hosts; its value is overwritten",
+    "key KEY": "the key that identifies the job or service on all hosts; elect overwrites its value",
     "once TIME": "run a job: hosts that start within this time of each other share one run",
     "job LABEL": "treat commands with this label as one job, if the command line differs between hosts",
     "no-retry": "never run a job twice, even if it fails or its host dies",
@@ -40,20 +39,23 @@ export const elect: Command = command({
     "keep-daemons": "never stop the daemons that COMMAND starts, although they outlive the lease",
     "wait TIME": "start COMMAND within this time or not at all; 0 tries once (default: see above)",
     "ttl TIME":
-      "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services), or for its own --ttl if that is longer",
+      "another host takes over if the lease is not renewed for this long (default: 60 for jobs, 10 for services); a " +
+      "host with a longer --ttl waits that long",
     "value TEXT": "what `paxos get` shows while this host holds the lease (default: NAME)",
     ...MAX_OUTAGE,
     ...CONNECTION,
   },
   help: [
     "Run the same command line on every host that may run COMMAND. One of them runs it, and the others stand by. " +
-    "NAME identifies this host (default: the host name), not the lock: each job or service needs its own --key, the same on all its hosts.",
+    "NAME identifies this host (default: the host name). The job or service is identified by --key, so each one " +
+    "needs its own key, which must be the same on all its hosts.",
     "A service runs until it is stopped. If its host dies or is cut off, another one starts it. With --once, COMMAND is a job " +
     "that cron starts on all hosts: one of them runs it, and if it fails, another one tries. If the next run falls due while a " +
-    "job waits to start, one run serves both.",
+    "job waits to start, the job runs only once.",
     "Without --wait, a service waits without limit. A job waits for its --once time or 10m, whichever is shorter, but at least twice its --ttl. " +
     "It waits longer if that is needed to replace a dead holder.",
-    "After a short successful job, elect returns only 10 s after its own start, or after --once if that is shorter. Hosts with release 0.1 need that time to see the result.",
+    "If a job succeeds quickly, elect keeps running until 10 s after it was started, or for the --once time if " +
+    "that is shorter. Hosts with release 0.1 need that time to see the result.",
     "Times are in seconds, or have a unit: 10m, 1h, 1d. `paxos jobs` shows the holder of each job and service.",
     "COMMAND gets these environment variables: PAXOS_KEY, PAXOS_NAME, PAXOS_RUN (when the job was due; unchanged on a retry) and PAXOS_FENCE, " +
     "a fencing token that increases with each new holder. Your storage should reject tokens below the highest it has seen.",

@@ -39,8 +39,9 @@ export const serve: Command = command({
   parameters: ["NODE"],
   options: { ...DIRECTORY, "only LIST": "use only these answers, such as 1,2", ...PORTS },
   help: [
-    "Start A, B and C in three terminals. Shipped parts stand in for exercises 1 to 4 and 6 if you have no answer, and there " +
-    "is a master only with your answer to 5. Each node prints its traffic, keeps its state in the folder `state` " +
+    "Start A, B and C in three terminals. If you have no answer to one of the exercises 1 to 4 and 6, the " +
+    "built-in solution is used. The nodes elect a master only if you have answered exercise 5. Each node prints " +
+    "its traffic, keeps its state in the folder `state` " +
     "beside your answers, and can be killed at any time.",
   ],
   examples: { "paxos exercise serve A --only 1,2": "run A with your first two answers" },
@@ -128,7 +129,8 @@ export const propose: Command = command({
   parameters: ["NODE", "VALUE"],
   options: PORTS,
   help: [
-    "Adds a random tag to VALUE, to tell it from an equal one. If NODE is silent or not the master, tries the others. Exits with code 3 if no answer comes in 15 s.",
+    "Adds a random tag to VALUE, so that two proposals of the same value differ. If NODE does not answer or is " +
+    "not the master, it tries the other nodes. Exits with code 3 if no answer comes in 15 s.",
   ],
   examples: { "paxos exercise propose A hello": "get hello chosen" },
 }, async (given, terminal) => {

@@ -6,11 +6,12 @@ import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { type Explanation, explanationJson, explanationLines } from "./explanation.ts";
-import { askNodes, membersOf } from "../diagnosis/reports.ts";
+import { askNodes, membersOf, STATUS_TIMEOUT, statusTimeoutMs } from "../diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { readText } from "../../config/text_file.ts";
+import { decodeText, readText } from "../../config/text_file.ts";
+import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
+import { isFile } from "../shared/hints.ts";
 
-const TIMEOUT_MS = 1000;
 const MAX_TRACE_BYTES = 100_000_000;
 
 export const explain: Command = command({
@@ -18,8 +19,9 @@ export const explain: Command = command({
   summary: "show why an instance chose its value",
   parameters: ["INSTANCE"],
   options: {
-    "trace FILE": "explain a simulated run, which `paxos sim --trace FILE` has written",
+    "trace FILE": "explain a simulated run, which `paxos sim --trace FILE` has written; `-` is standard input",
     json: "print one JSON object",
+    ...STATUS_TIMEOUT,
     ...CONFIG,
   },
   help: [
@@ -37,8 +39,8 @@ export const explain: Command = command({
   const { trace, config } = given;
   if (trace !== undefined && config !== undefined) throw new UsageError("use only one of --trace and --config");
   const found = trace === undefined
-    ? await withClient(terminal, config, (client) => askAll(client, number))
-    : await readTrace(trace, number);
+    ? await withClient(terminal, config, (client) => askAll(client, number, statusTimeoutMs(given.timeout)))
+    : await readTrace(trace, number, terminal);
   return printResult(found, given.json, terminal);
 });
 
@@ -47,14 +49,14 @@ type Found = Explanation | { readonly reason: string; readonly code: number };
 
 /** Returns what `paxos explain` prints about a running cluster. The caller must escape the lines. */
 export async function explainInstance(client: PaxosClient, number: number): Promise<string[]> {
-  const found = await askAll(client, number);
+  const found = await askAll(client, number, statusTimeoutMs());
   return "reason" in found ? [found.reason] : explanationLines(found);
 }
 
-async function askAll(client: PaxosClient, number: number): Promise<Found> {
-  const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: false });
+async function askAll(client: PaxosClient, number: number, timeoutMs: number): Promise<Found> {
+  const reports = await askNodes(client, { timeoutMs, reach: false });
   const up = reports.filter(({ status }) => status !== null).map(({ name }) => name);
-  const answers = await Promise.all(up.map((node) => client.explain(number, { node, timeoutMs: TIMEOUT_MS })));
+  const answers = await Promise.all(up.map((node) => client.explain(number, { node, timeoutMs })));
   const replies = answers.filter((answer) => answer !== null);
   if (replies.length === 0) return { reason: "no node answers", code: EXIT.unknown };
   const decisions = replies.map(({ decision }) => decision).filter((decision) => decision !== null);
@@ -85,9 +87,13 @@ function mergeAcceptors(best: Decision, decisions: readonly Decision[]): Decisio
   return { ...best, ...(description !== undefined && { description }), acceptedBy };
 }
 
-async function readTrace(path: string, number: number): Promise<Found> {
+async function readTrace(path: string, number: number, terminal: Terminal): Promise<Found> {
   const advice = "Name a file that `paxos sim --trace` wrote";
-  const text = readText(path, "the trace", advice, MAX_TRACE_BYTES);
+  // `sim --trace -` writes a file of that name.
+  const isInput = STANDARD_INPUT.includes(path) && !(path === "-" && isFile(path));
+  const text = isInput
+    ? decodeText(await readInput(terminal, "the trace", MAX_TRACE_BYTES), "standard input")
+    : readText(path, "the trace", advice, MAX_TRACE_BYTES);
   const { explainTrace } = await import("../../sim/report/explain.ts");
   const traced = explainTrace(text.split("\n").map((line) => line.trim()), number);
   switch (traced.kind) {

@@ -4,7 +4,7 @@ import { TaskProgress } from "../backup/task_progress.ts";
 import { COMMON } from "../kv/shared.ts";
 import { duration } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { reportFailedRead } from "../shared/requests.ts";
@@ -19,22 +19,26 @@ export const jobs: Command = command({
   parameters: ["PREFIX?"],
   options: {
     "wait TIME": "how long to wait for each holder to renew its lease; 0 skips the check (default: 5s)",
+    ...NODE,
     ...COMMON,
     ...TASK_TIMEOUT,
   },
   help: [
-    "Lists the keys of `paxos elect`, and as services those of the client's `acquire`. It reads all keys that begin with PREFIX, " +
+    "Lists the jobs and services of `paxos elect`. Locks from the client's `acquire` appear as services. It reads " +
+    "all keys that begin with PREFIX, " +
     "so give one if the store is large.",
-    "A holder is shown as running only once it has renewed its lease, which takes up to 4 seconds. A silent one is dead or cut off, " +
-    "or has a long --ttl on release 0.4 or older. Those releases record no exit code. Jobs are listed from release 0.2 on, and services from 0.4 and protocol version 3 on. " +
-    "A lock of `acquire` is renewed three times per TTL, and is shown as claimed if --wait is too short for that.",
-    "Exit code 1 means that there are none.",
+    "A holder is shown as running only once it has renewed its lease, which takes up to 4 seconds. A holder that " +
+    "is shown as silent has died or is cut off. On release 0.4 or older, a holder with a long --ttl may also " +
+    "appear silent, and no exit code is recorded. To be listed, a job needs release 0.2 or later, and a service " +
+    "needs release 0.4 or later and protocol version 3. " +
+    "A lock of `acquire` is renewed three times per TTL, and is shown as claimed if --wait is too short to see a renewal.",
+    "Exit code 1 means that there are no jobs or services.",
   ],
   examples: { "paxos jobs cron/ --json": "the jobs whose key begins with cron/" },
 }, (given, terminal) => {
   const { PREFIX: prefix = "", json } = given;
   const waitMs = duration("--wait", given.wait ?? "5", 0, MAX_WAIT_SECONDS);
-  const options = { timeoutMs: timeoutMs(given.timeout) };
+  const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
   return withClient(terminal, given, async (client, configuration) => {
     // Only this short read may be explained as an outage: the scan takes long in a healthy cluster too.
     const reached = await explainWait(

@@ -1,14 +1,14 @@
 import type { KvClient, KvWriteOutcome } from "../../client/client.ts";
 import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
 import { UsageError } from "../../platform/errors.ts";
-import { type Command, command } from "../shared/command.ts";
+import { type Command, command, NODE, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { Progress } from "../shared/progress.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { checkKey, COMMON } from "./shared.ts";
-import { CONDITIONS, conditionsOf, deletedText, type Send, write } from "./writes.ts";
+import { type Call, CONDITIONS, conditionsOf, deletedText, type Send, write } from "./writes.ts";
 
 export const del: Command = command({
   name: "kv del",
@@ -18,16 +18,19 @@ export const del: Command = command({
     prefix: "delete all keys that begin with KEY",
     all: "instead of KEY: delete every key, and the unnamed value",
     ...CONDITIONS,
+    "dry-run": "list the keys that it would delete, and delete nothing",
+    ...NODE,
+    ...QUIET,
     ...COMMON,
-    "timeout TIME": "how long to wait (default: 5s); with --prefix, later answers get 2 to 12 times as long",
+    "timeout TIME": "how long to wait (default: 5s); with --prefix, later requests may take 2 to 12 times as long",
   },
   help: [
     "With --prefix or --all, the number of deleted keys goes to standard error; --json has it as `deleted_count`.",
-    "Exits with code 1 if there is nothing to delete. A prefix is deleted atomically, unless its keys are too many for one update: " +
-    "then they go in batches, each with its own timeout.",
+    "Exits with code 1 if there is nothing to delete. A prefix is deleted atomically, unless it has too many keys " +
+    "for one update. In that case they are deleted in batches, each with its own timeout.",
   ],
   examples: { "paxos kv del flags/ --prefix": "delete all flags" },
-}, (given, terminal) => {
+}, async (given, terminal) => {
   if (given.all && given.KEY !== undefined) throw new UsageError("use only one of KEY and --all");
   if (!given.all && given.KEY === undefined) throw new UsageError("KEY is missing");
   const key = given.KEY === undefined ? "" : checkKey(given.KEY);
@@ -36,11 +39,15 @@ export const del: Command = command({
   if (isPrefix && Object.keys(conditions).length > 0) {
     throw new UsageError(`${given.all ? "--all" : "--prefix"} allows no condition`);
   }
-  const send: Send = async (client, timeoutMs) => {
+  if (given["dry-run"]) {
+    const { previewDeletion } = await import("./del_preview.ts");
+    return await previewDeletion({ key, isPrefix, conditions }, given, terminal);
+  }
+  const send: Send = async (client, call) => {
     const { kv } = client;
-    await checkSmallStore(client, { key }, timeoutMs);
-    if (isPrefix) return await deletePrefix(kv, key, timeoutMs, terminal);
-    const outcome = await kv.delete(key, { ...conditions, ifExists: true, timeoutMs });
+    await checkSmallStore(client, { key }, call.timeoutMs);
+    if (isPrefix) return await deletePrefix(kv, key, call, terminal);
+    const outcome = await kv.delete(key, { ...conditions, ifExists: true, ...call });
     if (outcome.outcome !== "not_chosen" || outcome.failure !== "missing") return outcome;
     hintPrefix("del", key, terminal);
     return { ...outcome, reason: `there is no key ${key}` };
@@ -49,7 +56,7 @@ export const del: Command = command({
     given,
     terminal,
     send,
-    (outcome) => isPrefix ? terminal.note(deletedText(outcome)) : undefined,
+    (outcome) => isPrefix && !given.quiet ? terminal.note(deletedText(outcome)) : undefined,
     isPrefix,
   );
 });
@@ -57,10 +64,10 @@ export const del: Command = command({
 async function deletePrefix(
   kv: KvClient,
   prefix: string,
-  timeoutMs: number,
+  call: Call,
   terminal: Terminal,
 ): Promise<KvWriteOutcome> {
-  const found = await kv.list(prefix, { keysOnly: true, limit: 1, timeoutMs });
+  const found = await kv.list(prefix, { keysOnly: true, limit: 1, ...call });
   if (found.outcome !== "value") {
     return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
   }
@@ -70,7 +77,7 @@ async function deletePrefix(
   }
   using progress = new Progress();
   let isBatched = false;
-  return await deleteInBatches(kv, prefix, { timeoutMs }, (deleted) => {
+  return await deleteInBatches(kv, prefix, call, (deleted) => {
     if (!isBatched) terminal.note("too many keys for one update: deleting them in batches, which is not atomic");
     isBatched = true;
     progress.show(`deleted ${counted(deleted, "key")}`);

@@ -1,6 +1,5 @@
-import { CHECKSUM, save } from "../backup/save_command.ts";
-import { TASK_TIMEOUT } from "../shared/cluster.ts";
-import { type Command, command, CONNECTION } from "../shared/command.ts";
+import { save, SAVE_OPTIONS } from "../backup/save_command.ts";
+import { type Command, command } from "../shared/command.ts";
 
 export const kvExport: Command = command(
   {
@@ -9,16 +8,16 @@ export const kvExport: Command = command(
     parameters: ["PREFIX?"],
     options: {
       "output FILE": "replace this file atomically, instead of printing",
-      ...CHECKSUM,
-      ...TASK_TIMEOUT,
-      ...CONNECTION,
+      ...SAVE_OPTIONS,
     },
+    spellings: { file: "--output" },
     help: [
-      "Writes what `paxos backup` does: the keys of one instance, without expiring ones. `paxos kv import` and `paxos restore` read it.",
-      "Exit codes: 0 done, 1 the output cannot be written or the token lacks the right, 3 no majority of the nodes answered in time.",
+      "Writes a consistent snapshot in the format of `paxos backup`. Keys that expire are left out. `paxos kv " +
+      "import` and `paxos restore` read it.",
+      "Exit codes: 0 done, 1 the output cannot be written or the token may not read the keys, 3 no majority of the " +
+      "nodes answered in time.",
     ],
     examples: { "paxos kv export app/ > app.json": "save the keys of one application" },
   },
-  ({ PREFIX: prefix = "", output: file = "-", ...given }, terminal) =>
-    save({ ...given, file, prefix, local: false }, terminal),
+  ({ PREFIX: prefix = "", output: file = "-", ...given }, terminal) => save({ ...given, file, prefix }, terminal),
 );

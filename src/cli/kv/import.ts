@@ -20,9 +20,9 @@ export const kvImport: Command = command({
   parameters: ["FILE"],
   options: {
     "prefix PREFIX": "put this before every key, such as app/",
-    "strip-prefix OLD": "take only the keys that begin with this, and remove it first",
-    "format NAME": `${FORMATS.join(", ")} (default: recognize it)`,
-    literal: "keep .env values that programs read differently, such as $VAR, as written",
+    "strip-prefix OLD": "import only the keys that begin with OLD, and remove OLD before adding PREFIX",
+    "format NAME": `${FORMATS.join(", ")} (default: detected from the contents)`,
+    literal: "store ambiguous .env values, such as $VAR, exactly as they are written",
     delete: "also delete the keys under PREFIX that FILE lacks",
     ...LOAD_OPTIONS,
   },

@@ -20,7 +20,9 @@ export const kv: Command = {
   summary: "store keys, with prefixes, transactions and expiry",
   usage: "kv <COMMAND> [ARGUMENTS]",
   examples: { "paxos kv put flags/dark on": "set a key" },
-  help: ["Any node may answer. All members must support protocol version 3. `paxos help kv put` explains a command."],
+  help: [
+    "Any node may answer, unless --node names one. All members must support protocol version 3. `paxos help kv put` explains a command.",
+  ],
   subcommands,
   run([word]) {
     const meant = kvCommandFor(word ?? "");

@@ -4,7 +4,7 @@ import { UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
@@ -21,27 +21,41 @@ export const list: Command = command({
   summary: "print all keys, or those with a prefix, sorted",
   parameters: ["PREFIX?"],
   options: {
-    keys: "print no values; not with --json",
+    keys: "print only the keys, without their values",
     "limit N": "print at most this many keys",
     "after KEY": "print only the keys after this one",
     "after-json KEY": "the same, with the key as a JSON string",
     ...LOCAL,
+    ...NODE,
     ...COMMON,
     ...TASK_TIMEOUT,
   },
+  spellings: { key: "PREFIX" },
   help: [
-    "Control characters are escaped. On a terminal, a key or value that would make its line ambiguous is a JSON string. Scripts should use --json.",
-    "More than 500 kB are read in pages, each with its own timeout, so keys may change meanwhile. Exit code 3 means that the list is incomplete.",
+    "Control characters are escaped. On a terminal, a key or value that would make its line ambiguous is printed " +
+    "as a JSON string. Scripts should use --json.",
+    "A list of more than 500 kB is read in pages, each with its own timeout. Keys may change between two pages. " +
+    "Exit code 3 means that the list is incomplete.",
   ],
   examples: { "paxos kv list flags/": "one line per key: KEY VALUE; exit code 1 if there are none" },
 }, (given, terminal) => {
   // The unnamed value, whose key is empty, is not a key of the `kv` commands.
   const { PREFIX: prefix = "", json } = given;
   const after = afterOf(given.after, given["after-json"]);
-  if (given.keys && json) throw new UsageError("use only one of --keys and --json");
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
-  const options = { local: given.local, keysOnly: given.keys, limit, after, timeoutMs: timeoutMs(given.timeout) };
+  const options = {
+    ...nodeOf(given),
+    local: given.local,
+    keysOnly: given.keys,
+    limit,
+    after,
+    timeoutMs: timeoutMs(given.timeout),
+  };
   const { isInteractive } = terminal;
+  const toJson = (entry: KvEntry) => ({
+    ...entryToJson(entry),
+    ...(given.keys && { value: undefined, base64: undefined }),
+  });
   const lineOf = (entry: KvEntry) =>
     `${given.keys ? textField(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
   return withClient(terminal, given, async (client, configuration) => {
@@ -61,11 +75,11 @@ export const list: Command = command({
       const { entries, more } = page;
       const text = json
         ? (count === 0 ? start : entries.length > 0 ? "," : "") +
-          JSON.stringify(entries.map(entryToJson)).slice(1, -1)
+          JSON.stringify(entries.map(toJson)).slice(1, -1)
         : entries.map(lineOf).join("");
       count += entries.length;
       const isLast = !more || count === limit;
-      const end = json && isLast ? `]${limit < Infinity ? `,"more":${more}` : ""}}\n` : "";
+      const end = json && isLast ? `],"more":${more}}\n` : "";
       if (isInteractive || isLast) progress.clear();
       if (text + end !== "" && !await terminal.write(text + end)) return EXIT.unknown;
       if (count === 0) {

@@ -5,17 +5,18 @@ import { UsageError } from "../../platform/errors.ts";
 import { checkLease, ttlOf } from "../lease/arguments.ts";
 import { keepAlive, untilStopped } from "../lease/keep_alive.ts";
 import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { hintFile } from "../shared/hints.ts";
 import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { checkKey, COMMON } from "./shared.ts";
-import { CONDITIONS, conditionsOf, type Send, withLease, write } from "./writes.ts";
+import { CONDITIONS, conditionsOf, EXPECT_NONE, type Send, withLease, write } from "./writes.ts";
 
 const EXPIRY = {
   "ttl TIME": "delete the key after this time, such as 30s",
-  "keep-alive": "with --ttl: renew the key until stopped, then delete it; exit with 1 if it is lost",
+  "keep-alive":
+    "with --ttl: renew the key until this command is stopped, and then delete it; exit with code 1 if the key is lost earlier",
   "lease ID": "attach the key to this lease, from `paxos lease grant`",
   "keep-lease": "keep the key's present lease; the key must exist",
 } as const;
@@ -29,13 +30,15 @@ export const put: Command = command({
     ...LITERAL,
     binary: "store standard input as bytes if it is too large as text",
     ...CONDITIONS,
-    "expect-none": "only if the key does not exist",
+    ...EXPECT_NONE,
+    ...NODE,
+    ...QUIET,
     ...COMMON,
     ...WRITE_TIMEOUT,
   },
   help: [
-    "If VALUE is `-`, any bytes are read from standard input. Exit codes are those of `paxos propose`.",
-    "Without --ttl, --lease or --keep-lease, the key becomes permanent, even if it was to expire.",
+    "If VALUE is `-`, the value is read from standard input, and may be binary. Exit codes are those of `paxos propose`.",
+    "Without --ttl, --lease or --keep-lease, the key becomes permanent, even if it had a lease before.",
   ],
   examples: {
     "paxos kv put flags/dark on": "prints the new revision",
@@ -47,12 +50,12 @@ export const put: Command = command({
   if (given["keep-lease"] && given["expect-none"]) {
     throw new UsageError("use only one of --keep-lease and --expect-none");
   }
-  const options = { ...conditionsOf(given), ...expiryOf(given), ...(given["expect-none"] && { ifExists: false }) };
+  const options = { ...conditionsOf(given), ...expiryOf(given), ...nodeOf(given) };
   const isInput = given.VALUE === "-" && !given.literal;
   const input = isInput ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
   const value = given.binary || typeof input === "string" ? input : textIfAny(input);
   if (!given.literal) hintFile(given.VALUE, terminal);
-  const send: Send = async (client, timeoutMs) => {
+  const send: Send = async (client, { timeoutMs }) => {
     await checkSmallStore(client, { key, bytes: input.length }, timeoutMs);
     return withLease(await client.kv.put(key, value, { ...options, ...writeTimeout(given.timeout) }), options.lease);
   };

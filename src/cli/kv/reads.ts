@@ -1,7 +1,7 @@
-import { entryToJson } from "../../http/store_json.ts";
+import { absentToJson, entryToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
@@ -15,17 +15,21 @@ export const get: Command = command({
   summary: "print the value of a key",
   parameters: ["KEY"],
   options: {
-    raw: "print the exact value, even on a terminal, and no newline; a binary value never gets one",
+    raw: "print the exact value without adding a newline, even on a terminal; a binary value never gets a newline",
     "revision N": "print the value that this revision wrote, from `paxos kv history`",
+    prefix: "run `paxos kv list` instead, for all keys that begin with KEY",
     ...LOCAL,
+    ...NODE,
     ...COMMON,
   },
-  examples: { "paxos kv get flags/dark --json": "with its revision" },
+  forwards: { prefix: () => import("./list.ts").then(({ list }) => list) },
+  examples: { "paxos kv get flags/dark --json": "print the value with its revision, lease and flags" },
 }, (given, terminal) => {
   const key = checkKey(given.KEY);
   const revision = given.revision === undefined ? null : checkRevision("--revision", given.revision);
   if (revision !== null && given.local) throw new UsageError("use only one of --revision and --local");
-  const options = { local: given.local, timeoutMs: timeoutMs(given.timeout) };
+  if (revision !== null && given.node !== undefined) throw new UsageError("use only one of --revision and --node");
+  const options = { ...nodeOf(given), local: given.local, timeoutMs: timeoutMs(given.timeout) };
   return withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
     const read = revision === null
@@ -37,7 +41,7 @@ export const get: Command = command({
     if (entry === null) {
       terminal.note(escapeForTerminal(`there is no key ${key}`));
       hintPrefix("list", key, terminal);
-      if (given.json) terminal.print(JSON.stringify({ key, value: null, revision: 0 }));
+      if (given.json) terminal.print(JSON.stringify(absentToJson(key, 0)));
       return EXIT.no;
     }
     if (entry.text === null && terminal.isInteractive && !given.json && !given.raw) {

@@ -3,25 +3,26 @@ import { itemOf } from "../../backup/store_contents.ts";
 import type { KvEntry } from "../../client/client.ts";
 import { pickContent } from "../../state/store/row.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
-import { type Command, command } from "../shared/command.ts";
+import { type Command, command, QUIET } from "../shared/command.ts";
 import { checkKey, COMMON } from "./shared.ts";
 import { checkRevision, readVersion } from "./versions.ts";
-import { CONDITIONS, conditionsOf, withLease, write } from "./writes.ts";
+import { CONDITIONS, conditionsOf, EXPECT_NONE, withLease, write } from "./writes.ts";
 
 export const rollback: Command = command({
   name: "kv rollback",
   summary: "put an earlier value of a key back",
   parameters: ["KEY", "REVISION"],
-  options: { ...CONDITIONS, ...COMMON, ...WRITE_TIMEOUT },
+  options: { ...CONDITIONS, ...EXPECT_NONE, ...QUIET, ...COMMON, ...WRITE_TIMEOUT },
   help: [
     "Writes the value and flags of a revision from `paxos kv history` again, unless the key changes meanwhile. The key keeps its present lease. Exit codes are those of `paxos propose`.",
-    "It refuses the keys of locks, elections and jobs, and a deleted key whose value had a lease.",
+    "It refuses to change the key of a lock, an election or a job. It also refuses to bring back a deleted key " +
+    "that had a lease, because that key would never expire.",
   ],
   examples: { "paxos kv rollback flags/dark 4096 --expect off": "only if the value is still off" },
 }, (given, terminal) => {
   const [key, revision] = [checkKey(given.KEY), checkRevision("REVISION", given.REVISION)];
   const options = { ...conditionsOf(given), ...writeTimeout(given.timeout) };
-  return write(given, terminal, async (client, timeoutMs) => {
+  return write(given, terminal, async (client, { timeoutMs }) => {
     const found = await readVersion(client, key, revision, timeoutMs);
     if (found.outcome !== "value") return { outcome: "not_chosen", reason: found.reason, node: null };
     const { entry, current } = found;

@@ -3,10 +3,10 @@ import type { KvEntry } from "../../client/client.ts";
 import { keyError } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { TIMEOUT } from "../shared/cluster.ts";
-import { CONNECTION } from "../shared/command.ts";
+import { CONNECTION, JSON_OUTPUT } from "../shared/command.ts";
 
-export const COMMON = { ...TIMEOUT, json: "print one JSON object", ...CONNECTION } as const;
-export const LOCAL = { local: "read a node's local copy, which may be stale; needs no quorum" } as const;
+export const COMMON = { ...TIMEOUT, ...JSON_OUTPUT, ...CONNECTION } as const;
+export const LOCAL = { local: "read a node's local copy, which needs no quorum but may be stale" } as const;
 
 /** An empty key is usually an unset shell variable, which with --prefix would delete everything. */
 export function checkKey(key: string): string {

@@ -3,7 +3,7 @@ import { parseJson } from "../../config/json_document.ts";
 import { MAX_SHORT_KEY_UNITS } from "../../state/limits.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
-import { type Command, command } from "../shared/command.ts";
+import { type Command, command, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { readFileOrInput } from "../shared/requests.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
@@ -14,19 +14,19 @@ export const txn: Command = command({
   name: "kv txn",
   summary: "check and change several keys, all or nothing",
   parameters: ["FILE?"],
-  options: { ...COMMON, ...WRITE_TIMEOUT },
+  options: { ...NODE, ...QUIET, ...COMMON, ...WRITE_TIMEOUT },
   help: [
     "Runs the JSON list of steps in FILE or on standard input, in order:\n" +
     '  {"op": "set", "key": KEY, "value": VALUE}\n' +
     '  {"op": "delete", "key": KEY}       "prefix": true deletes a prefix\n' +
     '  {"op": "check", "key": KEY}',
-    'Each may have the conditions "ifValue", "ifRevision" and "ifExists". If one fails, nothing changes.',
+    'Each step may have the conditions "ifValue", "ifRevision" and "ifExists". If one fails, nothing changes.',
     'A "set" with "keepRevision": true wakes no watcher if it changes nothing. With "lease": ID it attaches its key to a lease, and ' +
     'with "keepLease": true it keeps the present one. These steps manage leases:\n' +
     '  {"op": "grant", "lease": ID, "ttlMs": 30000}   choose a new random ID\n' +
     '  {"op": "renew", "lease": ID}\n' +
     '  {"op": "revoke", "lease": ID}',
-    'An ID has up to 40 letters, digits, - and _. A lease without "ttlMs" never expires. "renew" and "revoke" fail if it has ended.',
+    'An ID has up to 40 letters, digits, - and _. A lease without "ttlMs" never expires. "renew" and "revoke" fail if the lease has ended.',
   ],
   examples: { "paxos kv txn switch.json": "run the steps in switch.json" },
 }, async (given, terminal) => {
@@ -35,8 +35,8 @@ export const txn: Command = command({
   const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;
   if (problem !== null) throw new ConfigurationError(`${source}: steps${problem}. See: paxos help kv txn`);
   const keys = (steps as Step[]).map((step) => "key" in step ? step.key : "");
-  return await write(given, terminal, async (client, timeoutMs) => {
+  return await write(given, terminal, async (client, { timeoutMs }) => {
     await checkSmallStore(client, { key: keys.find(({ length }) => length > MAX_SHORT_KEY_UNITS) }, timeoutMs);
-    return await client.kv.txn(steps as Step[], writeTimeout(given.timeout));
+    return await client.kv.txn(steps as Step[], { ...nodeOf(given), ...writeTimeout(given.timeout) });
   });
 });

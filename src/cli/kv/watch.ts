@@ -4,7 +4,7 @@ import { UsageError } from "../../platform/errors.ts";
 import { instanceOf } from "../../state/store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
 import { withClient } from "../shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
@@ -28,14 +28,20 @@ export const watch: Command = command({
     "from REVISION": "print every change after this revision; 0 begins with the existing keys",
     json: "print one JSON object per change",
     ...PROCESS_OPTIONS,
+    ...NODE,
     ...MAX_OUTAGE,
     ...CONNECTION,
   },
   help: [
-    "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. It may skip a value, but never the latest.",
+    "Prints `put KEY VALUE` or `del KEY`, first for the existing keys and then for each change. If a key changes " +
+    "quickly, it may skip some values, but it always prints the latest.",
     "With --from it skips nothing, and ends each transaction with a line `rev REVISION`, from which you can resume. It exits with code 4 if the history no longer reaches back that far, as after `paxos recover`. To watch after a listing, pass the `resume_revision` of `paxos kv list --json`.",
-    "COMMAND runs now and whenever the values differ, as with `paxos watch`. With --prefix, its input is the output of `paxos kv list --json`. If it fails, the watch says so and exits with its code, which may also be 4.",
-    "COMMAND gets PAXOS_KEY, PAXOS_INSTANCE and PAXOS_REVISION, and PAXOS_DELETED=1 if there is no such key. The revision is a position for --from, which a key that never existed also has.",
+    "COMMAND runs once at the start and again whenever a value changes, as with `paxos watch`. With --prefix, its " +
+    "input is the output of `paxos kv list --json`. If it fails, the watch says so and exits with its code, which " +
+    "may also be 4.",
+    "COMMAND gets PAXOS_KEY, PAXOS_INSTANCE and PAXOS_REVISION, and PAXOS_DELETED=1 if there is no such key. " +
+    "PAXOS_REVISION is the position of the watch, which you can pass to --from. It is set even if the key has " +
+    "never existed.",
   ],
   examples: {
     "paxos kv watch flags/ --prefix -- ./reload": "reload when any flag changes",
@@ -69,8 +75,9 @@ export const watch: Command = command({
     const values = JSON.stringify(entries, ["key", "value", "base64"]);
     if (values === lastValues) return EXIT.done;
     lastValues = values;
-    const input = prefix ? JSON.stringify({ revision: change.revision, entries }) : change.entries[0]?.bytes ?? "";
     const { revision } = change;
+    const listing = { revision, resume_revision: revision, entries, more: false };
+    const input = prefix ? JSON.stringify(listing) : change.entries[0]?.bytes ?? "";
     const env = {
       PAXOS_KEY: key,
       PAXOS_REVISION: String(revision),
@@ -89,12 +96,14 @@ export const watch: Command = command({
   if (program.length === 0) cleanUp.defer(onStdoutClosed(() => end.abort()));
   return await withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key });
-    using _ = noteOutages(client, terminal);
+    using _ = noteOutages(client, terminal, given.node);
     if (after !== null) {
       try {
         // The first change may be long in coming, so only a read shows whether the cluster answers.
-        await explainWait(client, configuration, terminal, client.kv.get(key, { keysOnly: true }));
-        for await (const update of client.kv.watch(key, { prefix, signal, from: after })) print(update);
+        await explainWait(client, configuration, terminal, client.kv.get(key, { ...nodeOf(given), keysOnly: true }));
+        for await (const update of client.kv.watch(key, { ...nodeOf(given), prefix, signal, from: after })) {
+          print(update);
+        }
         return EXIT.done;
       } catch (error) {
         if (!(error instanceof WatchGapError)) throw error;
@@ -102,7 +111,7 @@ export const watch: Command = command({
         return EXIT_GAP;
       }
     }
-    const changes = client.kv.watch(key, { prefix, signal });
+    const changes = client.kv.watch(key, { ...nodeOf(given), prefix, signal });
     let next = await explainWait(client, configuration, terminal, changes.next());
     for (; !next.done; next = await changes.next()) {
       const code = await (program.length > 0 ? run : print)(next.value);

@@ -1,32 +1,38 @@
 // What the commands that write keys and leases share.
-import type { KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
+import type { CallOptions, KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { counted } from "../shared/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { COMMON } from "./shared.ts";
+import { type NODE, nodeOf } from "../shared/command.ts";
 
 export const CONDITIONS = {
   "expect VALUE": "only if this is the current value",
   "expect-revision N": "only if this is the key's revision",
 } as const;
 
+export const EXPECT_NONE = { "expect-none": "only if the key does not exist" } as const;
+
 export function conditionsOf(
-  { expect, "expect-revision": revision }: Given<{ options: typeof CONDITIONS }>,
+  given: Partial<Given<{ options: typeof CONDITIONS & typeof EXPECT_NONE }>>,
 ): KeyConditions {
+  const { expect, "expect-revision": revision } = given;
   return {
+    ...(given["expect-none"] && { ifExists: false }),
     ...(expect !== undefined && { ifValue: expect }),
     ...(revision !== undefined && { ifRevision: integerInRange("--expect-revision", revision, 0, 2 ** 52) }),
   };
 }
 
-export type Send = (client: PaxosClient, timeoutMs: number) => Promise<KvWriteOutcome>;
+export type Call = CallOptions & { readonly timeoutMs: number };
+export type Send = (client: PaxosClient, call: Call) => Promise<KvWriteOutcome>;
 export type Chosen = Extract<KvWriteOutcome, { outcome: "chosen" }>;
 
 /** Sends a write and prints its outcome. If it is chosen, `then` continues and may return another exit code. */
 export function write(
-  given: Given<{ options: typeof COMMON }>,
+  given: Given<{ options: typeof COMMON }> & Partial<Given<{ options: typeof NODE }>>,
   terminal: Terminal,
   send: Send,
   then: (outcome: Chosen, client: PaxosClient) => Promise<number> | void = () => {},
@@ -34,7 +40,12 @@ export function write(
 ): Promise<number> {
   const waitMs = timeoutMs(given.timeout);
   return withClient(terminal, given, async (client, configuration) => {
-    const outcome = await awaitWrite(client, configuration, terminal, send(client, waitMs));
+    const outcome = await awaitWrite(
+      client,
+      configuration,
+      terminal,
+      send(client, { ...nodeOf(given), timeoutMs: waitMs }),
+    );
     const isChosen = outcome.outcome === "chosen";
     terminal.print(
       given.json ? writeJson(outcome) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),

@@ -16,7 +16,8 @@ export const lab: Command = command({
     "no-open": "print the address, but do not open a browser",
     "run TEXT": "show a run printed by `paxos sim`",
     "attach URL,...": "watch real nodes started with `paxos serve --http` (read-only)",
-    "token-file FILE": "the token for --attach; every user of this host can then see the events that it may see",
+    "token-file FILE":
+      "the token for --attach; every user of this host can then see the events that the token may read",
     "ca-file FILE": "the certificates to trust for --attach",
     starter: "print the starter file for your own strategy, and exit",
     build: "build the page into a folder for a web server, and exit",

@@ -11,21 +11,21 @@ const subcommands: Readonly<Record<string, Loader>> = {
 
 /** The words of etcdctl and of Consul's sessions. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
-  "grant TTL": ["create"],
-  list: ["ls"],
-  "show ID": ["timetolive", "info", "get"],
+  "show ID": ["timetolive", "info"],
   "renew ID --keep-alive": ["keep-alive"],
-  "revoke ID": ["destroy", "del", "delete", "rm"],
+  "revoke ID": ["destroy"],
 };
 
 export const lease: Command = {
   name: "lease",
-  summary: "let keys expire together, and see when",
+  summary: "manage leases, which let several keys expire together",
   usage: "lease <COMMAND> [ARGUMENTS]",
   examples: { "paxos lease list": "each lease with its remaining time and keys" },
   help: [
     "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too. " +
-    "A service of `paxos elect` or a client's lock publishes any TTL but the default in one: revoking that keeps the key, but stops the holder. A session's TTL here is twice the one that it asked for. `paxos help lease grant` explains a command.",
+    "A session's lease has twice the TTL that the session asked for. A service of `paxos elect` or a client's " +
+    "lock has a lease only if its TTL is not the default. Revoking that lease stops the holder, but keeps the " +
+    "key. `paxos help lease grant` explains a command.",
   ],
   subcommands,
   run([word = ""]) {

@@ -2,7 +2,7 @@ import { leaseToJson } from "../../http/store_json.ts";
 import { COMMON } from "../kv/shared.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { explainWait } from "../shared/explain_wait.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
@@ -21,19 +21,20 @@ export const list: Command = command({
   options: {
     "limit N": "print at most this many leases",
     "after ID": "print only the leases after this one",
+    ...NODE,
     ...COMMON,
     ...TASK_TIMEOUT,
   },
   help: [
     `Each line has the ID, the remaining time, the name and up to ${KEYS_PER_LINE} keys; --json has all keys. ${ESTIMATE}`,
-    "Many leases are read in pages. Exit code 1 means that there are none, and 3 that the list is incomplete.",
+    "A long list is read in pages. Exit code 1 means that there are no leases, and 3 that the list is incomplete.",
   ],
 }, (given, terminal) => {
   const { json } = given;
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
   const after = given.after === undefined ? "" : checkLease("--after", given.after);
   const maxKeys = json ? Infinity : KEYS_PER_LINE;
-  const options = { details: true, maxKeys, limit, after, timeoutMs: timeoutMs(given.timeout) };
+  const options = { ...nodeOf(given), details: true, maxKeys, limit, after, timeoutMs: timeoutMs(given.timeout) };
   return withClient(terminal, given, async (client, configuration) => {
     const pages = client.kv.leasePages(options);
     let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
@@ -74,10 +75,15 @@ export const show: Command = command({
   name: "lease show",
   summary: "print the remaining time and all keys of a lease",
   parameters: ["ID"],
-  options: COMMON,
+  options: { ...NODE, ...COMMON },
   help: [`${ESTIMATE} Exits with code 1 if the lease has ended. \`paxos kv get KEY --json\` names the lease of a key.`],
 }, (given, terminal) => {
-  const options = { lease: checkLease("ID", given.ID), details: true, timeoutMs: timeoutMs(given.timeout) };
+  const options = {
+    ...nodeOf(given),
+    lease: checkLease("ID", given.ID),
+    details: true,
+    timeoutMs: timeoutMs(given.timeout),
+  };
   return withClient(terminal, given, async (client, configuration) => {
     const found = await explainWait(client, configuration, terminal, client.kv.leases(options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);

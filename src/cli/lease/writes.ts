@@ -3,7 +3,7 @@ import { COMMON } from "../kv/shared.ts";
 import { deletedText, type Send, withLease, write, writeJson } from "../kv/writes.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import { checkLease, ttlOf } from "./arguments.ts";
 import { keepAlive, untilStopped } from "./keep_alive.ts";
@@ -14,9 +14,9 @@ export const grant: Command = command({
   name: "lease grant",
   summary: "create a lease, and print its ID",
   parameters: ["TTL"],
-  options: { "name NAME": "a name for `paxos lease list` to show", ...COMMON },
+  options: { "name NAME": "a name for `paxos lease list` to show", ...NODE, ...COMMON },
   help: ["The lease ends after TTL, such as 30s or 1h, unless it is renewed. Only its ID goes to standard output."],
-  examples: { "paxos lease grant 30s --name web": "prints an ID for kv put to attach keys to" },
+  examples: { "paxos lease grant 30s --name web": "print the ID of a new lease, to attach keys to" },
 }, (given, terminal) => {
   const { name } = given;
   refuseGarbled({ name });
@@ -24,7 +24,7 @@ export const grant: Command = command({
     throw new UsageError(`--name has ${name.length} characters: use at most ${MAX_NAME_UNITS}`);
   }
   const settings = { ttlMs: ttlOf("TTL", given.TTL), ...(name && { name }) };
-  const options = { timeoutMs: timeoutMs(given.timeout) };
+  const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
   return withClient(terminal, given, async (client, configuration) => {
     const outcome = await awaitWrite(client, configuration, terminal, client.kv.grant(settings, options));
     if (given.json) terminal.print(writeJson(outcome));
@@ -39,21 +39,26 @@ export const renew: Command = command({
   name: "lease renew",
   summary: "restart the TTL of a lease, once or until stopped",
   parameters: ["ID"],
-  options: { "keep-alive": "renew it until stopped; it then runs out, unless you revoke it", ...COMMON },
+  options: {
+    "keep-alive": "keep renewing the lease until this command is stopped; the lease then expires after its TTL",
+    ...NODE,
+    ...QUIET,
+    ...COMMON,
+  },
   help: ["Exits with code 1 if the lease has ended."],
   examples: { "paxos lease renew ID --keep-alive": "keep its keys while this command runs" },
 }, (given, terminal) => {
   const lease = checkLease("ID", given.ID);
-  const renewOnce: Send = async ({ kv }, timeoutMs) => withLease(await kv.renew(lease, { timeoutMs }), lease);
+  const renewOnce: Send = async ({ kv }, call) => withLease(await kv.renew(lease, call), lease);
   if (!given["keep-alive"]) return write(given, terminal, renewOnce);
   let ttlMs: number | undefined;
-  const readAndRenew: Send = async (client, timeoutMs) => {
-    const found = await client.kv.leases({ lease, timeoutMs });
+  const readAndRenew: Send = async (client, call) => {
+    const found = await client.kv.leases({ lease, ...call });
     if (found.outcome !== "value") {
       return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
     }
     ttlMs = found.leases[0]?.ttlMs;
-    return await renewOnce(client, timeoutMs);
+    return await renewOnce(client, call);
   };
   return untilStopped((signal) =>
     write(given, terminal, readAndRenew, async (_, client) => {
@@ -68,12 +73,12 @@ export const revoke: Command = command({
   name: "lease revoke",
   summary: "end a lease, and delete its keys",
   parameters: ["ID"],
-  options: COMMON,
+  options: { ...NODE, ...QUIET, ...COMMON },
   help: [
     "A Consul session releases its keys instead, unless its behavior is `delete`. Exits with code 1 if the lease has ended.",
   ],
 }, (given, terminal) => {
   const lease = checkLease("ID", given.ID);
-  const send: Send = async ({ kv }, timeoutMs) => withLease(await kv.revoke(lease, { timeoutMs }), lease);
-  return write(given, terminal, send, (outcome) => terminal.note(deletedText(outcome)));
+  const send: Send = async ({ kv }, call) => withLease(await kv.revoke(lease, call), lease);
+  return write(given, terminal, send, (outcome) => given.quiet ? undefined : terminal.note(deletedText(outcome)));
 });

@@ -8,13 +8,12 @@ import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { commandLine, unresponsiveMembers } from "../diagnosis/findings.ts";
-import { askNodes } from "../diagnosis/reports.ts";
+import { askNodes, STATUS_TIMEOUT, statusTimeoutMs } from "../diagnosis/reports.ts";
 import { describeSecrets, secretUses } from "../diagnosis/secret_uses.ts";
 import { asTyped } from "../shared/self.ts";
 import { fingerprintsOf, lockoutsAfter, secretsAfter, type Step, STEPS } from "./steps.ts";
 import { writeSecrets } from "./write_secrets.ts";
 
-const TIMEOUT_MS = 1000;
 const NO_SECRET: Secrets = { ring: [null], allowsSigned: true };
 const ENTRY = `"secretFile": "${SECRET_FILE}"`;
 
@@ -22,11 +21,12 @@ export const secret: Command = command({
   name: "secret",
   summary: "rotate the secret of a running cluster",
   parameters: ["STEP?", "FINGERPRINT?"],
-  options: { force: "run the step even if it locks out a node or a client", ...CONFIG },
+  options: { force: "run the step even if it locks out a node or a client", ...STATUS_TIMEOUT, ...CONFIG },
   help: [
     "Each step rewrites the secret file. Run the step on one host, and copy the file to all nodes and clients before the next step. " +
     "They reload it automatically, and keep their secrets if it is invalid. The same steps give a running cluster its first secret.",
-    "Without a step, it shows the fingerprints of this file and of the nodes, and the clients that lately used another secret than the first. It never prints a secret.",
+    "Without a step, it shows the fingerprints of this file and of the nodes, and the clients that have recently " +
+    "used a secret other than the first. It never prints a secret.",
     "Exit codes: 0 success, 1 the step was refused, for example because a node lacks the previous step's file.",
   ],
   tables: { "Steps:": STEPS },
@@ -46,7 +46,7 @@ export const secret: Command = command({
     const after = step === undefined ? before : secretsAfter(step, before, given.FINGERPRINT);
     const fingerprints = fingerprintsOf(after);
     const description = `${path}: ${describeSecrets({ ...after, fingerprints })}`;
-    const reports = await askNodes(client, { timeoutMs: TIMEOUT_MS, reach: false });
+    const reports = await askNodes(client, { timeoutMs: statusTimeoutMs(given.timeout), reach: false });
     const silent = reports.filter(({ name }) => unresponsiveMembers(reports).includes(name))
       .map(({ name, objection }) => objection?.text ?? `node ${name} does not answer, so its secrets are unknown`);
     if (step === undefined) {

@@ -11,6 +11,57 @@ export interface Syntax {
   readonly options?: Readonly<Record<string, string>>;
   /** The names of the options that may be given several times. Their values are lists. */
   readonly repeatable?: readonly string[];
+  /** Spellings that only this command has, in the form of `SPELLINGS`. */
+  readonly spellings?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Options that stand for a parameter or for another option. Every command that has the latter accepts them, unless it has an option of
+ * that name itself. So what is an option in one command may be written as one in all.
+ */
+const SPELLINGS: Readonly<Record<string, string>> = {
+  key: "KEY",
+  value: "VALUE",
+  prefix: "PREFIX",
+  node: "NODE",
+  file: "FILE",
+  ttl: "TTL",
+  revision: "REVISION",
+  lease: "ID",
+  name: "NAME",
+  out: "--output",
+  output: "--out",
+};
+
+/** Returns the other spellings that a command accepts, each with the parameter or `--option` that it stands for. */
+export function spellingsOf({ parameters = [], options = {}, spellings }: Syntax): Map<string, string> {
+  const own = [...parameters.map(parameterName), ...Object.keys(options).map((option) => `--${option.split(" ")[0]}`)];
+  const all = Object.entries({ ...SPELLINGS, ...spellings });
+  return new Map(all.filter(([name, target]) => own.includes(target) && !own.includes(`--${name}`)));
+}
+
+/** Returns every option with its help, including the other spellings. */
+export function optionsOf(syntax: Syntax): Record<string, string> {
+  const options = { ...syntax.options };
+  for (const [name, target] of spellingsOf(syntax)) {
+    const value = Object.keys(options).find((option) => `--${option}`.startsWith(`${target} `))?.split(" ")[1];
+    options[`${name} ${value ?? target}`] = `the same as ${value === undefined ? "the argument " : ""}${target}`;
+  }
+  return options;
+}
+
+/** The caller may know how the command does what `option` does elsewhere. */
+export class UnknownOption extends UsageError {
+  readonly option: string;
+
+  constructor(arg: string, known: readonly string[]) {
+    const options = known.map((name) => `--${name}`).join(", ") || "none";
+    super(
+      `${JSON.stringify(arg)} is not an option of this command (it has ${options}); ` +
+        "write -- before a value that begins with a dash",
+    );
+    this.option = arg.split("=")[0]!;
+  }
 }
 
 /** Removes the `?` or `...` from a parameter. */
@@ -47,12 +98,14 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
   const [valueOptions, flags] = [true, false].map((takesValue) =>
     options.filter(({ length }) => (length > 1) === takesValue).map(([name]) => name!)
   );
-  const { named, values, tail } = separate(args, valueOptions!, flags!);
-  const parsed: Readonly<Record<string, readonly unknown[] | undefined>> = std.parseArgs(named, {
+  const words = separate(args, valueOptions!, flags!, spellingsOf(syntax));
+  const parsed: Readonly<Record<string, readonly unknown[] | undefined>> = std.parseArgs(words.named, {
     string: valueOptions!,
     boolean: flags!,
     collect: options.map(([name]) => name!),
-    unknown: (arg: string) => refuseUnknown(arg, options.map(([name]) => `--${name}`)),
+    unknown: (arg: string) => {
+      throw new UnknownOption(arg, options.map(([name]) => name!));
+    },
   });
   const given: Record<string, unknown> = {};
   for (const [name, value] of options) {
@@ -61,9 +114,22 @@ export function parseCommandLine<const S extends Syntax>(args: readonly string[]
     else if (all.length > 1) throw new UsageError(`--${name} is given twice`);
     else given[name!] = value === undefined ? all.length > 0 : all[0];
   }
-  Object.assign(given, nameParameters(values, tail, syntax.parameters ?? []));
+  Object.assign(given, nameParameters(words, syntax.parameters ?? []));
+  // An unset shell variable must not select every key.
+  if (words.needsPrefix && given.PREFIX === undefined) throw new UsageError("--prefix needs a value");
   // The names come from the syntax, but the compiler cannot verify that.
   return given as Given<S>;
+}
+
+interface Words {
+  /** The command's own options, as `--name` or `--name=value`. */
+  readonly named: string[];
+  readonly values: string[];
+  /** The parameters that were written as options. */
+  readonly spelled: [parameter: string, value: string][];
+  /** The arguments after `--`. If they are a command line, they never fill an optional parameter. */
+  tail: readonly string[];
+  needsPrefix: boolean;
 }
 
 /**
@@ -74,18 +140,37 @@ function separate(
   args: readonly string[],
   valueOptions: readonly string[],
   flags: readonly string[],
-): { named: string[]; values: string[]; tail: readonly string[] } {
-  const [named, values]: [string[], string[]] = [[], []];
+  spellings: ReadonlyMap<string, string>,
+): Words {
+  const words: Words = { named: [], values: [], spelled: [], tail: [], needsPrefix: false };
   for (let index = 0; index < args.length; index++) {
     const arg = args[index]!;
-    if (arg === "--") return { named, values, tail: args.slice(index + 1) };
-    if (!looksLikeOption(arg)) values.push(arg);
-    else if (valueOptions.includes(arg.slice(2))) named.push(`${arg}=${valueAfter(arg, args[++index])}`);
-    else if (flags.some((name) => arg.startsWith(`--${name}=`))) {
-      throw new UsageError(`${arg.split("=")[0]} takes no value: ${JSON.stringify(arg)}`);
-    } else named.push(arg);
+    if (arg === "--") return { ...words, tail: args.slice(index + 1) };
+    const [, name = "", attached] = /^--([^=]+)(?:=(.*))?$/s.exec(arg) ?? [];
+    const target = valueOptions.includes(name) ? `--${name}` : spellings.get(name);
+    if (!looksLikeOption(arg)) words.values.push(arg);
+    else if (name === "prefix" && (target === "PREFIX" || flags.includes(name))) {
+      // It never consumes the next word, so `--prefix P` and `P --prefix` are the same.
+      if (target === undefined) words.named.push("--prefix");
+      else words.needsPrefix = true;
+      if (attached !== undefined) words.spelled.push([target ?? "KEY", checkPrefix(attached)]);
+    } else if (target !== undefined) {
+      const value = attached ?? valueAfter(arg, args[++index]);
+      if (target.startsWith("--")) words.named.push(`${target}=${value}`);
+      else words.spelled.push([target, value]);
+    } else if (flags.includes(name) && attached !== undefined) {
+      throw new UsageError(`--${name} takes no value: ${JSON.stringify(arg)}`);
+    } else words.named.push(arg);
   }
-  return { named, values, tail: [] };
+  return words;
+}
+
+/** Other programs turn a switch off with `--prefix=false`, which must not delete a prefix here. */
+function checkPrefix(text: string): string {
+  if (!/^(true|false|[tf01])$/i.test(text)) return text;
+  throw new UsageError(
+    `--prefix=${text} could be a switch or a prefix: for the keys that begin with ${text}, write --prefix ${text}`,
+  );
 }
 
 /** `--` cannot do this, because releases before 0.4 read standard input for a `-` after it. */
@@ -120,35 +205,32 @@ function valueAfter(word: string, value: string | undefined): string {
   throw new UsageError(`${word} needs a value; if you mean ${JSON.stringify(value)}, write ${word}=${value}`);
 }
 
-function refuseUnknown(arg: string, known: readonly string[]): never {
-  if (/^--(prefix|recurs\w+)(=|$)/.test(arg) && !known.includes("--prefix")) {
-    throw new UsageError(`${arg} is not an option of this command; to read several keys: paxos kv list PREFIX`);
-  }
-  const options = known.length === 0 ? "it has none" : `it has ${known.join(", ")}`;
-  throw new UsageError(
-    `${
-      JSON.stringify(arg)
-    } is not an option of this command (${options}); write -- before a value that begins with a dash`,
-  );
+function parameterName(parameter: string): string {
+  return parameter.replace(/^-- |(\.{3})?\??$/g, "");
 }
 
-/** `tail` holds the arguments after `--`. If they are a command line, they never fill an optional parameter. */
-function nameParameters(
-  values: readonly string[],
-  tail: readonly string[],
-  parameters: readonly string[],
-): Record<string, unknown> {
+function nameParameters({ values, tail, spelled }: Words, parameters: readonly string[]): Record<string, unknown> {
   const named: Record<string, unknown> = {};
   const left = [...values, ...tail];
   const kept = parameters.at(-1)?.startsWith("-- ") ? tail.length : 0;
+  const refuseSurplus = (): void => {
+    if (spelled.length === 0 || left.length <= kept) return;
+    throw new UsageError(`unexpected argument ${JSON.stringify(left[0])}: an option already gives ${spelled[0]![0]}`);
+  };
   for (const parameter of parameters) {
-    const name = parameter.replace(/^-- |(\.{3})?\??$/g, "");
-    if (parameter.includes("...")) named[name] = left.splice(0);
+    const name = parameterName(parameter);
+    const options = spelled.filter(([target]) => target === name).map(([, value]) => value);
+    // A second key must not be run as a command.
+    if (parameter.startsWith("-- ")) refuseSurplus();
+    if (parameter.includes("...")) named[name] = [...options, ...left.splice(0)];
+    else if (options.length > 1) throw new UsageError(`${name} is given twice`);
+    else if (options.length === 1) named[name] = options[0];
     else if (parameter.endsWith("?")) named[name] = left.length > kept ? left.shift() : undefined;
     else if (left.length > 0) named[name] = left.shift();
     else throw new UsageError(`${name} is missing`);
   }
   if (left.length === 0) return named;
+  refuseSurplus();
   const extra = left.map((value) => JSON.stringify(value)).join(" ");
   throw new UsageError(`unexpected argument ${extra}; quote values that contain spaces`);
 }

@@ -1,5 +1,6 @@
 import { type Given, parseCommandLine, type Syntax } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
+import { UsageError } from "../../platform/errors.ts";
 
 export const EXIT = {
   /** Success, such as a chosen value or a healthy cluster. */
@@ -21,6 +22,8 @@ export interface Description extends Syntax {
   readonly tables?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Complete command lines, each with an explanation. */
   readonly examples?: Readonly<Record<string, string>>;
+  /** Options that hand the whole command line to another command. */
+  readonly forwards?: Readonly<Record<string, Loader>>;
 }
 
 export interface Command extends Description {
@@ -35,11 +38,35 @@ export interface Command extends Description {
 /** Imports a command. Loading modules takes most of a short command's time, so each is loaded only when it is used. */
 export type Loader = () => Promise<Command>;
 
-/** Returns the subcommand that the first argument names, or else the command itself, with the remaining arguments. */
+/** The other words for a subcommand, in every group. There are none at the top level, where `remove` takes a node and not a key. */
+export const VERBS: Readonly<Record<string, readonly string[]>> = {
+  del: ["delete", "rm", "remove"],
+  remove: ["del", "delete", "rm", "revoke"],
+  revoke: ["del", "delete", "rm", "remove"],
+  list: ["ls"],
+  put: ["set"],
+  set: ["put"],
+  get: ["show"],
+  show: ["get"],
+  add: ["create"],
+  grant: ["add", "create"],
+};
+
+/** Returns the command that the arguments select, which may be this one, with the remaining arguments. */
 export async function select(command: Command, args: readonly string[]): Promise<[Command, readonly string[]]> {
   const [word = "", ...rest] = args;
-  const { subcommands = {} } = command;
-  return Object.hasOwn(subcommands, word) ? [await subcommands[word]!(), rest] : [command, args];
+  const { subcommands = {}, forwards = {} } = command;
+  const verb = Object.keys(subcommands).find((verb) => verb === word || VERBS[verb]?.includes(word));
+  if (verb !== undefined) return await select(await subcommands[verb]!(), rest);
+  const option = Object.keys(forwards).find((name) =>
+    beforeDashes(args).some((arg) => arg.split("=")[0] === `--${name}`)
+  );
+  return [option === undefined ? command : await forwards[option]!(), args];
+}
+
+/** Returns the arguments that may be options. */
+export function beforeDashes(args: readonly string[]): readonly string[] {
+  return args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
 }
 
 /** Loads all subcommands, with the word that selects each. */
@@ -68,8 +95,37 @@ export function command<const D extends Description>(
   return {
     ...description,
     usage: usageOf(description),
-    run: (args, terminal) => run(parseCommandLine(args, description), terminal),
+    run(args, terminal) {
+      const given = parseCommandLine(args, description);
+      const options: Readonly<Record<string, unknown>> = given;
+      if (!options.quiet || description.options?.quiet !== QUIET.quiet) return run(given, terminal);
+      const other = ["json", "dry-run"].find((name) => options[name]);
+      if (other !== undefined) throw new UsageError(`use only one of --quiet and --${other}`);
+      return quietly(terminal, (terminal) => run(given, terminal));
+    },
   };
+}
+
+/** For commands that print a report, and no data. `command` implements it. */
+export const QUIET = { quiet: "print nothing on standard output, unless the command fails" } as const;
+export const JSON_OUTPUT = { json: "print one JSON object" } as const;
+export const NODE = { "node NODE": "send the request to this node (default: any node that answers)" } as const;
+
+/** Converts `--node` to the client's option. */
+export function nodeOf({ node }: { readonly node?: string | undefined }): { readonly node?: string } {
+  return node === undefined ? {} : { node };
+}
+
+/** Holds back standard output, and prints it only after a failure. */
+async function quietly(terminal: Terminal, run: (terminal: Terminal) => Promise<number> | number): Promise<number> {
+  const held: Parameters<Terminal["print"]>[] = [];
+  const print: Terminal["print"] = (...line) => held.push(line) > 0;
+  let code: number | undefined;
+  try {
+    return code = await run(Object.assign(Object.create(terminal), { print }));
+  } finally {
+    if (code !== EXIT.done) held.forEach((line) => terminal.print(...line));
+  }
 }
 
 export const CONFIG = {

@@ -56,7 +56,7 @@ export function hintFile(value: string, terminal: Terminal): void {
   terminal.note(escapeForTerminal(`the value is the text ${value}, not the file ${path}. ${advice}`));
 }
 
-function isFile(path: string): boolean {
+export function isFile(path: string): boolean {
   try {
     // A hint is not worth a permission prompt.
     return Deno.permissions.querySync({ name: "read", path }).state === "granted" && Deno.statSync(path).isFile;

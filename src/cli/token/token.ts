@@ -87,7 +87,7 @@ const rotate: Command = command({
 
 const retire: Command = command({
   name: "token retire",
-  summary: "remove all tokens of a name but the newest",
+  summary: "remove the older tokens of a name, and keep the newest",
   ...NAMED,
   examples: { "paxos token retire shop": "finish a rotation" },
 }, (given, terminal) =>
@@ -102,14 +102,14 @@ const remove: Command = command({
   name: "token remove",
   summary: "remove a name and all its tokens",
   ...NAMED,
-  examples: { "paxos token remove shop": "its watches end; its keys and leases stay" },
+  examples: { "paxos token remove shop": "end its access and its watches, but keep its keys and leases" },
 }, (given, terminal) => update(given, terminal, () => null));
 
 const SUBCOMMANDS = { add, list, set, rotate, retire, remove };
 
 export const token: Command = {
   name: "token",
-  summary: "give applications tokens for their own keys",
+  summary: "manage tokens that limit applications to their own keys",
   usage: "token <COMMAND> [ARGUMENTS]",
   help: [
     "These commands edit a local file of names, prefixes and hashes. Copy it to every node, and name it in " +

@@ -30,15 +30,17 @@ export const watch: Command = command({
   },
   help: [
     "Prints a line `INSTANCE VALUE` for each change, until Ctrl+C. Without NODE, any node may answer. Nodes remember the last 1,024 " +
-    'instances since they started, or fewer if the values are large. If changes are missing, a note says so, or with --json a line {"gap_from":0,"gap_to":4}.',
+    'instances since they started, or fewer if the values are large. If changes are missing, a note says so. With --json, that note is a line such as {"gap_from":0,"gap_to":4}.',
     "With COMMAND, it runs COMMAND for the current value, and again after each change. COMMAND reads the value from standard input. Only " +
     "one COMMAND runs at a time, and always for the newest value. If the value changes several times in the meantime, it runs once more.",
     "COMMAND gets PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value chosen before " +
     "that instance does not start COMMAND. If COMMAND fails, watch exits with its code, so that a service manager can restart it.",
-    "When watch is stopped, COMMAND and all its descendants get SIGTERM, also under `timeout` or `su`. Those that outlive COMMAND by 5 s get SIGKILL. " +
-    "A daemon from a finished run stays. On Windows, only COMMAND is stopped.",
-    "Without a terminal, COMMAND leads its own process group, where `setsid` would fork and return at once. So it stays in the watch's group " +
-    "if its command line ends with a `setsid` command, or names a script with `exec setsid` or `setsid(`. For other cases, pass --no-process-group.",
+    "When watch is stopped, COMMAND and all its descendants get SIGTERM, even those that run under `timeout` or " +
+    "`su`. Those that outlive COMMAND by 5 s get SIGKILL. " +
+    "A daemon that an earlier, finished run has started keeps running. On Windows, only COMMAND is stopped.",
+    "Without a terminal, COMMAND gets its own process group. `setsid` would then fork and return at once, so " +
+    "COMMAND stays in the group of the watch if its command line ends with a `setsid` command, or names a script " +
+    "with `exec setsid` or `setsid(`. If it calls setsid in another way, pass --no-process-group.",
   ],
   examples: {
     "paxos watch": "print each change from now on",

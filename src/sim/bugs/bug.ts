@@ -42,7 +42,7 @@ export const SOURCES = {
   example: "https://github.com/cocagne/multi-paxos-example",
   live: "Chandra, Griesemer and Redstone, Paxos Made Live, section 5",
   leases: "Gray and Cheriton, Leases, SOSP 1989",
-  safety: "src/docs/internals/safety.md",
+  safety: "this project's safety argument",
 } as const;
 
 /** A correct cluster without a master. Three nodes and short storms are enough for most bugs, and easy to read. */

@@ -1,0 +1,43 @@
+// `kv del --dry-run`.
+import type { KeyConditions, KvEntry } from "../../client/client.ts";
+import type { Given } from "../shared/arguments.ts";
+import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { EXIT, type NODE, nodeOf } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
+import { textField } from "../shared/listing.ts";
+import { reportFailedRead } from "../shared/requests.ts";
+import type { Terminal } from "../shared/terminal.ts";
+import type { COMMON } from "./shared.ts";
+
+interface Target {
+  readonly key: string;
+  readonly isPrefix: boolean;
+  readonly conditions: KeyConditions;
+}
+
+/** Prints the keys that match. Like the deletion, it exits with 1 if there are none. */
+export function previewDeletion(
+  { key, isPrefix, conditions: { ifValue, ifRevision } }: Target,
+  given: Given<{ options: typeof COMMON & typeof NODE }>,
+  terminal: Terminal,
+): Promise<number> {
+  const options = { ...nodeOf(given), keysOnly: isPrefix, timeoutMs: timeoutMs(given.timeout) };
+  const matches = ({ text, revision }: KvEntry): boolean =>
+    text === (ifValue ?? text) && revision === (ifRevision ?? revision);
+  return withClient(terminal, given, async ({ kv }) => {
+    const keys: string[] = [];
+    for await (const page of isPrefix ? kv.pages(key, options) : [await kv.get(key, options)]) {
+      if (page.outcome !== "value") return reportFailedRead(page, terminal);
+      for (const entry of page.entries) {
+        if (matches(entry)) keys.push(entry.key);
+        else terminal.note("the key exists, but does not meet the condition");
+      }
+    }
+    const lines = given.json ? [JSON.stringify({ dry_run: true, deleted: keys, deleted_count: keys.length })] : [
+      ...keys.map((key) => `would delete ${textField(key || null, terminal.isInteractive, "the unnamed value")}`),
+      `dry run: would delete ${counted(keys.length, "key")}`,
+    ];
+    if (!lines.every((line) => terminal.print(line))) return EXIT.unknown;
+    return keys.length > 0 ? EXIT.done : EXIT.no;
+  }, { taskTimeoutMs: options.timeoutMs });
+}
