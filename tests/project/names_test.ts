@@ -6,6 +6,7 @@ import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { documents, read } from "../support/documents.ts";
 import { GROUPS } from "../tasks.ts";
+import { optionsOf } from "../../src/cli/shared/arguments.ts";
 
 /** Returns the lines of a document's shell blocks, and its inline code. */
 function snippets(text: string): string[] {
@@ -22,8 +23,8 @@ function commandLine(snippet: string): readonly string[] | null {
   return found === null ? null : [found[1]!, ...found[2]!.split(" -- ")[0]!.split(/[ )"]+/)];
 }
 
-function hasOption({ options = {} }: Command, option: string): boolean {
-  return option === "--help" || Object.keys(options).some((known) => `--${known.split(" ")[0]}` === option);
+function hasOption(command: Command, option: string): boolean {
+  return option === "--help" || Object.keys(optionsOf(command)).some((known) => `--${known.split(" ")[0]}` === option);
 }
 
 /** Words that follow "paxos" in the documents without being subcommands. */

@@ -53,6 +53,25 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       reason: "a new node summarizes its first seconds, and the clock of this test's log stands still",
     })),
     {
+      file: "tests/cli/commands_test.ts",
+      test: "status reports the members and the quorum, and a blocked propose prints the reason",
+      reason: "a further line shows the program versions; today's suite has the same test",
+    },
+    ...[
+      "a prefix is listed in order, watched through writes and deletions, and deleted",
+      "?cas and /txn write all or nothing",
+      "/changes waits for whole transactions, resumes on another node, and reports a gap",
+    ].map((test) => ({
+      file: "tests/http/store_test.ts",
+      test,
+      reason: "an entry also has its flags; today's suite has the same test",
+    })),
+    {
+      file: "tests/project/reference_test.ts",
+      test: "json.md lists the fields of every command's JSON output [long]",
+      reason: "entries also have flags, and a status also has program_version",
+    },
+    {
       file: "tests/cli/lab_test.ts",
       test: "--attach takes the addresses of nodes and nothing else",
       reason: "it also takes HTTPS addresses",
