@@ -60,7 +60,7 @@ export class Checkout {
         for (const [index, server] of servers.entries()) kill(server, index === 0 ? "SIGTERM" : "SIGKILL");
         await Promise.all(servers.map(({ status }) => status));
         for (const { name } of Deno.readDirSync(`${this.directory}/${stateDir}/${CLUSTER}`)) {
-          if (name.endsWith(".lock")) Deno.removeSync(`${this.directory}/${stateDir}/${CLUSTER}/${name}`);
+          if (/\.(lock|reserve)$/.test(name)) Deno.removeSync(`${this.directory}/${stateDir}/${CLUSTER}/${name}`);
         }
       },
     };

@@ -102,7 +102,9 @@ for (const { release, hasOldMember } of REPLAYS) {
     }`,
     async () => {
       await using servers = new Servers("recorded");
-      const a = await servers.start("A", QUICK);
+      // The recorded node ran with `--http`, and reported that it has no credentials.
+      const credentials = () => ({ tokens: null, certificateExpiresMs: null, warnings: [] });
+      const a = await servers.start("A", { ...QUICK, credentials });
       for (const name of hasOldMember ? "BC" : "C") {
         await servers.start(name, { ...QUICK, ...(name === "B" && { nodeClass: limitedTo(1) }) });
         await servers.until(

@@ -3,7 +3,7 @@ import type { RecordedCall, Reply } from "./store_calls.ts";
 
 /** JSON keys whose values vary between runs or are free text. Only their types are compared. */
 const VARYING: ReadonlySet<string> = new Set([
-  ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex", "through"],
+  ...["revision", "resume_revision", "createRevision", "CreateIndex", "ModifyIndex", "through", "since"],
   ...["remaining_ms", "remainingMs"],
   ...["instance", "instance_number", "instanceNumber", "nodeInstanceNumber", "from", "next"],
   ...["node", "session", "cluster_id", "clusterId", "reason", "text", "What"],

@@ -14,6 +14,7 @@ import type { Nodes } from "./cluster.ts";
 import { HANG_MS } from "./until.ts";
 
 export interface StartOptions {
+  readonly credentials?: Parameters<typeof Server.start>[0]["credentials"];
   /** Also receives the events and messages. */
   readonly log?: ServerOptions["log"] | undefined;
   readonly join?: boolean;
@@ -59,12 +60,13 @@ export class Servers implements AsyncDisposable {
 
   async start(
     name: string,
-    { join = false, master = false, machine, createMachine, nodeClass, log, config = {} }: StartOptions = {},
+    { join = false, master = false, machine, createMachine, nodeClass, log, credentials, config = {} }: StartOptions =
+      {},
   ): Promise<Server> {
     const nodes = { ...this.nodes, ...(name in this.nodes ? {} : this.other) };
     const configuration = parseConfiguration(JSON.stringify({ cluster: this.cluster, nodes, ...config }), "test.json");
     const server = await Server.start({
-      ...{ name, configuration, join, stateDir: this.directory },
+      ...{ name, configuration, join, credentials, stateDir: this.directory },
       composition: {
         ...await loadComposition(undefined, master),
         ...(createMachine && { createMachine }),
