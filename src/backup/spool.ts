@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { isNamed, osReason, ReportedError } from "../platform/errors.ts";
 import { compareKeys } from "../state/store/key_order.ts";
-import { writeAll } from "../storage/atomic_file.ts";
+import { cleanUp, writeAll } from "../storage/atomic_file.ts";
 
 type Keyed = readonly [key: string, ...fields: unknown[]];
 type Block = readonly [offset: number, bytes: number];
@@ -49,7 +49,7 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
   }
 
   [Symbol.dispose](): void {
-    this.#file?.close();
+    cleanUp(() => this.#file?.close());
     this.#file = null;
   }
 

@@ -36,11 +36,11 @@ export function osCode(error: unknown): string | null {
   return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : null;
 }
 
-/** Returns the reason of a system error, without the call and the path that Deno adds. */
+/** Returns the reason of a system error, without the call and the path that Deno adds, or the full stop of Windows. */
 export function osReason(error: unknown): string {
   const code = osCode(error);
   const message = error instanceof Error ? error.message : String(error);
-  return code === null ? message : `${code}, ${message.replace(/ \(os error \d+\).*$/s, "")}`;
+  return code === null ? message : `${code}, ${message.replace(/\.? \(os error \d+\).*$/s, "")}`;
 }
 
 /**

@@ -63,6 +63,20 @@ export function explained(verb: string, path: string, error: unknown): unknown {
   return new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`, { cause: error });
 }
 
+/**
+ * Runs every step, and ignores their failures. Only for releasing what no longer matters on disk: an error would skip the other steps,
+ * hide an earlier error, or report finished work as failed.
+ */
+export function cleanUp(...steps: readonly (() => void)[]): void {
+  for (const run of steps) {
+    try {
+      run();
+    } catch {
+      // The system frees descriptors and locks at exit, and the next start removes temporary files.
+    }
+  }
+}
+
 /** Returns whether the path exists. Throws a `StateError` if that cannot be determined. */
 export function exists({ files }: Machine, path: string): boolean {
   const found = () => {
@@ -118,11 +132,7 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
     }
     step("replace", path, () => files.renameSync(temporary, path));
   } catch (error) {
-    try {
-      files.removeSync(temporary);
-    } catch {
-      // Report the first error. The next start removes the temporary file.
-    }
+    cleanUp(() => files.removeSync(temporary));
     throw error;
   }
   syncDirectory(machine, dirname(path));

@@ -5,6 +5,7 @@ import { isOutOfDescriptors, StateError } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import {
   absentAsNull,
+  cleanUp,
   exists,
   explained,
   inheritOwner,
@@ -169,7 +170,7 @@ export class SegmentStore implements SegmentFiles {
 
   async close(): Promise<void> {
     await this.idle();
-    this.#reserve?.close();
+    cleanUp(() => this.#reserve?.close());
     this.#reserve = null;
   }
 
@@ -200,7 +201,7 @@ export class SegmentStore implements SegmentFiles {
       const hasFreedSpace = isDiskFull(error) && releaseReserve(machine, this.statePath, this.reserveReleased);
       if (!hasFreedSpace && !isOutOfDescriptors((error as Error).cause)) throw error;
       // Blocking calls leave clients no chance to take the freed descriptor.
-      this.#reserve?.close();
+      cleanUp(() => this.#reserve?.close());
       this.#reserve = null;
       this.#makeDirectory(dirname(path));
       removeIfExists(machine, temporaryPath(path));

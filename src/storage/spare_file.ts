@@ -1,7 +1,7 @@
 // Blank state files. Writing one takes tens of milliseconds, so a growing node prepares it in the background.
 import { COPIES } from "../node/state_copies.ts";
 import { dirname } from "../platform/paths.ts";
-import { inheritOwner, type Machine, type OpenedFile, step, syncDirectory, writeAll } from "./atomic_file.ts";
+import { cleanUp, inheritOwner, type Machine, type OpenedFile, step, syncDirectory, writeAll } from "./atomic_file.ts";
 
 /** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
 export const PAGE_BYTES = 4096;
@@ -67,12 +67,7 @@ export class SpareFile {
     const file = this.#file;
     if (file === null) return;
     this.#file = null;
-    try {
-      file.close();
-      this.machine.files.removeSync(sparePath(this.statePath));
-    } catch {
-      // The next start removes it.
-    }
+    cleanUp(() => file.close(), () => this.machine.files.removeSync(sparePath(this.statePath)));
   }
 
   async #fill(): Promise<void> {

@@ -1,4 +1,5 @@
 import {
+  cleanUp,
   inheritOwner,
   type Machine,
   makeDirectory,
@@ -89,7 +90,7 @@ export class StateStore {
       }
       return new StateStore(path, machine, lock);
     } catch (error) {
-      lock.close();
+      cleanUp(() => lock.close());
       throw error;
     }
   }
@@ -236,13 +237,11 @@ export class StateStore {
     await this.#spare?.finished;
   }
 
-  /** Releases the lock. */
+  /** Releases the lock. Never throws, because every save is durable already. */
   close(): void {
     this.#spare?.discard();
-    this.#file?.close();
     // Unlock explicitly: a child process between fork and exec shares the descriptor and would keep the lock.
-    this.lock.unlockSync();
-    this.lock.close();
+    cleanUp(() => this.#file?.close(), () => this.lock.unlockSync(), () => this.lock.close());
   }
 
   #commit(content: WholeStates | StateLog, writeSlot: (index: number) => void): void {

@@ -1,6 +1,6 @@
 // Crash consistency of the state file on a fault-injecting disk, and locking and permissions on a real one.
 import { crc32 } from "node:zlib";
-import type { FileSystem, Machine } from "../../src/storage/atomic_file.ts";
+import { explained, type FileSystem, type Machine } from "../../src/storage/atomic_file.ts";
 import { COPIES } from "../../src/node/state_copies.ts";
 import { StateError } from "../../src/platform/errors.ts";
 import { newestText, SlotBuffer, SMALLEST_SLOT_BYTES } from "../../src/storage/state_slots.ts";
@@ -338,4 +338,9 @@ Deno.test("a whole state is saved in the space of the reserve if the disk is ful
   Object.assign(disk, { failAt: disk.calls.length, failure: "ENOSPC" });
   store.save("two");
   assertEquals([store.load(), disk.bytes("state/A.reserve"), releases], ["two", null, 1]);
+});
+
+Deno.test("a disk error of Windows is reported with a single full stop", () => {
+  const error = Object.assign(new Error("Disk full. (os error 112)"), { code: "ENOSPC" });
+  assertStringIncludes(String(explained("write", PATH, error)), "ENOSPC, Disk full. Free space");
 });
