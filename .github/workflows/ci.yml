@@ -18,3 +18,22 @@ jobs:
           # The upgrade tests build past releases from their commits.
           fetch-depth: 0
       - run: .ci/run
+
+  smoke:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: ubuntu-24.04, file: paxos }
+          - { runner: macos-15, file: paxos }
+          - { runner: windows-2025, file: paxos.exe }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 20
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v5
+      - run: npm install --global --no-fund --no-audit deno@2.9.6
+      - run: deno task compile
+      - run: tests/release/smoke.sh "dist/${{ matrix.file }}"

@@ -73,7 +73,8 @@ jobs:
 
   # The package first: if that fails, nothing is public. A retry skips a version that is already published.
   publish:
-    if: github.ref_type == 'tag'
+    # A manual run can also be started on a tag.
+    if: github.event_name == 'push' && github.ref_type == 'tag'
     needs: [smoke, soak]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
