@@ -8,18 +8,21 @@ cleanup() {
   [ $? = 0 ] || tail -n 20 "$dir"/*.log || true
   for job in $(jobs -p); do kill "$job" || true; done
   wait
-  rm -rf "$dir"
+  # Windows may keep the files of a killed process open a little longer.
+  rm -rf "$dir" || true
 }
 trap cleanup EXIT
 
-# Waits up to a minute for a pattern to appear in a log, and prints the match.
-await() {
+# Repeats a command for up to a minute, until it succeeds.
+retry() {
   for _ in $(seq 300); do
-    grep -s -m 1 -o "$2" "$dir/$1.log" && return
+    "$@" && return
     sleep 0.2
   done 2>/dev/null
   return 1
 }
+# Waits for a pattern to appear in a log, and prints the match.
+await() { retry grep -s -m 1 -o "$2" "$dir/$1.log"; }
 request() { curl --fail --silent --show-error --max-time 30 "$@"; }
 
 "$@" --version
@@ -53,13 +56,17 @@ sed -f "$(dirname "$0")/../lab/starter_solution.sed" "$dir/starter.ts" >"$dir/so
 grep -q "class BaseChain" "$dir/exercises/.paxos-types/chain/chain.ts"
 { "$@" exercise 1 --dir "$dir/exercises" --goal safe || true; } | grep "^Hint: "
 
-# Three nodes on free ports.
+# Three nodes on ports that are free for both TCP and UDP. Windows reserves different ranges for each.
 node -e '
-  const servers = [0, 1, 2].map(() => net.createServer().listen(0, "127.0.0.1"));
-  Promise.all(servers.map((server) => events.once(server, "listening"))).then(() => {
-    const [A, B, C] = servers.map((server) => ({ host: "127.0.0.1", port: server.address().port }));
+  async function freeAddress() {
+    const server = net.createServer().listen(0, "127.0.0.1").unref();
+    await events.once(server, "listening");
+    const { address: host, port } = server.address();
+    const socket = dgram.createSocket("udp4").bind(port, host).unref();
+    return events.once(socket, "listening").then(() => ({ host, port }), freeAddress);
+  }
+  Promise.all([0, 1, 2].map(freeAddress)).then(([A, B, C]) => {
     console.log(JSON.stringify({ cluster: "smoke", stateDir: "state", nodes: { A, B, C } }));
-    for (const server of servers) server.close();
   });' >"$dir/paxos.json"
 config=(--config "$dir/paxos.json")
 for name in A B C; do "$@" serve "$name" "${config[@]}" --http 0 --log json >"$dir/$name.log" 2>&1 & done
@@ -73,6 +80,18 @@ for command in status quota; do "$@" "$command" "${config[@]}" || [ $? = 1 ]; do
 for _ in $(seq 60); do "$@" kv put size large "${config[@]}" && break || sleep 1; done
 test "$("$@" kv get size "${config[@]}")" = large
 "$@" kv export "${config[@]}" | grep '"size"'
+"$@" kv history size "${config[@]}" | grep large
+
+# Each platform has its own limit on datagrams, and its own ways to lock, replace and measure files.
+seq 20000 >"$dir/numbers"
+request -X PUT --data-binary @- "$url/values/numbers" <"$dir/numbers" >/dev/null
+"$@" kv get numbers "${config[@]}" | grep -x 20000
+for name in first second; do
+  "$@" backup "$dir/backup.json" --checksum "${config[@]}"
+  "$@" token add "$name" --read-all --file "$dir/tokens" >/dev/null
+done
+"$@" verify "$dir/backup.json"
+retry test -s "$dir/state/smoke/A.reserve"
 
 "$@" watch "${config[@]}" --key colour --from 0 >"$dir/watch.log" &
 request -X PUT -d green "$url/values/colour"
@@ -83,7 +102,20 @@ request "$url/ui/ui.js" >/dev/null
 if grep -v '^{' "$dir/C.log"; then exit 1; fi
 
 case $OSTYPE in
-  msys* | cygwin*) { "$@" elect "${config[@]}" --key job -- node -v 2>&1 || true; } | grep Windows ;;
-  *) test "$("$@" elect "${config[@]}" --key job -- printenv PAXOS_KEY </dev/null)" = job ;;
+  msys* | cygwin*)
+    { "$@" elect "${config[@]}" --key job -- node -v 2>&1 || true; } | grep Windows
+    "$@" watch "${config[@]}" --key colour -- findstr green >"$dir/handler.log" &
+    await handler green
+    ;;
+  *)
+    test "$("$@" elect "${config[@]}" --key job -- printenv PAXOS_KEY </dev/null)" = job
+    # Only the list of processes, which macOS takes from ps, leads to a descendant in another session.
+    "$@" watch "${config[@]}" --key colour -- node -e '
+      const script = "trap \"echo stopped; exit\" TERM; sleep 100 & echo started; wait";
+      child_process.spawn("sh", ["-c", script], { detached: true, stdio: "inherit" });' >"$dir/handler.log" &
+    await handler started
+    kill $!
+    await handler stopped
+    ;;
 esac
 "$@" bench "${config[@]}" --seconds 0.2 --clients 2
