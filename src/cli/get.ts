@@ -2,7 +2,7 @@ import type { GetOutcome } from "../client/client.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintMachine, hintPrefix } from "./shared/hints.ts";
@@ -21,11 +21,11 @@ export const get: Command = command({
   options: {
     "key KEY": 'the key to read (default: the unnamed value), or a query of your state machine: ["NAME",ARGUMENT]',
     all: "print a line KEY VALUE for each key whose value is text",
-    "prefix PREFIX": "run `paxos kv list` instead, for all keys that begin with this",
+    "prefix PREFIX": "run `paxos kv list` instead, for all keys that begin with this; NODE is then written as --node",
     local: "read the node's local copy, which may be stale",
     raw: "print the exact value without adding a newline, even on a terminal",
     ...TIMEOUT,
-    json: "print one JSON object",
+    ...JSON_OUTPUT,
     ...CONNECTION,
   },
   forwards: { prefix: () => import("./kv/list.ts").then(({ list }) => list) },

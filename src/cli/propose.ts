@@ -5,7 +5,7 @@ import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
 import { timeoutMs, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT, NODE, QUIET } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
@@ -31,7 +31,7 @@ export const propose: Command = command({
     // As a mere spelling of NODE, it would be taken for the value if that is missing.
     ...NODE,
     ...QUIET,
-    json: "print one JSON object",
+    ...JSON_OUTPUT,
     ...CONNECTION,
   },
   help: [

@@ -3,7 +3,7 @@ import { UsageError } from "../platform/errors.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT, NODE, nodeOf, QUIET } from "./shared/command.ts";
+import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, nodeOf, QUIET } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { explainWait } from "./shared/explain_wait.ts";
@@ -20,7 +20,7 @@ export const quota: Command = command({
   name: "quota",
   summary: "show or set the limit on the size of the store",
   parameters: ["SIZE?"],
-  options: { ...NODE, ...QUIET, ...TIMEOUT, json: "print one JSON object", ...CONNECTION },
+  options: { ...NODE, ...QUIET, ...TIMEOUT, ...JSON_OUTPUT, ...CONNECTION },
   help: [
     "SIZE is from 1kB to 1GB, such as 500MB or 64MiB, and applies to all nodes. A full store refuses writes that add data. " +
     "Reads, deletions and renewals still work, and keys with a lease may exceed the quota by 20 kB. A quota below " +

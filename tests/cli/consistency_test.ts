@@ -67,6 +67,9 @@ Deno.test("a prefix may stand before or after --prefix, or be attached to it", (
     );
     assertEquals([first!.KEY ?? first!.PREFIX, ...others], ["p/", first, first], command.name);
     assertThrows(() => parse(command, ["k", "--prefix=p/"]), UsageError, "already gives");
+    for (const word of ["false", "no", "Off", "0"]) {
+      assertThrows(() => parse(command, [`--prefix=${word}`]), UsageError, "could be a switch");
+    }
   }
   assertThrows(() => parse(named("kv export"), ["--prefix"]), UsageError, "needs a value");
 });

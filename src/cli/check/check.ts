@@ -9,7 +9,7 @@ import { type Given, integerInRange } from "../shared/arguments.ts";
 import { type CheckJob, modelOfJob } from "./job.ts";
 import { type JobResult, runJobs } from "./pool.ts";
 import { boundsLine, checkJson, exitCodeOf, reportLines } from "./report.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
 import { Progress } from "../shared/progress.ts";
 import { onStopSignal } from "../shared/signals.ts";
@@ -30,7 +30,7 @@ const DESCRIPTION = {
     "nodes N": "number of nodes in each model, 2 to 5 (default: 3)",
     "states N": `stop a model after N states, and report it as not proved (default: ${DEFAULT_STATES}, about 2 GB)`,
     "trace FILE": "write the counterexample to this file, which `paxos lab` can open",
-    json: "print one JSON object",
+    ...JSON_OUTPUT,
   },
   help: [
     "Can two nodes ever choose different values? This command runs the real node classes in small models and explores every " +

@@ -3,7 +3,7 @@ import { formatProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { ConfigurationError, UsageError } from "../../platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
-import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
+import { type Command, command, CONFIG, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { type Explanation, explanationJson, explanationLines } from "./explanation.ts";
 import { askNodes, membersOf, STATUS_TIMEOUT, statusTimeoutMs } from "../diagnosis/reports.ts";
@@ -20,7 +20,7 @@ export const explain: Command = command({
   parameters: ["INSTANCE"],
   options: {
     "trace FILE": "explain a simulated run, which `paxos sim --trace FILE` has written; `-` is standard input",
-    json: "print one JSON object",
+    ...JSON_OUTPUT,
     ...STATUS_TIMEOUT,
     ...CONFIG,
   },

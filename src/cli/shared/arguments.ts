@@ -167,7 +167,7 @@ function separate(
 
 /** Other programs turn a switch off with `--prefix=false`, which must not delete a prefix here. */
 function checkPrefix(text: string): string {
-  if (!/^(true|false|[tf01])$/i.test(text)) return text;
+  if (!/^(true|false|yes|no|on|off|[tfyn01])$/i.test(text)) return text;
   throw new UsageError(
     `--prefix=${text} could be a switch or a prefix: for the keys that begin with ${text}, write --prefix ${text}`,
   );

@@ -22,7 +22,7 @@ export const WRITE_TIMEOUT = {
 } as const;
 /** See `LongTask`. */
 export const TASK_TIMEOUT = {
-  "timeout TIME": "how long to wait for the first answer (default: 5s); later ones get 2 to 12 times as long",
+  "timeout TIME": "how long to wait for the first answer (default: 5s); later requests may take 2 to 12 times as long",
 } as const;
 
 const MAX_TIMEOUT_SECONDS = 86_400;

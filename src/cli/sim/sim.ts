@@ -7,7 +7,7 @@ import { blockOf } from "../../sim/search.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { traceStorm } from "../../sim/report/trace.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
-import { type Command, command, EXIT } from "../shared/command.ts";
+import { type Command, command, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
 import { Progress } from "../shared/progress.ts";
 import { loadSubject, type SeedOutcome, type Seeds, type SimJob } from "./job.ts";
@@ -65,7 +65,7 @@ const DESCRIPTION = {
     "node FILE.ts": "test the state machine or node class that this file exports",
     "trace FILE": "write the failing run, or the run of --seed, as JSON Lines, which `paxos lab` can open",
     "shard I/N": "run only part I of N, to spread the storms over N hosts",
-    json: "print one JSON object",
+    ...JSON_OUTPUT,
   },
   help: [
     "A storm is a few simulated seconds of crashes, partitions, disk losses, lost and delayed messages, and membership changes, " +
