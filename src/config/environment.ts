@@ -72,16 +72,25 @@ function requireFile(variable: string, path: string): void {
   }
 }
 
+export function isOn(text: string): boolean {
+  return /^(true|1|yes|on)$/i.test(text);
+}
+
 export function parseSwitch(text: string, variable: string): boolean {
-  if (/^(true|1|yes|on)$/i.test(text)) return true;
+  if (isOn(text)) return true;
   if (/^(false|0|no|off)$/i.test(text)) return false;
   throw new ConfigurationError(`${variable} is ${excerpt(text)}: use true or false.`);
 }
 
+/** PAXOS_URLS says where applications connect, so it must neither stop nor configure a node in the same environment. */
+export function forNode(env: Environment): Environment {
+  return (name) => name === "PAXOS_URLS" ? undefined : env(name);
+}
+
 /** Returns `null` unless the variables say where a cluster is. */
 export function environmentDocument(env: Environment, prefersUrls: boolean): JsonDocument | null {
-  // A script that is older than these variables may keep "A B C" or "3" there for itself.
-  const hasNodes = /[=:.]/.test(textOf(env, "PAXOS_NODES") ?? "");
+  // A script that is older than these variables may keep "A B C", "3" or bare addresses there for itself.
+  const hasNodes = textOf(env, "PAXOS_NODES")?.includes("=");
   const hasUrls = textOf(env, "PAXOS_URLS") !== undefined;
   if (!hasNodes && !hasUrls) return null;
   const keys = hasUrls && (prefersUrls || !hasNodes) ? APPLICATION_KEYS : CLUSTER_KEYS;

@@ -17,6 +17,7 @@ import type { Settings } from "../node/ports.ts";
 import type { StateMachine } from "../state/state_machine.ts";
 import { type NodeAddress, parseAddress } from "../net/addresses.ts";
 import { defaultStateDir, loadConfiguration, parseConfiguration } from "../config/configuration.ts";
+import { forNode } from "../config/environment.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import type { NodeEvent } from "../server/log.ts";
 import { platform } from "../platform/platform.ts";
@@ -92,7 +93,7 @@ export async function runNode(
   const { config = isDefault ? SINGLE_NODE : undefined, master = false, log = () => {} } = options;
   const configuration = typeof config === "object"
     ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsOneNode: true })
-    : loadConfiguration({ configFile: config, allowsOneNode: true });
+    : loadConfiguration({ configFile: config, env: forNode(platform.env), allowsOneNode: true });
   const names = [...configuration.nodes.keys()];
   const name = options.name ?? (names.length === 1 ? names[0] : undefined);
   if (name === undefined) throw new ConfigurationError(`The option name is missing: use one of ${names.join(", ")}.`);

@@ -75,6 +75,7 @@ systemTest("errors name the variable, and never a credential", async () => {
     ["serve", { PAXOS_SECRET: "", PAXOS_SECRET_FILE: SECRET }, /value itself into PAXOS_SECRET/],
     ["serve", { PAXOS_HTTP: "0", PAXOS_HTTP_TOKEN: TOKEN.slice(0, 20) }, /\$PAXOS_HTTP_TOKEN: write one line/],
     ["serve", { PAXOS_LOG: "json", PAXOS_JOIN: "x" }, /^\{.*PAXOS_JOIN/],
+    ["serve Z", { PAXOS_NODES: "", PAXOS_URLS: "http://127.0.0.1:1" }, /There is no node "Z"/],
     ["secret add", {}, /cannot change PAXOS_SECRET/],
     ["secret add", { PAXOS_SECRET: "" }, /set PAXOS_SECRET_FILE/],
   ];

@@ -55,7 +55,7 @@ Deno.test("variables give the same configuration as a file", () => {
 
 Deno.test("an invalid variable is named in the error", () => {
   const invalid = {
-    PAXOS_NODES: ["A=a", "A=a,A=b", "a:1,b:1", "A=a:0,B=b", "A=0.0.0.0,B=b", "A=tcp://a:1,B=b", "A.1=a:1,B.1=a:1"],
+    PAXOS_NODES: ["A=a", "A=a,A=b", "A=a:1,b:1", "A=a:0,B=b", "A=0.0.0.0,B=b", "A=tcp://a:1,B=b", "A.1=a:1,B.1=a:1"],
     PAXOS_CLUSTER: ["a b"],
     PAXOS_JOIN: ["maybe"],
     PAXOS_NODE: ["A"],
@@ -87,10 +87,13 @@ Deno.test("every node list made of four odd pieces is accepted, or refused by na
 Deno.test("a script's own variables change neither a file nor the built-in cluster", () => {
   const own = { PAXOS_CLUSTER: "mine", PAXOS_STATE_DIR: "/mine", PAXOS_HTTP: "http://a" };
   assertEquals(load({ ...own, PAXOS_NODES }, WITH_FILE), load({}, WITH_FILE));
-  for (const PAXOS_NODES of ["", "3", "A B C"]) assertEquals(load({ ...own, PAXOS_NODES }), builtInConfiguration);
+  for (const PAXOS_NODES of ["", "3", "A B C", "a:1,b:1"]) {
+    assertEquals(load({ ...own, PAXOS_NODES }), builtInConfiguration);
+  }
   assertEquals(served(["A"], own, WITH_FILE), [{ NODE: "A" }, [
     "ignoring PAXOS_CLUSTER, PAXOS_STATE_DIR, PAXOS_HTTP, because paxos.json configures this node",
   ]]);
+  assertEquals(served(["--dev"], { PAXOS_DEV: "/src" })[0], { dev: true });
   assertEquals(served(["--dev"], own), [{ dev: true }, [
     "ignoring PAXOS_CLUSTER, PAXOS_HTTP, because PAXOS_DEV is not true",
   ]]);

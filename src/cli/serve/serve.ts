@@ -1,5 +1,5 @@
 import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
-import { textOf } from "../../config/environment.ts";
+import { forNode, textOf } from "../../config/environment.ts";
 import { ReportedError, UsageError } from "../../platform/errors.ts";
 import { logLine } from "../../http/event_json.ts";
 import { blameNodeFile, loadComposition } from "../user_code/node_file.ts";
@@ -69,7 +69,7 @@ const DESCRIPTION = {
 export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
   // A node that has failed must exit even if nobody reads its errors, so that its supervisor restarts it.
   terminal.unblockNotes?.();
-  const env = (name: string) => terminal.env(name);
+  const env = forNode((name) => terminal.env(name));
   // An invalid variable must already be reported in the format that the log's reader expects.
   let given = typed.NODE === undefined && !typed.dev ? { ...typed, log: typed.log ?? textOf(env, "PAXOS_LOG") } : typed;
   let name = given.NODE;

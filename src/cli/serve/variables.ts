@@ -5,6 +5,7 @@ import {
   type Environment,
   ENVIRONMENT_SOURCE,
   formsOf,
+  isOn,
   parseSwitch,
   readVariable,
   textOf,
@@ -46,9 +47,13 @@ export function withVariables<G extends Arguments>(
   };
   const noNodes = "PAXOS_NODES lists no NAME=HOST";
   // Scripts for 0.4 run `serve A` or `serve --dev`, and may use names such as PAXOS_HTTP for themselves.
-  const isDev = isBuiltIn && typed.NODE === undefined && parseSwitch(textOf(env, "PAXOS_DEV") ?? "0", "PAXOS_DEV");
+  const isDev = isBuiltIn && typed.NODE === undefined && isOn(textOf(env, "PAXOS_DEV") ?? "");
   if (source !== ENVIRONMENT_SOURCE && !isDev) {
-    const why = !isBuiltIn ? `${source} configures this node` : typed.dev ? "PAXOS_DEV is not true" : noNodes;
+    const why = !isBuiltIn
+      ? `${source} configures this node`
+      : typed.dev || (typed.NODE === undefined && textOf(env, "PAXOS_DEV"))
+      ? "PAXOS_DEV is not true"
+      : noNodes;
     const typos = isBuiltIn ? typosOf(all, env) : [];
     return { given: typed, warnings: [...ignored(typed.dev ? withoutState(all) : all, why), ...typos] };
   }

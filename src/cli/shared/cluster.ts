@@ -75,7 +75,9 @@ function load(configFile: string | undefined, allowsUrls: boolean, terminal: Ter
   const file = fileOf(configuration);
   const hints = file === undefined ? ["URL", "CLUSTER", "SECRET", "SECRET_FILE", "TOKEN", "TOKEN_FILE"] : [];
   const ignored = ["NODES", "URLS", ...hints].map((name) => `PAXOS_${name}`).filter((name) => textOf(env, name));
-  const why = file === undefined ? "neither PAXOS_NODES nor PAXOS_URLS has an address" : `${file} takes precedence`;
+  const why = file === undefined
+    ? "PAXOS_NODES lists no NAME=HOST and PAXOS_URLS is unset"
+    : `${file} takes precedence`;
   if (ignored.length > 0) terminal.note(escapeForTerminal(`warning: ignoring ${ignored.join(", ")}, because ${why}`));
   return configuration;
 }

@@ -1,4 +1,5 @@
 import { loadConfiguration } from "../../config/configuration.ts";
+import { forNode } from "../../config/environment.ts";
 import { ConfigurationError, isNamed, UsageError } from "../../platform/errors.ts";
 import { BUGS, findBug } from "../../sim/bugs/index.ts";
 import { EXTRA_FAULTS, type ExtraFault } from "../../sim/faults/extra_faults.ts";
@@ -159,7 +160,7 @@ function readJob({ bug, node, nodes, master, faults }: Options, terminal: Termin
 /** Returns the configuration's node file, if any. An unreadable configuration is not fatal to a simulation. */
 function configuredNode(terminal: Terminal): string | null {
   try {
-    const { node = null, source } = loadConfiguration({ allowsUrls: true, env: (name) => terminal.env(name) });
+    const { node = null, source } = loadConfiguration({ allowsUrls: true, env: forNode((name) => terminal.env(name)) });
     if (node !== null) terminal.note(`note: testing ${node}, configured in ${source}`);
     return node;
   } catch (error) {
