@@ -1,7 +1,7 @@
 import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
-import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
-import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
+import { withinOneCluster } from "../../client/same_cluster.ts";
+import { jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
 import { quoted } from "../../platform/shell.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
@@ -15,8 +15,8 @@ import { onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "../../jobs/contender.ts";
 import { GuardedCommand } from "./guarded.ts";
+import { warningOfKey, warningOfValue } from "./overwriting.ts";
 import { Job } from "../../jobs/job.ts";
-import { parseRecord } from "../../jobs/record.ts";
 import { Service } from "../../jobs/service.ts";
 import { warnIfInit } from "../shared/child.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
@@ -127,7 +127,9 @@ export const elect: Command = command({
       : new Service({ ...options, value, ...(key === undefined && { keyAdvice }) });
     const calls = withinOneCluster(new HolderWrites(client, (text) => log(text, true)));
     const candidacy = new Candidacy({
-      client: key === undefined ? warningOfValue(calls, value, log) : calls,
+      client: key === undefined
+        ? warningOfValue(calls, value, log)
+        : warningOfKey(calls, value, log, { key, ...connectionOf(given) }),
       key,
       contender,
       log,
@@ -157,26 +159,6 @@ function adviceOnKey(key: string | undefined, name: string | undefined): string 
       quoted(name)
     } instead. `;
   return `${host}All commands without --key share one lock. ${advice}`;
-}
-
-/** Without `--key` the lease shares the unnamed value with `paxos propose`, so what is stored there may be somebody's data. */
-function warningOfValue(calls: ValueCalls, own: string, log: Log): ValueCalls {
-  let hasWarned = false;
-  return {
-    propose: calls.propose,
-    async get(options) {
-      const found = await calls.get(options);
-      const value = found.outcome === "value" ? found.value : null;
-      if (hasWarned || value === null || value === own || parseRecord(value) !== null) return found;
-      hasWarned = true;
-      const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
-      log(
-        `warning: without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`,
-        true,
-      );
-      return found;
-    },
-  };
 }
 
 /** Short enough that invocations of a frequent job do not pile up, long enough to take over from a dead host. */

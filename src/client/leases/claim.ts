@@ -16,7 +16,12 @@ export interface Claim extends HolderTtl {
 }
 
 /** A read of an election's key. `sinceMs` is when this write was first read, on the clock of `performance.now()`. */
-export type ClaimRead = GetOutcome & { readonly claim?: Claim | undefined; readonly sinceMs?: number };
+export type ClaimRead = GetOutcome & {
+  readonly claim?: Claim | undefined;
+  readonly sinceMs?: number;
+  /** Set when a write without a claim is first read, if the cluster has revisions. */
+  readonly unclaimedRevision?: number;
+};
 
 const FINGERPRINTS = 100_000;
 const NO_EXIT_CODE = 999;

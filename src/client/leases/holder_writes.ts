@@ -77,7 +77,8 @@ export class HolderWrites implements ValueCalls {
     if (isErased && (last.claim?.ttlMs ?? 0) > (claim?.ttlMs ?? 0)) claim = last.claim;
     lastReads.set(key, { instanceNumber, clusterId, holder, claim, sinceMs: performance.now() });
     if (lastReads.size > MAX_LAST_READS) lastReads.delete(lastReads.keys().next().value!);
-    return { ...found, claim };
+    const isUnclaimed = claim === undefined && entry?.instanceNumber === instanceNumber;
+    return { ...found, claim, ...(isUnclaimed && { unclaimedRevision: entry.revision }) };
   }
 
   async propose(value: string | null, { claim, ...options }: WriteOptions): Promise<ProposeOutcome> {

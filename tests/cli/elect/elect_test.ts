@@ -5,6 +5,7 @@ import { join } from "../../../src/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { startStore } from "../../support/store.ts";
 import { until } from "../../support/until.ts";
 import { paxos } from "../fake_terminal.ts";
 
@@ -219,6 +220,27 @@ longTest("elect without --key warns before it replaces the unnamed value", async
   const [unnamed, named] = await Promise.all([elect(), elect("--key", "web")]);
   assertMatch(unnamed.stderr, /warning: without --key, elect replaces the unnamed value "my data"/);
   assertEquals([unnamed.code, named.code, named.stderr.includes("warning")], [124, 0, false]);
+});
+
+longTest("elect says how to get back the data that it overwrites, but not a holder's value", async () => {
+  await using servers = await startStore();
+  const { kv } = await servers.client();
+  const undoOf = async (key: string, ...options: string[]): Promise<string[]> => {
+    const line = ["elect", "--config", `${servers.directory}/paxos.json`, "--key", key, "--ttl=2", ...options];
+    const { command, args } = selfCommand([...line, "--wait=30", "--", "true"], ["--allow-run"]);
+    const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
+    assertEquals(code, 0);
+    return /overwriting.* run: (.*)/.exec(new TextDecoder().decode(stderr))?.[1]?.split("; ") ?? [];
+  };
+  await Promise.all([["service"], ["job", "--once=1"]].map(async ([key = "", ...options]) => {
+    await kv.put(key, "my data");
+    for (const line of await undoOf(key, ...options)) await paxos(line.split(" ").slice(1));
+    const found = await kv.get(key);
+    assertEquals(found.outcome === "value" && found.entry?.text, "my data", key);
+  }));
+  await kv.put("record", "running 3 web-1");
+  await kv.put("own", "web-1");
+  assertEquals(await Promise.all([undoOf("record"), undoOf("own", "web-1"), undoOf("new")]), [[], [], []]);
 });
 
 Deno.test("elect exits with code 2 on a missing command, an invalid duration or an oversized name", async () => {
