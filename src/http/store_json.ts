@@ -32,6 +32,16 @@ export function absentToJson(key: string, revision: number): Record<string, unkn
   return { key, value: null, revision, ...Object.fromEntries(SHOWN.map(([, field]) => [field, null])) };
 }
 
+/** Scripts turn entries into steps, so a step may say that it has no flags in the way that an entry does. */
+export function withoutNullFlags(steps: unknown): unknown {
+  if (!Array.isArray(steps)) return steps;
+  return steps.map((step) => {
+    if (step?.flags !== null) return step;
+    const { flags: _, ...rest } = step;
+    return rest;
+  });
+}
+
 export function updateToJson({ revision, written, deleted }: KvUpdate): Record<string, unknown> {
   return { revision, written: written.map(entryToJson), deleted };
 }

@@ -9,7 +9,7 @@ import { allowOnly } from "./parameters.ts";
 import { bodyOf, parseJson, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
 import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import { LONG_POLL_MS, readFailureResponse, readKeys, TIMEOUT_MS, TOO_MANY_POLLS, writeResponse } from "./store.ts";
-import { entryToJson, leaseToJson } from "./store_json.ts";
+import { entryToJson, leaseToJson, withoutNullFlags } from "./store_json.ts";
 import type { Access, Route } from "./access/access.ts";
 import { shownLeasePage } from "./access/redaction.ts";
 import { writeSteps } from "./writes.ts";
@@ -82,7 +82,7 @@ export const transactionRoute: Route = async (access, request, { searchParams: q
   const options = access.cluster();
   const given = parseJson(await bodyOf(request));
   refuseConditions(request.headers);
-  const valid = validate<Step[]>("steps", steps, given);
+  const valid = validate<Step[]>("steps", steps, withoutNullFlags(given));
   return writeResponse(options, await access.write(valid, ({ client }, steps) => client.kv.txn(steps)));
 };
 

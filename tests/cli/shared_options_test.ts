@@ -12,7 +12,9 @@ import { FakeTerminal, paxos } from "./fake_terminal.ts";
 systemTest("shared options work against a cluster", async (t) => {
   await using servers = await startStore();
   const file = `${servers.directory}/values.json`;
-  const steps = new TextEncoder().encode('[{"op":"set","key":"p/flagged","value":"v","flags":"42"}]');
+  const steps = new TextEncoder().encode(
+    '[{"op":"set","key":"p/flagged","value":"v","flags":"42"},{"op":"set","key":"plain","value":"v","flags":null}]',
+  );
   const run = (line: string) =>
     paxos(line.split(" "), new FakeTerminal(steps, { PAXOS_CONFIG: `${servers.directory}/paxos.json` }));
   const json = async (line: string) => JSON.parse((await run(`${line} --json`)).printed[0]!);

@@ -74,7 +74,7 @@ systemTest("?cas and /txn write all or nothing", async () => {
     flags: null,
   });
   const move = (ifRevision: number) => {
-    const steps = [{ op: "set", key: "b", value: "1" }, { op: "delete", key: "a", ifRevision }];
+    const steps = [{ op: "set", key: "b", value: "1", flags: null }, { op: "delete", key: "a", ifRevision }];
     return call(http, "POST", "/txn", { body: JSON.stringify(steps) });
   };
   const { status, json } = await move(revision + 1);

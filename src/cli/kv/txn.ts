@@ -1,5 +1,6 @@
 import type { Step } from "../../client/client.ts";
 import { parseJson } from "../../config/json_document.ts";
+import { withoutNullFlags } from "../../http/store_json.ts";
 import { MAX_SHORT_KEY_UNITS } from "../../state/limits.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
 import { steps as stepsShape } from "../../wire/store_shapes.ts";
@@ -31,7 +32,8 @@ export const txn: Command = command({
   examples: { "paxos kv txn switch.json": "run the steps in switch.json" },
 }, async (given, terminal) => {
   const [text, source] = await readFileOrInput(terminal, given.FILE ?? "-", "the steps", "Name a JSON file");
-  const { value: steps, repeated: [repeated] } = parseJson(text, source);
+  const { value, repeated: [repeated] } = parseJson(text, source);
+  const steps = withoutNullFlags(value);
   const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;
   if (problem !== null) throw new ConfigurationError(`${source}: steps${problem}. See: paxos help kv txn`);
   const keys = (steps as Step[]).map((step) => "key" in step ? step.key : "");
