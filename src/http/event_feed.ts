@@ -41,8 +41,6 @@ export class EventFeed implements NodeLog {
   constructor(readonly name: string) {}
 
   readonly counts: Counts = new Counts();
-  /** The address of the node's socket, once it has announced one. */
-  listensOn: string | null = null;
   /** Returns the fields added to each `state` event: the members and the lease. */
   extraFields: () => Readonly<Record<string, unknown>> = () => ({});
 
@@ -60,7 +58,6 @@ export class EventFeed implements NodeLog {
 
   event(event: NodeEvent): void {
     this.counts.add(event);
-    if (event.kind === "listening") this.listensOn = event.address;
     if (this.#readers.size === 0) return;
     if (event.kind === "saved") this.#publish("state", { ...this.extraFields(), ...eventFields(event) });
     else this.#publish(event.kind, eventFields(event));

@@ -95,13 +95,13 @@ export class HttpService {
 
   /** Starts the service. Rejects with a `NetworkError` if it cannot listen. */
   static async start(options: HttpOptions): Promise<HttpService> {
-    const { configuration, name, observed, feed } = options;
+    const { configuration, name, observed } = options;
     const localNode: LocalNode = {
       name,
       isInTouch: () => observed.node.health.isInTouch,
       connect: (receive) => observed.connect(receive),
     };
-    const client = await openOwnClient(configuration, localNode, feed.listensOn);
+    const client = await openOwnClient(configuration, localNode, observed.hostname);
     try {
       return new HttpService(options, client, localNode);
     } catch (error) {

@@ -29,6 +29,7 @@ export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers"
 /** The part of `Server` that the HTTP service uses. */
 export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly node: Node;
+  readonly hostname: string;
   readonly traffic: Readonly<Traffic>;
 }
 

@@ -124,6 +124,18 @@ systemTest("a lone first pod is live but not ready, and logs which settings let 
     curl -s --noproxy '*' -o /dev/null -w '%{http_code}' 127.0.0.1/readyz
     for peer in B C; do
       until grep -q "node $peer .*podManagementPolicy: Parallel.*publishNotReadyAddresses: true" log; do sleep 0.1; done
-    done; echo ' explained'`;
+    done
+    kill $!; wait; grep dropped log; echo ' explained'`;
   assertEquals(await run(script), "ok\n503 explained");
+}, NEEDS);
+
+systemTest("a name server that never answers delays neither the health checks nor a shutdown", async () => {
+  const script = `
+    printf 'nameserver 127.0.0.1\\noptions timeout:30 attempts:5\\n' >resolver; mount --bind resolver /etc/resolv.conf
+    "$1" eval --unstable-net 'for await (const _ of Deno.listenDatagram({ transport: "udp", port: 53 }));' &
+    until ss -lun | grep -q ':53 '; do sleep 0.1; done
+    "$@" init A=a.test B=b.test --state-dir . >/dev/null
+    "$@" serve A --listen 0.0.0.0 --metrics 80 >/dev/null & live
+    kill $!; wait $!; echo $?`;
+  assertEquals(await run(script), "ok\n0");
 }, NEEDS);

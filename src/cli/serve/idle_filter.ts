@@ -7,8 +7,8 @@ import type { Message, NodeEvent } from "../../server/log.ts";
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
 
-/** Drops that are normal while nodes start or a master changes. The sender retries. */
-const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version/;
+/** Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself. */
+const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version|address is not known/;
 
 /** The parts of an entry that a master adds to a renewal of its lease. */
 const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
