@@ -27,6 +27,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/cron_test.ts",
   ],
   "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts", "tests/project/linked_project_test.ts"],
+  "containers": ["tests/containers/containers_test.ts"],
   "lab": [
     "tests/long/lab_page_test.ts",
     "tests/long/lab_live_test.ts",
