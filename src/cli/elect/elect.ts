@@ -15,7 +15,7 @@ import { onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "../../jobs/contender.ts";
 import { GuardedCommand } from "./guarded.ts";
-import { warningOfKey, warningOfValue } from "./overwriting.ts";
+import { keyWarning, unnamedValueWarning, warningOfData } from "./overwriting.ts";
 import { Job } from "../../jobs/job.ts";
 import { Service } from "../../jobs/service.ts";
 import { warnIfInit } from "../shared/child.ts";
@@ -126,10 +126,11 @@ export const elect: Command = command({
       })
       : new Service({ ...options, value, ...(key === undefined && { keyAdvice }) });
     const calls = withinOneCluster(new HolderWrites(client, (text) => log(text, true)));
+    const warning = key === undefined
+      ? unnamedValueWarning
+      : keyWarning({ key, ...connectionOf(given) }, contender instanceof Job);
     const candidacy = new Candidacy({
-      client: key === undefined
-        ? warningOfValue(calls, value, log)
-        : warningOfKey(calls, value, log, { key, ...connectionOf(given) }),
+      client: warningOfData(calls, value, log, warning),
       key,
       contender,
       log,

@@ -1,12 +1,16 @@
 // Warns when the key of an election seems to hold somebody's data.
+import type { ClaimRead } from "../../client/leases/claim.ts";
 import type { ValueCalls } from "../../client/same_cluster.ts";
 import type { Log } from "../../jobs/contender.ts";
 import { parseRecord } from "../../jobs/record.ts";
 import { excerptOf } from "../../state/limits.ts";
 import { commandLine, type StartOptions } from "../diagnosis/findings.ts";
 
-/** Without `--key` the lease shares the unnamed value with `paxos propose`, so what is stored there may be somebody's data. */
-export function warningOfValue(calls: ValueCalls, own: string, log: Log): ValueCalls {
+/** Returns the warning about a value, or `null` if it needs none. */
+type Warning = (value: string, found: ClaimRead) => string | null;
+
+/** Warns at the first read of such a value. The takeover waits for a TTL, so the user can still stop it. */
+export function warningOfData(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
   let hasWarned = false;
   return {
     propose: calls.propose,
@@ -14,48 +18,28 @@ export function warningOfValue(calls: ValueCalls, own: string, log: Log): ValueC
       const found = await calls.get(options);
       const value = found.outcome === "value" ? found.value : null;
       if (hasWarned || value === null || value === own || parseRecord(value) !== null) return found;
-      hasWarned = true;
-      const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
-      log(
-        `warning: without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`,
-        true,
-      );
+      const text = warning(value, found);
+      hasWarned = text !== null;
+      if (hasWarned) log(`warning: ${text}`, true);
       return found;
     },
   };
 }
 
-/**
- * A service before release 0.4 stores a plain value too. So this waits until the takeover, and stays silent if it has seen a
- * renewal by then. `target` has the key, and the options that reach the cluster.
- */
-export function warningOfKey(calls: ValueCalls, own: string, log: Log, target: StartOptions): ValueCalls {
-  let lastValue: string | null = null;
-  let data: { readonly instanceNumber: number | null; readonly revision: number } | null = null;
-  return {
-    async get(options) {
-      const found = await calls.get(options);
-      if (found.outcome !== "value" || found.unclaimedRevision === undefined) return found;
-      const { value, instanceNumber, unclaimedRevision: revision } = found;
-      const isHolder = value === own || value === lastValue || parseRecord(value ?? "") !== null;
-      data = isHolder ? null : { instanceNumber, revision };
-      lastValue = value;
-      return found;
-    },
-    propose(value, options) {
-      if (data !== null && options.expectInstance === data.instanceNumber) {
-        // A rollback refuses to replace the record of a job, so that is deleted first.
-        const undo = ["kv del", `kv rollback --revision ${data.revision}`].map((words) => commandLine(words, target));
-        log(
-          "warning: elect is overwriting an ordinary value in its --key, unless a service before release 0.4 left it there. " +
-            `To get it back while it is in the history, move elect to another key on all hosts, and run: ${
-              undo.join("; ")
-            }`,
-          true,
-        );
-        data = null;
-      }
-      return calls.propose(value, options);
-    },
+/** Without `--key` the lease shares the unnamed value with `paxos propose`. */
+export function unnamedValueWarning(value: string): string {
+  const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
+  return `without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`;
+}
+
+/** A service before release 0.4 stores a plain value too. `target` has the key, and the options that reach the cluster. */
+export function keyWarning(target: StartOptions, isJob: boolean): Warning {
+  return (_value, { unclaimedRevision: revision }) => {
+    if (revision === undefined) return null;
+    // A rollback refuses to replace the record of a job.
+    const undo = [...isJob ? ["kv del"] : [], `kv rollback --revision ${revision}`];
+    return "--key holds an ordinary value, which elect will overwrite unless another elect renews it. To keep it, " +
+      "stop elect now and choose another key. To get it back later, while it is in the history, run: " +
+      undo.map((words) => commandLine(words, target)).join("; ");
   };
 }

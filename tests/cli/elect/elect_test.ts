@@ -230,11 +230,13 @@ longTest("elect says how to get back the data that it overwrites, but not a hold
     const { command, args } = selfCommand([...line, "--wait=30", "--", "true"], ["--allow-run"]);
     const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
     assertEquals(code, 0);
-    return /overwriting.* run: (.*)/.exec(new TextDecoder().decode(stderr))?.[1]?.split("; ") ?? [];
+    return /will overwrite.* run: (.*)/.exec(new TextDecoder().decode(stderr))?.[1]?.split("; ") ?? [];
   };
   await Promise.all([["service"], ["job", "--once=1"]].map(async ([key = "", ...options]) => {
     await kv.put(key, "my data");
-    for (const line of await undoOf(key, ...options)) await paxos(line.split(" ").slice(1));
+    for (const line of await undoOf(key, ...options)) {
+      assertEquals((await paxos(line.split(" ").slice(1))).code, 0, line);
+    }
     const found = await kv.get(key);
     assertEquals(found.outcome === "value" && found.entry?.text, "my data", key);
   }));
