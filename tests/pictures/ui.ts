@@ -6,7 +6,7 @@ import { FAILED_JOB, visit } from "../ui/visit.ts";
 const LOAD_MS = 60_000;
 
 export async function screenshotUi(file: URL): Promise<void> {
-  await using tab = await visit();
+  await using tab = await visit({ hasEvents: true });
   const { http, page, client: { kv }, sees } = tab;
   for (const key of ["shop/dark-mode", "shop/new-checkout"]) await kv.put(key, "on");
   for (const value of ["off", "on"]) await kv.put("shop/beta", value);
