@@ -186,7 +186,7 @@ function refuse(path: string, why: string, cause?: unknown): never {
 
 function tooShort(secret: Uint8Array): string {
   return `${secret.length} bytes, and anybody who guesses it could pretend to be a node; ` +
-    `use ${MIN_SECRET_BYTES} random ones at least, or make it with: paxos init --secret`;
+    `use at least ${MIN_SECRET_BYTES} random bytes, or make it with: paxos init --secret`;
 }
 
 function trim(bytes: Uint8Array): Uint8Array<ArrayBuffer> {

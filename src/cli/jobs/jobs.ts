@@ -54,9 +54,8 @@ export const jobs: Command = command({
       const all = await awaitRenewals(client, found, waitMs, options, progress.report);
       progress.clear();
       if (all.length === 0) {
-        terminal.note(
-          `there are no jobs or services${prefix && ` whose key begins with ${escapeForTerminal(prefix)}`}`,
-        );
+        const scope = prefix && ` whose key begins with ${escapeForTerminal(prefix)}; to list all, run: paxos jobs`;
+        terminal.note(`there are no jobs or services${scope}`);
         if (!json) return EXIT.no;
       }
       const text = json ? JSON.stringify({ jobs: all.map(electedToJson) }) : tableOf(all, terminal.isInteractive);

@@ -22,6 +22,7 @@ export const txn: Command = command({
     '  {"op": "delete", "key": KEY}       "prefix": true deletes a prefix\n' +
     '  {"op": "check", "key": KEY}',
     'Each step may have the conditions "ifValue", "ifRevision" and "ifExists". If one fails, nothing changes.',
+    'A "set" may have "flags", as a decimal string. With "binary": true, its value is base64.',
     'A "set" with "keepRevision": true wakes no watcher if it changes nothing. With "lease": ID it attaches its key to a lease, and ' +
     'with "keepLease": true it keeps the present one. These steps manage leases:\n' +
     '  {"op": "grant", "lease": ID, "ttlMs": 30000}   choose a new random ID\n' +

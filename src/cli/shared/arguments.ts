@@ -169,7 +169,8 @@ function separate(
 function checkPrefix(text: string): string {
   if (!/^(true|false|yes|no|on|off|[tfyn01])$/i.test(text)) return text;
   throw new UsageError(
-    `--prefix=${text} could be a switch or a prefix: for the keys that begin with ${text}, write --prefix ${text}`,
+    `--prefix=${text} could be a switch or a prefix. As a switch, write --prefix alone, or leave it out for a single key. ` +
+      `For the keys that begin with ${text}, write --prefix ${text} in place of the key`,
   );
 }
 

@@ -71,6 +71,8 @@ export function checkedUrl(text: string): string {
   const { protocol, hostname, origin, pathname, href } = new URL(text);
   if (href !== origin + pathname) refuse("leave out its user, password, query and fragment");
   const isLocal = hostname === "localhost" || literal(hostname.replace(/[[\]]/g, ""))?.some(isLoopback);
-  if (protocol === "http:" && !isLocal) refuse("others could read the token, so use https for another host");
+  if (protocol === "http:" && !isLocal) {
+    refuse("others could read the token and the values, so use https for another host");
+  }
   return href.replace(/\/+$/, "");
 }
