@@ -16,7 +16,8 @@ RUN apt-get update \
   && install -d -o paxos -g paxos -m 700 /var/lib/paxos \
   && ln -s /opt/paxos/bin/paxos /usr/local/bin/paxos
 COPY --from=build /opt/paxos /opt/paxos
-ENV PAXOS_STATE_DIR=/var/lib/paxos DENO_DIR=/tmp/deno DENO_NO_UPDATE_CHECK=1
+# Unlike PAXOS_STATE_DIR, this makes /var/lib/paxos the default for a mounted paxos.json too.
+ENV XDG_STATE_HOME=/var/lib DENO_DIR=/tmp/deno DENO_NO_UPDATE_CHECK=1
 # Kubernetes can check runAsNonRoot only for a number.
 USER 10001:10001
 EXPOSE 1234/udp 1234/tcp

@@ -97,6 +97,9 @@ spec:
           # Passes once the node votes, so an update waits for that before it stops the next one.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
+            # DNS may serve the pod's old address for 30 seconds. If an update went on sooner, the new pods could not
+            # find each other. Some versions of Kubernetes ignore minReadySeconds under the Parallel policy.
+            initialDelaySeconds: 40
             periodSeconds: 3
             timeoutSeconds: 3
           # The memory and the volume suffice for a quota of 256 MB.

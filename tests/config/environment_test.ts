@@ -95,7 +95,7 @@ Deno.test("a script's own variables change neither a file nor the built-in clust
   ]]);
   assertEquals(served(["--dev"], { PAXOS_DEV: "/src" })[0], { dev: true });
   assertEquals(served(["--dev"], own), [{ dev: true }, [
-    "ignoring PAXOS_CLUSTER, PAXOS_HTTP, because PAXOS_DEV is not true",
+    "ignoring PAXOS_CLUSTER, PAXOS_STATE_DIR, PAXOS_HTTP, because PAXOS_DEV is not true",
   ]]);
 });
 
@@ -112,7 +112,7 @@ Deno.test("serve takes from variables what its command line leaves out", () => {
   assertEquals(served(["B", "--http=2", "--verbose"], variables), [{ NODE: "B", http: "2", verbose: true }, []]);
   assertEquals(served([], { PAXOS_DEV: "true", PAXOS_HTTP: "1", PAXOS_STATE_DIR: "/data" }), [
     { dev: true, http: "1" },
-    [],
+    ["ignoring PAXOS_STATE_DIR, because PAXOS_NODES lists no NAME=HOST"],
   ]);
 });
 

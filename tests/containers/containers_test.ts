@@ -11,6 +11,7 @@ import { buildImage, FILES, type Image } from "./image.ts";
 import { Kubelet } from "./kubelet.ts";
 
 const NEEDS = [NAMESPACES, "buildah", "mmdebstrap", "npm", "curl"];
+const GUIDE = "src/docs/guides/containers.md";
 const SECRET = "0123456789abcdef".repeat(4);
 
 const folders: string[] = [];
@@ -26,7 +27,7 @@ const builtImage = () => built ??= buildImage(newFolder());
 
 longTest("the guide's development container serves another host, and reaps orphaned processes", async () => {
   await using hosts = await Hosts.create(2);
-  const args = /docker run .* paxos:local (serve .*)/.exec(read("src/docs/guides/containers.md").text)![1]!.split(" ");
+  const args = /docker run .* paxos:local (serve .*)/.exec(read(GUIDE).text)![1]!.split(" ");
   const node = new Container(hosts, 1, await builtImage(), { args, mounts: { "/tmp": null } });
   await node.process.waitForLine(/is ready/);
   assertStringIncludes(await node.output("paxos", "--version"), VERSION);
@@ -49,6 +50,26 @@ longTest("the guide's development container serves another host, and reaps orpha
   assertEquals(await node.stop(), 0);
 }, { needs: NEEDS });
 
+longTest(
+  "a node with a mounted paxos.json keeps its state on the volume, and SIGTERM ends a blocked restore",
+  async () => {
+    await using hosts = await Hosts.create(1);
+    const [image, volume] = [await builtImage(), `${newFolder()}/state`];
+    await runOrThrow("cp", "-a", `${image.root}/var/lib/paxos`, volume);
+    const nodes = { A: { host: "127.0.0.1", port: 1234 }, B: { host: "127.0.0.1", port: 1235 } };
+    Deno.writeTextFileSync(`${volume}/paxos.json`, JSON.stringify({ cluster: "shop", nodes }));
+    const start = (...args: string[]) => new Container(hosts, 1, image, { args, mounts: { "/var/lib/paxos": volume } });
+    const node = start("serve", "A", "--config", "/var/lib/paxos/paxos.json");
+    await node.process.waitForLine(/keeps its state in \/var\/lib\/paxos\/shop\/A\.json/);
+
+    await node.output("mkfifo", "/var/lib/paxos/pipe");
+    const restore = start("restore", "/var/lib/paxos/pipe");
+    await hosts.spawn(1, "sh", "-c", 'exec 3>"$0"; echo opened; exec sleep 60', `${volume}/pipe`).waitForLine(/opened/);
+    assertEquals(await restore.stop(), 143);
+  },
+  { needs: NEEDS },
+);
+
 interface Service {
   command: string[] | null;
   environment: Record<string, string>;
@@ -63,7 +84,7 @@ async function composeServices(...env: string[]): Promise<[string, Service][]> {
 }
 
 longTest(
-  "the Compose services become healthy, and keep a write when they restart at each other's addresses",
+  "the Compose services become healthy, and keep a write when they swap addresses and one loses its volume",
   async () => {
     await assertRejects(() => composeServices("PAXOS_SECRET="), Error, "openssl rand");
     const [image, folder] = [await builtImage(), newFolder()];
@@ -82,8 +103,10 @@ longTest(
         for (const { source, target } of volumes) {
           assert(source, `${target} is no named volume, so it would not outlive its container`);
           mounts[target] = `${folder}/${source}`;
+          const isLost = isRestart && nodes.length === 2;
+          if (isLost) Deno.removeSync(mounts[target], { recursive: true });
           // A new volume begins as a copy of the image's directory.
-          if (!isRestart) await runOrThrow("cp", "-a", image.root + target, mounts[target]);
+          if (!isRestart || isLost) await runOrThrow("cp", "-a", image.root + target, mounts[target]);
         }
         nodes.push(new Container(hosts, nodes.length + 1, image, { args, env, mounts }));
         if (nodes.length > 1) continue;
@@ -103,7 +126,7 @@ longTest(
   { needs: [...NEEDS, "docker-compose"] },
 );
 
-longTest("the StatefulSet starts, updates one pod at a time, and returns after all pods have stopped", async () => {
+longTest("the StatefulSet starts, updates one pod at a time, and recovers from the loss of two volumes", async () => {
   await using plane = await ControlPlane.start(newFolder());
   await using hosts = await Hosts.create(4);
   const kubelet = new Kubelet(plane, hosts, await builtImage(), newFolder());
@@ -132,11 +155,22 @@ longTest("the StatefulSet starts, updates one pod at a time, and returns after a
   assertEquals(await pod(1).container.output("paxos", "kv", "get", "k"), "first");
   await pod(1).container.output("paxos", "kv", "put", "k", "second");
 
-  await plane.kubectl("scale", "statefulset/paxos", "--replicas=0");
-  await kubelet.runUntil("all pods have stopped", () => kubelet.pods.size === 0);
-  Deno.removeSync(`${kubelet.folder}/state-paxos-2`, { recursive: true });
-  await plane.kubectl("scale", "statefulset/paxos", "--replicas=3");
-  await kubelet.runUntil("all pods are ready, even the one that lost its volume", (ready) => ready.length === 3);
+  const restartWith = async (command: string[] | null) => {
+    await plane.kubectl("scale", "statefulset/paxos", "--replicas=0");
+    await kubelet.runUntil("all pods have stopped", () => kubelet.pods.size === 0);
+    const spec = { replicas: 3, template: { spec: { containers: [{ name: "paxos", command }] } } };
+    await plane.kubectl("patch", "statefulset/paxos", "--patch", JSON.stringify({ spec }));
+  };
+  await restartWith(/`command: \[(.*?)\]`/.exec(read(GUIDE).text)![1]!.split(", "));
+  for (const ordinal of [0, 2]) Deno.removeSync(`${kubelet.folder}/state-paxos-${ordinal}`, { recursive: true });
+  await kubelet.runUntil("all pods are idle", () => kubelet.pods.size === 3);
+  // Recovery refuses to run while DNS knows none of the nodes.
+  await kubelet.runUntil(
+    "the node is recovered",
+    async () => (await pod(1).container.exec("paxos", "recover", "paxos-1")).code === 0,
+  );
+  await restartWith(null);
+  await kubelet.runUntil("all pods are ready again", (ready) => ready.length === 3);
   assertEquals(await pod(2).container.output("curl", "-fsS", "127.0.0.1:8080/values/k"), "second");
   await until("status finds no problem", () => pod(2).container.output("paxos", "status"), { retryErrors: true });
 }, { needs: [...NEEDS, "etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "openssl"] });

@@ -1,15 +1,22 @@
 // Stands in for the scheduler, the kubelet and DNS: runs the pods that the controller has created, and reports on them.
 import { assertEquals } from "../assert.ts";
 import type { Hosts } from "../network/hosts.ts";
-import { until } from "../support/until.ts";
+import { HANG_MS, until } from "../support/until.ts";
 import { Container } from "./container.ts";
 import type { ControlPlane } from "./control_plane.ts";
 import type { Image } from "./image.ts";
 
+/** How long CoreDNS caches an answer by default. */
+const DNS_CACHE_MS = 30_000;
+
 type ProbeName = "startupProbe" | "livenessProbe" | "readinessProbe";
-type Probes = Record<ProbeName, { httpGet: { path: string; port: string }; timeoutSeconds: number }>;
+type Probes = Record<
+  ProbeName,
+  { httpGet: { path: string; port: string }; timeoutSeconds: number; initialDelaySeconds?: number }
+>;
 
 interface PodContainer extends Probes {
+  command?: string[];
   args?: string[];
   env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
   ports: { name: string; containerPort: number }[];
@@ -41,6 +48,7 @@ interface Endpoints {
 export interface RunningPod extends Pod {
   readonly container: Container;
   readonly ip: string;
+  readonly startedAtMs: number;
   isReady?: boolean;
 }
 
@@ -50,6 +58,7 @@ export class Kubelet {
   /** The pods that are not started yet, as if their image were still being pulled. */
   readonly delayed = new Set<string>();
   #nextAddress = 10;
+  readonly #names: { text: string; atMs: number }[] = [];
 
   constructor(readonly plane: ControlPlane, readonly hosts: Hosts, readonly image: Image, readonly folder: string) {}
 
@@ -59,7 +68,7 @@ export class Kubelet {
       const pods = [...this.pods.values()];
       const isDone = Boolean(await holds(pods.filter(({ isReady }) => isReady)));
       return { isDone, logs: pods.map(({ container }) => container.process.lines) };
-    }, { holds: ({ isDone }) => isDone, intervalMs: 300 });
+    }, { holds: ({ isDone }) => isDone, intervalMs: 300, timeoutMs: 3 * HANG_MS });
   }
 
   async passes({ ip, spec: { containers: [container] } }: RunningPod, probe: ProbeName): Promise<boolean> {
@@ -83,12 +92,16 @@ export class Kubelet {
   #publish({ metadata: { name, namespace }, subsets = [] }: Endpoints): void {
     const lines = subsets.flatMap(({ addresses = [] }) => addresses)
       .map(({ ip, hostname }) => `${ip} ${hostname}.${name}.${namespace}.svc\n`);
-    for (let host = 1; host <= this.hosts.count; host++) this.hosts.writeHostsFile(host, lines.join(""));
+    this.#names.push({ text: lines.join(""), atMs: performance.now() });
+    const cached = this.#names.findLast(({ atMs }) => performance.now() - atMs >= DNS_CACHE_MS);
+    for (let host = 1; host <= this.hosts.count; host++) this.hosts.writeHostsFile(host, cached?.text ?? "");
   }
 
   async #report(pod: RunningPod): Promise<void> {
     pod.container.assertRunning();
-    const isReady = await this.passes(pod, "readinessProbe");
+    const { initialDelaySeconds = 0 } = pod.spec.containers[0].readinessProbe;
+    const isReady = performance.now() - pod.startedAtMs >= 1000 * initialDelaySeconds &&
+      await this.passes(pod, "readinessProbe");
     if (isReady === pod.isReady) return;
     pod.isReady = isReady;
     const { ip, metadata: { name, uid } } = pod;
@@ -98,7 +111,8 @@ export class Kubelet {
   }
 
   async #stop(name: string): Promise<void> {
-    assertEquals(await this.pods.get(name)!.container.stop(), 0);
+    const pod = this.pods.get(name)!;
+    assertEquals(await pod.container.stop(), pod.spec.containers[0].command ? 143 : 0);
     this.pods.delete(name);
     await this.plane.kubectl("delete", "pod", name, "--force", "--wait=false");
   }
@@ -126,8 +140,9 @@ export class Kubelet {
       mounts[mountPath] = await this.#prepare(volumes.find((one) => one.name === name)!, securityContext.fsGroup);
     }
     const user = `${securityContext.runAsUser}:${securityContext.runAsGroup}`;
-    const container = new Container(this.hosts, host, this.image, { args: spec.args, env, mounts, user });
-    return { ...pod, ip, container };
+    const image = spec.command ? { ...this.image, Entrypoint: spec.command, Cmd: [] } : this.image;
+    const container = new Container(this.hosts, host, image, { args: spec.args, env, mounts, user });
+    return { ...pod, ip, container, startedAtMs: performance.now() };
   }
 
   /** A volume belongs to root, and the pod gets access through its fsGroup. */
@@ -140,6 +155,7 @@ export class Kubelet {
     const path = `${this.folder}/${claim?.claimName ?? crypto.randomUUID()}`;
     Deno.mkdirSync(path, { recursive: true });
     share(path, claim ? 0o2775 : 0o755);
+    if (claim) Deno.mkdirSync(`${path}/lost+found`, { recursive: true, mode: 0o700 });
     if (!secret) return path;
     const { data } = await this.plane.get<{ data: Record<string, string> }>(`secret/${secret.secretName}`);
     for (const [name, content] of Object.entries(data)) {

@@ -55,7 +55,7 @@ export function withVariables<G extends Arguments>(
       ? "PAXOS_DEV is not true"
       : noNodes;
     const typos = isBuiltIn ? typosOf(all, env) : [];
-    return { given: typed, warnings: [...ignored(typed.dev ? withoutState(all) : all, why), ...typos] };
+    return { given: typed, warnings: [...ignored(all, why), ...typos] };
   }
   const given: Record<string, Arguments[string]> = { ...typed };
   for (const [name, variable] of variables) {
@@ -63,13 +63,8 @@ export function withVariables<G extends Arguments>(
     const text = readVariable(env, variable);
     if (text !== undefined) given[name] = typed[name] === false ? parseSwitch(text, variable) : text;
   }
-  const warnings = [...isDev ? ignored(withoutState(settings), noNodes) : [], ...typosOf(all, env)];
+  const warnings = [...isDev ? ignored(settings, noNodes) : [], ...typosOf(all, env)];
   return { given: given as G, warnings };
-}
-
-/** An image sets the state directory for every container, and a development node is known to keep no state. */
-function withoutState(variables: readonly string[]): string[] {
-  return variables.filter((name) => name !== "PAXOS_STATE_DIR");
 }
 
 /** Adds to a message the variables behind the options that it names. */
