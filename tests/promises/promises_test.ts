@@ -1,5 +1,6 @@
 // Programs and files of past releases work with this version. Each folder here is a recording: see `record.ts`.
 import { fromFileUrl } from "@std/path";
+import { optionsOf } from "../../src/cli/shared/arguments.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { select } from "../../src/cli/shared/command.ts";
 import { EventFeed } from "../../src/http/event_feed.ts";
@@ -173,9 +174,9 @@ systemTest("every command and option of past releases still exists", async () =>
       const [first, ...rest] = name.split(" ");
       const parent = await COMMANDS.load(first!);
       assert(parent !== null, `paxos ${first} of ${release} is missing`);
-      const [{ options = {} }, unknown] = await select(parent, rest);
+      const [command, unknown] = await select(parent, rest);
       assertEquals(unknown, [], `paxos ${name} of ${release} is missing`);
-      const now = Object.keys(options).map((option) => option.replace(/ .*/, " VALUE"));
+      const now = Object.keys(optionsOf(command)).map((option) => option.replace(/ .*/, " VALUE"));
       assertEquals(recorded.filter((option) => !now.includes(option)), [], `paxos ${name} of ${release}`);
     }
   }
