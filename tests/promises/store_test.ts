@@ -81,13 +81,21 @@ for (const release of releasesWith("contents.json")) {
   });
 }
 
+/** Before 0.5, this command was a usage error. It must now give the reply of 0.5. */
+function expected(was: RecordedCall): RecordedCall {
+  const isKeysAsJson = ({ call }: RecordedCall) => "args" in call && call.args.join(" ") === "kv list --keys --json";
+  return isKeysAsJson(was) && was.reply.code === 2
+    ? read<RecordedCall[]>("0.5.0", "store.json").find(isKeysAsJson)!
+    : was;
+}
+
 for (const file of ["store.json", "store_more.json"]) {
   for (const release of releasesWith(file)) {
     longTest(`the store commands, datagrams and routes of ${release}/${file} get the recorded replies`, async () => {
       const recorded = read<RecordedCall[]>(release, file);
       const now = await callNewCluster(fromFileUrl(new URL("../..", here)), recorded.map(({ call }) => call));
       const wrong = recorded.flatMap((was, index) => {
-        const difference = replyDifference(was, now[index]!.reply);
+        const difference = replyDifference(expected(was), now[index]!.reply);
         return difference === null ? [] : [`${JSON.stringify(was.call)}: ${difference}`];
       });
       assertEquals(wrong, []);
