@@ -1,32 +1,38 @@
 // Moves the instance number forward, so that a rebuilt cluster repeats no fencing token, ETag or revision.
 import type { Entry } from "../state/entry.ts";
+import { setBounded } from "./bounded_map.ts";
 import type { NodeView } from "./node_view.ts";
 import { rulesOf } from "../state/rules.ts";
 
-/** Proposes the skip that a client has asked for. */
+/** Maximum number of targets that wait. The one that was requested longest ago is dropped first. */
+const MAX_TARGETS = 64;
+
+/** Proposes the skips that clients have asked for. */
 export class InstanceSkip {
-  #target = 0;
-  #untilMs = -Infinity;
+  /** The deadline of each target. With a common deadline, a patient request would keep an abandoned one alive. */
+  readonly #deadlines = new Map<number, number>();
 
   /** `node` is the node that proposes the skip. */
   constructor(readonly node: NodeView) {}
 
   /** The instance to reach; 0 once no client waits for it. A skip that lingered would keep replacing this node's updates. */
   get target(): number {
-    return this.#target > 0 && this.node.env.now() < this.#untilMs ? this.#target : 0;
+    if (this.#deadlines.size === 0) return 0;
+    const nowMs = this.node.env.now();
+    for (const [target, untilMs] of this.#deadlines) if (untilMs <= nowMs) this.#deadlines.delete(target);
+    return Math.max(0, ...this.#deadlines.keys());
   }
 
   /** Proposes to continue at this instance, until `untilMs`. Returns whether that is further than before. */
   request(target: number, untilMs: number): boolean {
     const earlier = this.target > this.node.instanceNumber ? this.target : 0;
-    this.#untilMs = earlier > 0 ? Math.max(this.#untilMs, untilMs) : untilMs;
-    this.#target = Math.max(earlier, target);
+    setBounded(this.#deadlines, target, Math.max(this.#deadlines.get(target) ?? untilMs, untilMs), MAX_TARGETS);
     return target > earlier;
   }
 
   /** Returns the skip instead of the entry, if one is due. It travels alone, because clients see it as a gap in the history. */
   replace(entry: Entry | null): Entry | null {
-    const { instanceNumber, state: { version } } = this.node;
-    return this.target > instanceNumber && rulesOf(version).skipsInstances ? { skipTo: this.target } : entry;
+    const { target, node: { instanceNumber, state: { version } } } = this;
+    return target > instanceNumber && rulesOf(version).skipsInstances ? { skipTo: target } : entry;
   }
 }

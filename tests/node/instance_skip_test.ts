@@ -41,3 +41,22 @@ Deno.test("a skip whose request has timed out is dropped, and displaces no updat
   cluster.run(3000);
   assertEquals([answers.length, cluster.node("C").state.read(""), cluster.node("C").instanceNumber], [1, "x", 2]);
 });
+
+for (const order of [["patient", "abandoned"], ["abandoned", "patient"]] as const) {
+  Deno.test(`a skip that has timed out is dropped although a shorter skip still waits: ${order[0]} first (M15)`, () => {
+    const cluster = new VirtualCluster();
+    const skips = {
+      patient: { instanceNumber: 1000, timeoutMs: 5000 },
+      abandoned: { instanceNumber: 1e7, timeoutMs: 100 },
+    };
+    cluster.isolate("C");
+    const answers = order.map((requestId) =>
+      cluster.request("C", { operation: "advance", requestId, ...skips[requestId] })
+    );
+    cluster.run(200);
+    cluster.heal();
+    cluster.run(3000);
+    assertEquals(answers[order.indexOf("patient")]!.map(formatResult), ["chosen 1000"]);
+    assertEquals(cluster.nodes.map((node) => node.instanceNumber), [1000, 1000, 1000]);
+  });
+}
