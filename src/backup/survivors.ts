@@ -76,6 +76,12 @@ export function readSurvivor(
   search: Search,
 ): Found & Disposable {
   const info = unlessDamaged(path, () => absentAsNull(() => Deno.statSync(path))) as Deno.FileInfo | null;
+  if (info?.isDirectory) {
+    const example = `${search.configuration.cluster}/NODE.json`;
+    throw new ConfigurationError(
+      `Cannot recover from ${path}: it is a directory. Name a backup, or a state file such as ${example} in a copy of the state directory.`,
+    );
+  }
   const size = info?.size ?? 0;
   const asState = () =>
     // A pipe can be read only once.

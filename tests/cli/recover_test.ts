@@ -98,6 +98,7 @@ systemTest("recover exits with code 2 and writes nothing when it has no usable s
     "has no data of cluster test": [],
     "does not exist": ["--from", `${servers.directory}/missing`],
     "and no backup": ["--from", `${servers.directory}/broken`],
+    "it is a directory. Name a backup, or a state file": ["--from", servers.directory],
     "use an instance number": ["--above", "many"],
   };
   for (const [message, args] of Object.entries(cases)) {

@@ -52,7 +52,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     failure.outcome === "refused" && failure.denied
       ? "Use `paxos kv export PREFIX` with a prefix that the token may read"
       : failure.outcome === "refused" && failure.cause === "refused"
-      ? `Backups need the built-in key-value store. To print a custom state machine's state: ${
+      ? `Backups need the built-in key-value store or a state machine with collections. To print the state of any other machine: ${
         asTyped(commandLine("get", { config }))
       }`
       : failure.reason.endsWith(ALLOW_TCP)

@@ -137,7 +137,7 @@ function authFinding(
     ? `correct the address of node ${name} in the configuration`
     : answersOf(reports).length > 0
     ? nextStep({ kind, about: name, text }, name, reports, options, [])
-    : `use the configuration and the secret file of node ${name} on this host`;
+    : `use the configuration and the secret of node ${name} on this host`;
   return { kind, node: name, text, next };
 }
 
@@ -264,7 +264,7 @@ function nextStep(
     case "other_configuration":
       return `make the configurations of all nodes agree, then stop ${name} and start it again: ${start}`;
     case "wrong_secret":
-      return `give all nodes and clients the same secret file; if ${name} has none, or does not read it, start it again: ${start}`;
+      return `give all nodes and clients the same secret; if ${name} has none, or does not read it, start it again: ${start}`;
     case "slow_disk":
       return `find out what else uses that disk, on the host of ${name}: iostat -x 1`;
     case "clock_jump":
