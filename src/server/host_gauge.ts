@@ -2,6 +2,7 @@ import { statfsSync } from "node:fs";
 import { totalmem } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
+import type { ChangeLog } from "../node/log/change_log.ts";
 import { DEFAULT_SIZES, type Sizes } from "../node/sizes.ts";
 import { dirname } from "../platform/paths.ts";
 import type { HostLimits } from "../service/capacity.ts";
@@ -45,12 +46,12 @@ export class HostGauge {
     this.#collections.register({}, null);
   });
 
-  /** `sizes` are those of the node, and `log` names the directory of its segments. */
+  /** `sizes` are those of the node, and `log` names its segments. */
   constructor(
     private readonly state: ChainState,
     private readonly sizes: Draft<Sizes>,
     private readonly store: StateStore,
-    private readonly log: { readonly directory: string },
+    private readonly log: Pick<ChangeLog, "directory" | "liveSegments">,
   ) {
     this.#files = new OwnFiles(store.machine, store.path);
     this.#collections.register({}, null);
@@ -68,8 +69,8 @@ export class HostGauge {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const [disk, weight] = [this.#disk, this.state.contents?.weight ?? 0];
     if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
-    const entryBytes = ENTRY_STEPS.find((bytes) => workingBytes(bytes, weight, disk) <= disk.freeBytes) ?? 0;
-    return { resource, spareWeight, entryBytes };
+    const obsoleteBytes = this.#files.segmentBytesExcept(this.log.liveSegments);
+    return { resource, spareWeight, entryBytes: largestEntry(disk, weight, obsoleteBytes) };
   }
 
   limits(): Required<HostLimits> {
@@ -108,13 +109,27 @@ export class HostGauge {
   }
 }
 
-/** Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. */
-function workingBytes(entryBytes: number, storeWeight: number, { stateFileBytes }: DiskSpace): number {
+/** Returns the size of the largest entry that the disk has the space to save. `obsoleteBytes` is what the next save deletes. */
+export function largestEntry(disk: DiskSpace, storeWeight: number, obsoleteBytes: number): number {
+  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk, obsoleteBytes) <= disk.freeBytes) ?? 0;
+}
+
+/**
+ * Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. The vote
+ * for the entry is a save, which deletes the obsolete segments. Their space counts only for the page, because the new state file comes
+ * before that, possibly beside the changes of the previous entry.
+ */
+function workingBytes(
+  entryBytes: number,
+  storeWeight: number,
+  { stateFileBytes }: DiskSpace,
+  obsoleteBytes: number,
+): number {
   const { segment } = DEFAULT_SIZES;
   const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
   const changes = Math.max(entryBytes, segment);
   const page = Math.min(storeWeight + entryBytes, 2 * changes);
-  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * (changes + page);
+  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * changes + Math.max(2 * page - obsoleteBytes, 0);
 }
 
 function memoryLimit(): number | null {
