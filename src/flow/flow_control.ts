@@ -171,7 +171,12 @@ export class FlowControl implements Links {
   /** Learns whether the peer has flow control. */
   #noteSender(from: string, message: PeerMessage): PeerMessage {
     this.#links.get(from)?.heard();
-    if (!isGreeting(message)) return message;
+    const hello = message.type === "sync" ? message.hello : undefined;
+    if (!isGreeting(message)) {
+      // A first heartbeat does not tell, and a peer that was rolled back would ignore all chunks until its next one.
+      if (hello !== undefined && hello.program !== this.node.options.program) this.#links.delete(from);
+      return message;
+    }
     const nowMs = this.node.env.now();
     this.#reassembly.expire(nowMs);
     if (message.has === undefined || this.#isProtocolV1) this.#links.delete(from);
@@ -179,7 +184,7 @@ export class FlowControl implements Links {
       const link = this.#links.get(from) ?? this.#connect(from)!;
       if (message.fetch !== undefined) link.peerHas = message.has;
       // The stamps are rounded.
-      else if (message.hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - message.hello.echoMs + 1);
+      else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
     }
     return message;
   }

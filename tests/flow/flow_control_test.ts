@@ -151,6 +151,19 @@ Deno.test("a member without flow control gets whole messages, also after a downg
   }
 });
 
+Deno.test("a member that returns on another release gets no chunks after its first heartbeat", () => {
+  let isOld = false;
+  const cluster = new SlowCluster({ hasFlowControl: (name) => name !== "C" || !isOld });
+  isOld = true;
+  cluster.crash("C");
+  write(cluster, "A", "x".repeat(5000));
+  cluster.run(100);
+  // Only a heartbeat with an echo says whether its sender has flow control, and that may follow seconds later.
+  lose(cluster, (from, _to, message) => from === "C" && message.type === "sync" && message.hello?.echoMs !== undefined);
+  cluster.start("C", { program: "0.4.0" });
+  assert(cluster.runUntil(() => cluster.node("C").instanceNumber === cluster.node("A").instanceNumber, 400));
+});
+
 Deno.test("a node that reaches no majority sends the client of a large write to one that does", () => {
   const cluster = new SlowCluster({ nodes: [..."ABCDE"] });
   for (const peer of "CDE") cluster.cut("A", peer);
