@@ -9,7 +9,7 @@ export const backup: Command = command({
     "prefix PREFIX": "save only the keys that begin with this",
     ...SAVE_OPTIONS,
   },
-  spellings: { output: "FILE" },
+  spellings: { output: "FILE", out: "FILE" },
   help: [
     "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). The backup is a " +
     "consistent snapshot, even while clients are writing. It replaces the file only when the backup is complete " +

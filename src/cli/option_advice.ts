@@ -60,6 +60,8 @@ const ADVICE: Readonly<Record<string, Advice>> = {
     [/^lease/, "`paxos kv get KEY --json` shows the lease of a key, and `paxos kv put --lease ID` sets it"],
   ],
   "--file": [[/^(propose|kv put)$/, "to store the contents of a file, replace VALUE with `- < FILE`"]],
+  "--flags": [[/^(propose|kv put)$/, 'use `paxos kv txn`, and give a "set" step the field "flags"']],
+  "--format": [[/^restore$/, "it detects the format; to name one, use `paxos kv import FILE --format NAME`"]],
   "--delete": [[/^kv put$/, "use `paxos kv del KEY`"]],
   "--revision": [
     [/^kv watch$/, "use --from REVISION"],
@@ -128,6 +130,20 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--token-file": CONNECTION,
   "--ca-file": CONNECTION,
 };
+
+/** What an argument is in other commands, for those that take it as an option. */
+const ARGUMENTS: Advice = [
+  [/^kv export$/, "To write a file, use --output FILE"],
+  [/^(backup|restore)$/, "To select keys, use --prefix PREFIX"],
+  [/^(doctor|explain)$/, "To see one node, use `paxos status NODE`"],
+  [/^(get|watch)$/, "To name a key, use --key KEY"],
+];
+
+/** Returns a sentence for a command that got an argument too many. */
+export function adviceForSurplus({ name, options = {} }: Description): string | undefined {
+  const advice = ARGUMENTS.find(([commands]) => commands.test(name))?.[1];
+  return advice ?? ("node NODE" in options ? "To name a node, use --node NODE" : undefined);
+}
 
 /** `option` is one that the command lacks, such as `--raw`. */
 export function adviceFor({ name }: Description, option: string): string | undefined {

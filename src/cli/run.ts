@@ -4,7 +4,7 @@ import { COMMANDS } from "./commands.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
 import { asTyped } from "./shared/self.ts";
 import { flushNotes, systemTerminal, type Terminal } from "./shared/terminal.ts";
-import { UnknownOption } from "./shared/arguments.ts";
+import { SurplusArgument, UnknownOption } from "./shared/arguments.ts";
 
 /** Minimum supported Deno version. */
 export const MIN_DENO = "2.9.0";
@@ -43,7 +43,10 @@ export async function run(
       return refuseCommand(name, COMMANDS.names);
     }
     [command, rest] = await select(command, rest);
-    if (!asksForHelp(rest)) return await command.run(rest, terminal);
+    if (!asksForHelp(rest)) {
+      refuseEarlyOption(command, rest);
+      return await command.run(rest, terminal);
+    }
     const { commandHelp } = await import("./help.ts");
     terminal.print(await commandHelp(command));
     return EXIT.done;
@@ -52,6 +55,10 @@ export async function run(
       const { adviceFor } = await import("./option_advice.ts");
       const advice = adviceFor(command, error.option);
       if (advice !== undefined) error.message = `${error.option} is not an option of ${command.name}: ${advice}`;
+    }
+    if (error instanceof SurplusArgument && command !== null) {
+      const advice = (await import("./option_advice.ts")).adviceForSurplus(command);
+      if (advice !== undefined) error.message += `. ${advice}`;
     }
     return report(error, command, terminal);
   }
@@ -67,6 +74,13 @@ function isOlder(version: string, min: string): boolean {
 
 function asksForHelp(args: readonly string[]): boolean {
   return beforeDashes(args).some((arg) => arg === "--help" || arg === "-h");
+}
+
+/** A group such as `kv` has no options of its own. */
+function refuseEarlyOption({ name, subcommands, options }: Command, [word = ""]: readonly string[]): void {
+  if (subcommands === undefined || options !== undefined || !/^--\w/.test(word)) return;
+  const verbs = Object.keys(subcommands).join(", ");
+  throw new UsageError(`${name} must be followed by one of: ${verbs}; write ${JSON.stringify(word)} after that`);
 }
 
 function report(error: unknown, command: Command | null, terminal: Terminal): number {

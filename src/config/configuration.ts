@@ -208,7 +208,8 @@ function parseNodes(document: JsonDocument, value: unknown, min: number): Map<st
     if (document.repeated.has(key)) refuse(document, key, name, "the file names this node twice, keep one of them");
   }
   if (entries.length < min || entries.length > 31) {
-    refuse(document, "nodes", value, `it names ${entries.length} nodes, a cluster has ${min} to 31`);
+    const count = entries.length === 1 ? "1 node" : `${entries.length} nodes`;
+    refuse(document, "nodes", value, `it names ${count}, a cluster has ${min} to 31`);
   }
   const nodes = new Map<string, NodeAddress>();
   for (const [name, node] of entries) {

@@ -35,6 +35,28 @@ Deno.test("every command takes each shared option, or its error says what to do 
   assertStringIncludes(noted[0]!, "use --max-outage TIME");
 });
 
+systemTest("an argument or option in the place where another command takes it gets advice", async () => {
+  const cases = {
+    "kv export app/ out.json": "use --output FILE",
+    "backup out.json app/": "use --prefix PREFIX",
+    "backup out.json app/ --prefix": "--prefix needs a value after it",
+    "kv get A k": "use --node NODE",
+    "get A --prefix app/": "use --node NODE",
+    "get A k": "use --key KEY",
+    "doctor A": "paxos status NODE",
+    "serve --node A": "paxos serve A",
+    "kv --json get k": 'write "--json" after that',
+    "lease --json list": 'write "--json" after that',
+    "kv put k v --flags 3": 'the field "flags"',
+    "restore in.json --format paxos": "--format NAME",
+  };
+  for (const [line, advice] of Object.entries(cases)) {
+    const { code, noted } = await paxos(line.split(" "));
+    assertEquals(code, 2, line);
+    assertStringIncludes(noted[0]!, advice);
+  }
+});
+
 Deno.test("an option is a switch in all commands or in none, and every time has the same placeholder", () => {
   const options = LEAVES.flatMap((command) => Object.keys(optionsOf(command)).map((option) => option.split(" ")));
   for (const [name, uses] of Map.groupBy(options, ([name]) => name!)) {

@@ -19,6 +19,11 @@ systemTest("shared options work against a cluster", async (t) => {
     paxos(line.split(" "), new FakeTerminal(steps, { PAXOS_CONFIG: `${servers.directory}/paxos.json` }));
   const json = async (line: string) => JSON.parse((await run(`${line} --json`)).printed[0]!);
 
+  await t.step("kv export says that a file name was taken for a prefix", async () => {
+    assertMatch((await run("kv export values.json")).noted[0]!, /no key begins with values.json; .* --output FILE/);
+    assertEquals((await run("kv export none/")).noted, ["warning: no key begins with none/"]);
+  });
+
   await t.step("--node chooses the node, and an unknown one is refused", async () => {
     for (const node of ["B", "C"]) {
       const { lease } = await json("lease create --ttl 1m");

@@ -61,7 +61,7 @@ Deno.test("an invalid setting is rejected with its key, its value and advice", (
     [{ ...good, backoffMaxMs: 4 }, "backoffMinMs is 5: it is above backoffMaxMs, 4"],
     [{ ...good, stateDir: "" }, 'stateDir is "": use a path'],
     [{ ...good, nodes: [A] }, "nodes is ["],
-    [nodes({}), "it names 1 nodes, a cluster has 2 to 31"],
+    [nodes({}), "it names 1 node, a cluster has 2 to 31"],
     [{ ...good, nodes: many }, "it names 32 nodes"],
     [nodes({ B: { ...B, prot: 7 } }), "nodes.B.prot is 7: this key is unknown, the known ones are host, port"],
     [nodes({ B: { host: "h" } }), "nodes.B.port is missing: use a whole number from 1 to 65535"],

@@ -107,7 +107,13 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     using copy = found;
     const problem = copy.origin.backup_machine && headerProblem(copy.origin, firstOfMachine(copy));
     if (problem) throw new ReportedError(`Nothing was saved: ${problem}. Wait for the restore, or repeat it.`);
-    if (prefix !== "" && copy.size === 0) note(`warning: no key begins with ${prefix}`);
+    if (prefix !== "" && copy.size === 0) {
+      // `backup` takes a file where `kv export` takes a prefix.
+      const advice = STANDARD_OUTPUT.includes(file) && /\.\w+$/.test(prefix)
+        ? "; to write a file, use --output FILE"
+        : "";
+      note(`warning: no key begins with ${prefix}${advice}`);
+    }
     try {
       return await write(copy, cluster);
     } catch (error) {

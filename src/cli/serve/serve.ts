@@ -84,6 +84,9 @@ export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
       );
     }
     if (name === undefined && !given.dev) {
+      if (configuration.nodes.has(given.node ?? "")) {
+        throw new UsageError(`NODE is missing: here --node names a source file, so write: paxos serve ${given.node}`);
+      }
       throw new UsageError(
         "NODE is missing: name it, or set PAXOS_NODES and PAXOS_NODE_NAME; for a single node, use --dev",
       );

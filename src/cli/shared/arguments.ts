@@ -64,6 +64,15 @@ export class UnknownOption extends UsageError {
   }
 }
 
+/** The caller may know which option the argument was meant for. */
+export class SurplusArgument extends UsageError {
+  constructor(values: readonly string[]) {
+    super(
+      `unexpected argument ${values.map((value) => JSON.stringify(value)).join(" ")}; quote values that contain spaces`,
+    );
+  }
+}
+
 /** Removes the `?` or `...` from a parameter. */
 export type ParameterName<P extends string> = P extends
   `-- ${infer Name}...?` | `-- ${infer Name}...` | `${infer Name}...` | `${infer Name}?` ? Name
@@ -201,9 +210,9 @@ function looksLikeOption(arg: string): boolean {
 }
 
 function valueAfter(word: string, value: string | undefined): string {
-  if (value === undefined) throw new UsageError(`${word} needs a value`);
+  if (value === undefined) throw new UsageError(`${word} needs a value after it`);
   if (!looksLikeOption(value)) return value;
-  throw new UsageError(`${word} needs a value; if you mean ${JSON.stringify(value)}, write ${word}=${value}`);
+  throw new UsageError(`${word} needs a value after it; if you mean ${JSON.stringify(value)}, write ${word}=${value}`);
 }
 
 function parameterName(parameter: string): string {
@@ -232,8 +241,7 @@ function nameParameters({ values, tail, spelled }: Words, parameters: readonly s
   }
   if (left.length === 0) return named;
   refuseSurplus();
-  const extra = left.map((value) => JSON.stringify(value)).join(" ");
-  throw new UsageError(`unexpected argument ${extra}; quote values that contain spaces`);
+  throw new SurplusArgument(left);
 }
 
 /**
