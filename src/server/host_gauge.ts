@@ -2,7 +2,6 @@ import { statfsSync } from "node:fs";
 import { totalmem } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
-import type { ChangeLog } from "../node/log/change_log.ts";
 import { DEFAULT_SIZES, type Sizes } from "../node/sizes.ts";
 import { dirname } from "../platform/paths.ts";
 import type { HostLimits } from "../service/capacity.ts";
@@ -31,6 +30,8 @@ const AMPLE_BYTES = 1_000_000_000;
 
 /** The entry sizes that a node reports. They are few, because each change costs a heartbeat. */
 const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
+/** The weight of the segments for the largest value: its change, and a page of twice that size. */
+const OVERWRITE_WEIGHT = 3_300_000;
 
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
 export class HostGauge {
@@ -46,12 +47,12 @@ export class HostGauge {
     this.#collections.register({}, null);
   });
 
-  /** `sizes` are those of the node, and `log` names its segments. */
+  /** `sizes` are those of the node, and `log` names the directory of its segments. */
   constructor(
     private readonly state: ChainState,
     private readonly sizes: Draft<Sizes>,
     private readonly store: StateStore,
-    private readonly log: Pick<ChangeLog, "directory" | "liveSegments">,
+    private readonly log: { readonly directory: string },
   ) {
     this.#files = new OwnFiles(store.machine, store.path);
     this.#collections.register({}, null);
@@ -69,8 +70,7 @@ export class HostGauge {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const [disk, weight] = [this.#disk, this.state.contents?.weight ?? 0];
     if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
-    const obsoleteBytes = this.#files.segmentBytesExcept(this.log.liveSegments);
-    return { resource, spareWeight, entryBytes: largestEntry(disk, weight, obsoleteBytes) };
+    return { resource, spareWeight, entryBytes: largestEntry(disk, weight) };
   }
 
   limits(): Required<HostLimits> {
@@ -104,32 +104,32 @@ export class HostGauge {
     // Speed and the history on disk give way first. The state file has four copies of the tail.
     store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
     sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
-    sizes.kept = Math.min(keptOnDisk(disk, state.contents?.bytes ?? 0), DEFAULT_SIZES.kept);
+    sizes.kept = keptWeight(disk, state.contents?.bytes ?? 0);
     return this.#disk = disk;
   }
 }
 
-/** Returns the size of the largest entry that the disk has the space to save. `obsoleteBytes` is what the next save deletes. */
-export function largestEntry(disk: DiskSpace, storeWeight: number, obsoleteBytes: number): number {
-  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk, obsoleteBytes) <= disk.freeBytes) ?? 0;
+/**
+ * Returns `sizes.kept` for a store of this size. A save drops segments down to this weight, and those of its entry come on top. The history
+ * leaves room for them, because the working space must be free again for the next entry.
+ */
+export function keptWeight(disk: DiskSpace, bytes: number): number {
+  const weight = keptOnDisk(disk, bytes) - Math.min(2 * bytes, OVERWRITE_WEIGHT);
+  return Math.min(Math.max(weight, 0), DEFAULT_SIZES.kept);
 }
 
-/**
- * Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. The vote
- * for the entry is a save, which deletes the obsolete segments. Their space counts only for the page, because the new state file comes
- * before that, possibly beside the changes of the previous entry.
- */
-function workingBytes(
-  entryBytes: number,
-  storeWeight: number,
-  { stateFileBytes }: DiskSpace,
-  obsoleteBytes: number,
-): number {
+/** Returns the size of the largest entry that the disk has the space to save. */
+export function largestEntry(disk: DiskSpace, storeWeight: number): number {
+  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk) <= disk.freeBytes) ?? 0;
+}
+
+/** Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. */
+function workingBytes(entryBytes: number, storeWeight: number, { stateFileBytes }: DiskSpace): number {
   const { segment } = DEFAULT_SIZES;
   const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
   const changes = Math.max(entryBytes, segment);
   const page = Math.min(storeWeight + entryBytes, 2 * changes);
-  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * changes + Math.max(2 * page - obsoleteBytes, 0);
+  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * (changes + page);
 }
 
 function memoryLimit(): number | null {

@@ -64,13 +64,6 @@ export class OwnFiles {
     return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes, stateFileBytes };
   }
 
-  /** Returns the size of all segments but the named ones, as of the last measurement. */
-  segmentBytesExcept(names: ReadonlySet<string>): number {
-    let total = 0;
-    for (const [file, bytes] of this.#segments) if (!names.has(file.slice(0, -".json".length))) total += bytes;
-    return total;
-  }
-
   /** Adds to the reserve if it is too small and the disk has room. */
   growReserve(freeBytes: number, ownBytes: number): void {
     const path = reservePath(this.statePath);

@@ -8,7 +8,7 @@ import { type LogState, type SegmentFiles, segmentName, segmentNames } from "./s
 import { Sweep } from "./sweep.ts";
 
 /** What the log needs from a node that has the option `logsChanges`. */
-export type LoggedNode = Pick<Parts, "instanceNumber" | "state" | "transfer" | "sizes" | "voter">;
+export type LoggedNode = Pick<Parts, "state" | "transfer" | "sizes" | "voter">;
 
 /**
  * Saves a state whose snapshot has only a digest of the keys. The state file gets the latest changes, so a commit is still one write and
@@ -80,11 +80,6 @@ export class ChangeLog implements Store {
   /** The ID of the directory that new segments would go to. */
   get directory(): string {
     return this.#directory ?? this.node.voter.storageId;
-  }
-
-  /** The names of the segments that outlast the next save, including any that is being written. */
-  get liveSegments(): ReadonlySet<string> {
-    return new Set([this.#current, this.#staged].flatMap((log) => log?.liveNames(this.node.instanceNumber) ?? []));
   }
 
   /** Saves the state that the node has just returned. */

@@ -180,7 +180,7 @@ export class Sweep {
     this.#historyFrom ??= instanceNumber;
     const dropped: string[] = [];
     const covered = this.#covered;
-    for (let count = this.#countObsolete(instanceNumber); count > 0; count--) {
+    while (covered.count > 0 && !this.keepsForHistory(this.#written[0]!.upTo, instanceNumber)) {
       const { upTo, weight } = this.#written.shift()!;
       covered.count--;
       covered.weight -= weight;
@@ -193,31 +193,12 @@ export class Sweep {
     return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];
   }
 
-  /** Returns the names of the segments that a save of this instance would keep, and that of the next segment. */
-  liveNames(instanceNumber: number): string[] {
-    return [...this.names.slice(this.#countObsolete(instanceNumber)), this.nextName];
-  }
-
-  /** Returns how many of the oldest segments a save of this instance would drop. */
-  #countObsolete(instanceNumber: number): number {
-    let [count, totalWeight] = [0, this.#covered.weight + this.#neededWeight];
-    while (
-      count < this.#covered.count && !this.keepsForHistory(this.#written[count]!.upTo, instanceNumber, totalWeight)
-    ) {
-      totalWeight -= this.#written[count++]!.weight;
-    }
-    return count;
-  }
-
-  /**
-   * Returns whether a segment stays although it is covered, because a restart rebuilds the history from its changes. `totalWeight` is
-   * that of this segment and all later ones.
-   */
-  protected keepsForHistory(upTo: number, instanceNumber: number, totalWeight: number): boolean {
+  /** Returns whether the oldest segment stays although it is covered, because a restart rebuilds the history from its changes. */
+  protected keepsForHistory(upTo: number, instanceNumber: number): boolean {
     const { history, bytes } = this.contents;
     // Deleting most of a large store hardly moves the history on, but must free the disk.
     const maxWeight = this.sizes.kept * historyWeightOf(bytes) / MIN_HISTORY_BYTES;
-    return upTo > history.from(instanceNumber) && totalWeight <= maxWeight;
+    return upTo > history.from(instanceNumber) && this.#covered.weight + this.#neededWeight <= maxWeight;
   }
 
   /** Call this when the state of an instance is durable. */
