@@ -173,7 +173,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       }
       if (skipTo !== undefined) this.instanceSkip.request(skipTo, untilMs);
       const change = removal && { kind: "remove", name: removal.name, instead: removal.instead } as const;
-      if (change && !this.memberChanges.isWaiting(change)) this.memberChanges.add(change, untilMs, removal.force);
+      const { memberChanges } = this;
+      if (change && !(removal.force ? memberChanges.isForced(change) : memberChanges.isWaiting(change))) {
+        memberChanges.add(change, untilMs, removal.force);
+      }
       this.offerSoon();
     }
 

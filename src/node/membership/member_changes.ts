@@ -20,6 +20,11 @@ interface Waiting {
   isPresent: boolean;
 }
 
+/** A forced change waits beside the same one without force, because each has its own deadline. */
+function keyOf({ kind, name }: MemberChange, isForced: boolean): string {
+  return `${kind} ${name}${isForced ? " forced" : ""}`;
+}
+
 /** Proposes a membership change only while it is recent and leaves a quorum of live members, like etcd's strict reconfiguration check. */
 export class MemberChanges {
   readonly #waiting = new Map<string, Waiting>();
@@ -30,8 +35,8 @@ export class MemberChanges {
   /** Handles an applicant's request for a seat, or its repetition. */
   admit(change: MemberChange & { kind: "admit" }): void {
     const { env, settings, state: { members } } = this.node;
-    if (this.isWaiting(change)) {
-      const known = this.#waiting.get(`admit ${change.name}`)!;
+    const known = this.#find(change, false);
+    if (known !== undefined) {
       known.isPresent ||= members.hasQuorum((name) => this.#votes(known, name));
       return this.#review();
     }
@@ -41,18 +46,19 @@ export class MemberChanges {
 
   /** Returns whether exactly this change has been requested, and still counts. */
   isWaiting(change: MemberChange): boolean {
-    this.#prune();
-    return JSON.stringify(this.#waiting.get(`${change.kind} ${change.name}`)?.change) === JSON.stringify(change);
+    return this.#find(change, false) !== undefined || this.isForced(change);
   }
 
   /** Returns whether a waiting change skips the poll. */
-  isForced({ kind, name }: MemberChange): boolean {
-    return this.#waiting.get(`${kind} ${name}`)?.poll === null;
+  isForced(change: MemberChange): boolean {
+    return this.#find(change, true) !== undefined;
   }
 
   /** Proposes the change until `untilMs`. Unless it is forced, a poll must first show that it is safe. */
   add(change: MemberChange, untilMs: number, isForced: boolean): void {
-    const key = `${change.kind} ${change.name}`;
+    const key = keyOf(change, isForced);
+    // Another client may still wait for the same change.
+    untilMs = Math.max(untilMs, this.#find(change, isForced)?.untilMs ?? untilMs);
     this.#drop(key);
     if (!this.node.state.members.allows(change)) return;
     if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
@@ -74,6 +80,12 @@ export class MemberChanges {
     const others = members.names.filter((name) => name !== change.name);
     const applicants = Number(change.kind === "admit");
     return members.hasQuorum(isLive) && 2 * (others.filter(isLive).length + applicants) > others.length + applicants;
+  }
+
+  #find(change: MemberChange, isForced: boolean): Waiting | undefined {
+    this.#prune();
+    const waiting = this.#waiting.get(keyOf(change, isForced));
+    return JSON.stringify(waiting?.change) === JSON.stringify(change) ? waiting : undefined;
   }
 
   #review(): void {

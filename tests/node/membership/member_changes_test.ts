@@ -114,3 +114,32 @@ Deno.test("a node that missed an admission does not report that member as remove
   cluster.run(100);
   assertEquals(absent.map(formatResult), ["chosen 0"], "a quorum confirms that E was never a member");
 });
+
+for (const [force, otherForce] of [[false, false], [false, true], [true, false], [true, true]]) {
+  Deno.test(`a removal with force ${force} outlasts a shorter request with force ${otherForce} (M14)`, () => {
+    const cluster = new VirtualCluster();
+    cluster.run(1000);
+    cluster.isLost = (_from, _to, { type }) => type === "prepare" || type === "accept";
+    const answers = remove(cluster, "A", "B", { force, timeoutMs: 30_000 });
+    cluster.run(20);
+    remove(cluster, "A", "B", { force: otherForce, timeoutMs: 100 });
+    cluster.run(3000);
+    cluster.isLost = () => false;
+    cluster.run(10_000);
+    assertEquals(cluster.node("A").state.members.names, ["A", "C"]);
+    assertStringIncludes(formatResult(answers[0]!), "chosen");
+  });
+}
+
+Deno.test("a forced removal that has timed out lends no force to a patient one (M14)", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(1000);
+  cluster.isLost = (_from, _to, { type }) => type === "prepare" || type === "accept";
+  remove(cluster, "A", "B", { timeoutMs: 30_000 });
+  remove(cluster, "A", "B", { force: true, timeoutMs: 100 });
+  const [{ memberChanges }, change] = [cluster.node("A"), { kind: "remove", name: "B", instead: "b0" } as const];
+  cluster.run(50);
+  assert(memberChanges.isForced(change));
+  cluster.run(100);
+  assertEquals([memberChanges.isWaiting(change), memberChanges.isForced(change)], [true, false]);
+});
