@@ -32,13 +32,14 @@ export class Ballast {
     }));
   }
 
-  /** Rewrites random keys with the values they have until `isOver`, so that nodes keep writing and deleting segments. */
-  async churn(client: PaxosClient, isOver: () => boolean): Promise<void> {
-    const random = new Random(1);
+  /** Rewrites random keys with their values until `isOver`, so that nodes keep writing and deleting segments. Returns the outcomes. */
+  async churn(client: PaxosClient, isOver: () => boolean): Promise<string[]> {
+    const [random, outcomes] = [new Random(1), [] as string[]];
     while (this.keys > 0 && !isOver()) {
-      await this.#write(client, random.below(this.keys), 2000);
+      outcomes.push((await this.#write(client, random.below(this.keys), 2000)).outcome);
       await sleep(100);
     }
+    return outcomes;
   }
 
   #write(client: PaxosClient, first: number, timeoutMs: number) {

@@ -10,8 +10,8 @@
  * restarted node must return all of them. If the protocol version stays the same, the complete upgrade is also rolled
  * back and repeated.
  *
- * Fails if the client history is not linearizable, if a client or watcher is left behind, or if writes stall for longer
- * than an election takes. The store must then get its quota and grow by MB megabytes (2 by default) under the same
+ * Fails if the client history is not linearizable, if a client or watcher is left behind, if a node does not stop cleanly,
+ * or if writes stall for longer than an election takes. The store must then get its quota and grow by MB megabytes (2 by default) under the same
  * load. Finally all nodes are killed and one is wiped, and each must return every old and new key.
  *
  * @module
@@ -56,6 +56,8 @@ const LONGEST_ELECTION_MS = 1.5 * LEASE_WINDOW_MS;
 const STEP_MS = 1500;
 /** A restarted node must vote within this time. */
 const TIMEOUT_MS = 30_000;
+/** A request may time out while a node restarts, but no more than this share of one client's reads or writes. */
+const MAX_FAILED_SHARE = 0.05;
 /** Keys that the old release writes, not in key order. */
 const OLD_KEYS = ["old/z", "old/é", "old/a", "old/\u{1f600}"];
 
@@ -96,34 +98,41 @@ async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: U
       for await (const event of client.watch()) if (event.kind === "update") watched[index] = event.value;
     })().catch((error) => violations.push(`the watch of client ${index} failed: ${error}`));
   }
-  for (const [name, program] of steps) {
+  const checkGap = async (step: string) => {
+    // A gap can only be measured once the next write ends it.
+    await load.nextWrite(TIMEOUT_MS);
+    gapsMs[step] = Math.round(load.longestGapMs);
+    if (load.longestGapMs > LONGEST_ELECTION_MS) violations.push(`${step}: no write was chosen for ${gapsMs[step]} ms`);
     load.longestGapMs = 0;
+  };
+  for (const [index, [name, program]] of steps.entries()) {
+    const step = `${index + 1}: ${name} ${program}`;
     await sleep(STEP_MS);
-    await cluster.kill([name], "SIGTERM");
+    const [code] = await cluster.kill([name], "SIGTERM");
+    if (code !== 0) violations.push(`${step}: the stopped node exited with ${code}`);
     programs.set(name, program);
     await cluster.start(name);
     await cluster.until(name, "it votes", ({ votes }) => votes, TIMEOUT_MS);
-    // A gap can only be measured once the next write ends it.
-    await load.nextWrite(TIMEOUT_MS);
-    const step = `${Object.keys(gapsMs).length + 1}: ${name} ${program}`;
-    gapsMs[step] = Math.round(load.longestGapMs);
-    if (load.longestGapMs > LONGEST_ELECTION_MS) {
-      violations.push(`${step}: no write was chosen for ${gapsMs[step]} ms`);
-    }
+    await checkGap(step);
     if (storedBytes > 0) violations.push(...await stored.check(cluster.client, name));
   }
   isUpgraded = true;
-  await churn;
+  const rewrites = await churn;
+  if (storedBytes > 0) violations.push(...checkOutcomes("the old client's rewrites", rewrites));
   for (const name of cluster.names) {
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
   }
   await awaitQuota(cluster);
   const ballast = new Ballast(storedBytes + growthBytes);
-  load.longestGapMs = 0;
   await ballast.store(cluster.client, stored.keys);
   await sleep(STEP_MS);
-  gapsMs[`growth by ${growthBytes / 1e6} MB`] = Math.round(load.longestGapMs);
+  await checkGap(`growth by ${growthBytes / 1e6} MB`);
   const history = await load.end();
+  for (
+    const [what, calls] of Map.groupBy(history, ({ client, operation }) => `client ${client}'s ${operation.type}s`)
+  ) {
+    violations.push(...checkOutcomes(what, calls.map(({ outcome }) => outcome.type)));
+  }
   for (const [index, client] of clients.entries()) {
     const { outcome } = await client.propose(`client ${index} is done`, { timeoutMs: TIMEOUT_MS });
     if (outcome !== "chosen") violations.push(`the last write of client ${index} ended as ${outcome}`);
@@ -139,6 +148,12 @@ async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: U
   const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
   return { operations, gapsMs, violations };
+}
+
+/** A history of requests that all fail is linearizable, so failures need their own check. Returns the violations. */
+function checkOutcomes(what: string, outcomes: readonly string[]): string[] {
+  const failed = outcomes.filter((outcome) => outcome !== "chosen" && outcome !== "ok").length;
+  return failed < MAX_FAILED_SHARE * outcomes.length ? [] : [`${failed} of ${what} failed, out of ${outcomes.length}`];
 }
 
 function awaitQuota(cluster: Cluster) {
