@@ -174,7 +174,8 @@ export class FlowControl implements Links {
     const hello = message.type === "sync" ? message.hello : undefined;
     if (!isGreeting(message)) {
       // A first heartbeat does not tell, and a peer that was rolled back would ignore all chunks until its next one.
-      if (hello !== undefined && hello.program !== this.node.options.program) this.#links.delete(from);
+      const known = this.#links.get(from)?.peerProgram;
+      if (hello !== undefined && known !== undefined && hello.program !== known) this.#links.delete(from);
       return message;
     }
     const nowMs = this.node.env.now();
@@ -182,6 +183,7 @@ export class FlowControl implements Links {
     if (message.has === undefined || this.#isProtocolV1) this.#links.delete(from);
     else {
       const link = this.#links.get(from) ?? this.#connect(from)!;
+      if (hello !== undefined) link.peerProgram = hello.program;
       if (message.fetch !== undefined) link.peerHas = message.has;
       // The stamps are rounded.
       else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);

@@ -153,7 +153,7 @@ Deno.test("a member without flow control gets whole messages, also after a downg
 
 Deno.test("a member that returns on another release gets no chunks after its first heartbeat", () => {
   let isOld = false;
-  const cluster = new SlowCluster({ hasFlowControl: (name) => name !== "C" || !isOld });
+  const cluster = new SlowCluster({ program: "0.5.0", hasFlowControl: (name) => name !== "C" || !isOld });
   isOld = true;
   cluster.crash("C");
   write(cluster, "A", "x".repeat(5000));
@@ -162,6 +162,19 @@ Deno.test("a member that returns on another release gets no chunks after its fir
   lose(cluster, (from, _to, message) => from === "C" && message.type === "sync" && message.hello?.echoMs !== undefined);
   cluster.start("C", { program: "0.4.0" });
   assert(cluster.runUntil(() => cluster.node("C").instanceNumber === cluster.node("A").instanceNumber, 400));
+});
+
+Deno.test("heartbeats without an echo from another release do not interrupt a large write", () => {
+  const cluster = new SlowCluster({ nodeClass: MasterNode, program: "0.5.0" });
+  const [peer, other] = [..."ABC"].filter((name) => name !== cluster.at("A")) as [string, string];
+  cluster.crash(peer);
+  cluster.start(peer, { program: "0.6.0" });
+  cluster.run(4000);
+  cluster.crash(other);
+  lose(cluster, (_from, to, message) => to === peer && message.type === "sync" && message.hello !== undefined);
+  cluster.run(10_000);
+  const answers = write(cluster);
+  assert(cluster.runUntil(() => isChosen(answers), 2 * WIRE_MS));
 });
 
 Deno.test("a node that reaches no majority sends the client of a large write to one that does", () => {
