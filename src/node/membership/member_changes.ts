@@ -56,11 +56,11 @@ export class MemberChanges {
 
   /** Proposes the change until `untilMs`. Unless it is forced, a poll must first show that it is safe. */
   add(change: MemberChange, untilMs: number, isForced: boolean): void {
+    if (!this.node.state.members.allows(change)) return;
     const key = keyOf(change, isForced);
     // Another client may still wait for the same change.
     untilMs = Math.max(untilMs, this.#find(change, isForced)?.untilMs ?? untilMs);
     this.#drop(key);
-    if (!this.node.state.members.allows(change)) return;
     if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
     const poll = isForced ? null : this.polls.begin(() => this.#review());
     this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isPresent: change.kind === "remove" });

@@ -142,4 +142,6 @@ Deno.test("a forced removal that has timed out lends no force to a patient one (
   assert(memberChanges.isForced(change));
   cluster.run(100);
   assertEquals([memberChanges.isWaiting(change), memberChanges.isForced(change)], [true, false]);
+  memberChanges.add({ ...change, instead: "an earlier storage ID" }, Infinity, false);
+  assert(memberChanges.isWaiting(change), "an outdated removal has cancelled it");
 });
