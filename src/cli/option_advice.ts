@@ -142,7 +142,7 @@ const ARGUMENTS: Advice = [
 /** Returns a sentence for a command that got an argument too many. */
 export function adviceForSurplus({ name, options = {} }: Description): string | undefined {
   const advice = ARGUMENTS.find(([commands]) => commands.test(name))?.[1];
-  return advice ?? ("node NODE" in options ? "To name a node, use --node NODE" : undefined);
+  return advice ?? ("node NODE" in options ? "If an argument names a node, use --node NODE" : undefined);
 }
 
 /** `option` is one that the command lacks, such as `--raw`. */
