@@ -60,7 +60,17 @@ const firstTransfer: Scenario = async (host) => {
   await host.receive(false);
 };
 
-const SCENARIOS = { upgrade, fromWholeState, growth, transfers, firstTransfer };
+/** A node on a nearly full disk learns many changes at once, and then fetches the store. */
+const backlog: Scenario = async (host) => {
+  host.sizes.savesSpace = true;
+  await fromWholeState(host);
+  for (let count = 0; count < 60; count++) host.change();
+  await host.commit();
+  await host.receive(false);
+  await changes(host, 2);
+};
+
+const SCENARIOS = { upgrade, fromWholeState, growth, transfers, firstTransfer, backlog };
 
 /** Damages one copy in every file: a byte of a slot, a block of a segment, or the end of a segment. */
 function damageCopies(disk: CrashDisk): CrashDisk {
@@ -170,6 +180,29 @@ Deno.test("the crash search detects a missing sync of a segment, of its director
 
 Deno.test("a full disk stops the node with advice, loses nothing, and leaves no debris after the next start", async () => {
   await searchFullDisks(1, firstTransfer, 7);
+});
+
+Deno.test("on a nearly full disk, catching up takes space for the store and not for its changes", async () => {
+  const host = new LoggedHost(new CrashDisk(randomFrom(1)));
+  const created: string[] = [];
+  host.disk.before = (verb, path) => void (verb === "create" && path.includes(".log/") && created.push(path));
+  const segmentsFor = async (count: number) => {
+    created.length = 0;
+    for (; count > 0; count--) {
+      host.apply({ updates: [{ key: "a", value: `v${count}`, session: [0, "s", host.instanceNumber] }] });
+    }
+    await host.commit();
+    return created.length;
+  };
+  await fromWholeState(host);
+  assert(await segmentsFor(500) > 50);
+  host.sizes.savesSpace = true;
+  assert(await segmentsFor(500) < 10, created.join());
+  host.disk.before = (verb, path) => assert(!host.transfer.stage || verb !== "create" || !path.includes(".log/"), path);
+  await host.saver.segments.idle();
+  await host.commit();
+  await host.receive(false);
+  await restart(new LoggedHost(host.disk.afterPowerCut(0), host.allowed));
 });
 
 Deno.test("saves, segments and larger files are written while clients hold all free descriptors", async () => {

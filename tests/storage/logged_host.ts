@@ -1,11 +1,12 @@
 // Drives the real storage code like a server does, with tiny segments and without the protocol.
 import type { LoggedNode } from "../../src/node/log/change_log.ts";
 import type { NodeState } from "../../src/node/node_state.ts";
-import { DEFAULT_SIZES } from "../../src/node/sizes.ts";
+import { DEFAULT_SIZES, type Sizes } from "../../src/node/sizes.ts";
 import { Stage } from "../../src/node/transfer/stage.ts";
 import { StateSaver } from "../../src/server/state_saver.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { ChainState } from "../../src/state/chain_state.ts";
+import type { Draft } from "../../src/state/draft.ts";
 import type { Entry } from "../../src/state/entry.ts";
 import { Members } from "../../src/state/members.ts";
 import { type Head, MISSING } from "../../src/state/snapshot.ts";
@@ -22,7 +23,7 @@ const KEYS = ["a", "b", "c", "d", "e", "f", "g", "h", "é", "\ud800", "\uffff", 
 
 export class LoggedHost {
   readonly state = new ChainState(new Members([["A", "A"]]));
-  readonly sizes = { ...DEFAULT_SIZES, segment: 350, tail: 1400, kept: 1000 };
+  readonly sizes: Draft<Sizes> = { ...DEFAULT_SIZES, segment: 350, tail: 1400, kept: 1000 };
   readonly transfer: { stage: Stage | null } = { stage: null };
   readonly voter = { storageId: BASE.memory };
   readonly saver: StateSaver;

@@ -102,10 +102,17 @@ export class ChangeLog implements Store {
     if (this.#writing !== null || this.#isStopped) return;
     this.#trackStores();
     const isSaveWaiting = this.#waiting !== null;
+    // A node that has lagged learns many changes at once, and no segment is deleted until all of them are written.
+    if (isSaveWaiting && this.#current?.isOutgrown) {
+      this.#retire(this.#current);
+      this.#current = this.createSweep(this.#current.contents, ++this.#generation);
+      return this.advance();
+    }
     const { stage } = this.node.transfer;
     const canCutCurrent = this.#current !== null && (this.#current.isReferenced || isSaveWaiting);
     if (canCutCurrent && this.#write(this.#current!, isSaveWaiting, null)) return;
-    if (this.#staged !== null && this.#staged.contents === stage?.contents) {
+    // A nearly full disk gets the store when it is complete, without the changes that were made during its transfer.
+    if (this.#staged !== null && this.#staged.contents === stage?.contents && !this.node.sizes.savesSpace) {
       this.#write(this.#staged, false, stage.cursor);
     }
   }
@@ -145,11 +152,12 @@ export class ChangeLog implements Store {
     [this.#current, this.#staged] = [own, staged].map((contents) =>
       contents && (known.find((log) => log?.contents === contents) ?? this.createSweep(contents, ++this.#generation))
     ) as [Sweep | null, Sweep | null];
-    for (const log of known) {
-      if (log === null || log === this.#current || log === this.#staged) continue;
-      if (log.isReferenced) this.#dropped.push(...log.names);
-      else this.#remove(log.names);
-    }
+    for (const log of known) if (log !== null && log !== this.#current && log !== this.#staged) this.#retire(log);
+  }
+
+  #retire(log: Sweep): void {
+    if (log.isReferenced) this.#dropped.push(...log.names);
+    else this.#remove(log.names);
   }
 
   #commit(): void {

@@ -95,6 +95,11 @@ export class Sweep {
     return this.#position.sweeps > 0 && this.#tailWeight <= this.sizes.tail;
   }
 
+  /** Whether a nearly full disk should get a new log instead of the tail, which is larger than the store. The history is then lost. */
+  get isOutgrown(): boolean {
+    return this.sizes.savesSpace === true && this.#tailWeight > this.contents.weight + this.sizes.tail;
+  }
+
   /** The name of the next segment. */
   get nextName(): string {
     return segmentName(this.generation, this.#first + this.#written.length);
