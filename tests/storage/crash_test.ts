@@ -19,6 +19,10 @@ async function changes(host: LoggedHost, count: number, acceptedBytes = 0): Prom
   }
 }
 
+function overwrite(host: LoggedHost): void {
+  host.apply({ updates: [{ key: "a", value: `v${host.instanceNumber}`, session: [0, "s", host.instanceNumber] }] });
+}
+
 /** Passes through formats 2 to 5, and then gets a quota. */
 const upgrade: Scenario = async (host) => {
   for (const version of [1, 2, 3, 4]) {
@@ -188,9 +192,7 @@ Deno.test("on a nearly full disk, catching up takes space for the store and not 
   host.disk.before = (verb, path) => void (verb === "create" && path.includes(".log/") && created.push(path));
   const segmentsFor = async (count: number) => {
     created.length = 0;
-    for (; count > 0; count--) {
-      host.apply({ updates: [{ key: "a", value: `v${count}`, session: [0, "s", host.instanceNumber] }] });
-    }
+    for (; count > 0; count--) overwrite(host);
     await host.commit();
     return created.length;
   };
@@ -203,6 +205,23 @@ Deno.test("on a nearly full disk, catching up takes space for the store and not 
   await host.commit();
   await host.receive(false);
   await restart(new LoggedHost(host.disk.afterPowerCut(0), host.allowed));
+});
+
+Deno.test("an old copy of the state file does not delete a log that has replaced a backlog", async () => {
+  const host = new LoggedHost(new CrashDisk(randomFrom(1)));
+  host.sizes.savesSpace = true;
+  host.apply({ version: 4, quota: 1e6 });
+  await host.commit();
+  const copy = host.disk.readFileSync(PATH).slice();
+  for (let backlogs = 0; backlogs < 2; backlogs++) {
+    for (let count = 0; count < 100; count++) overwrite(host);
+    await host.commit();
+    await host.saver.segments.idle();
+  }
+  const disk = host.disk.afterKill();
+  disk.damage(PATH, () => copy);
+  new LoggedHost(disk).load();
+  assertEquals(disk.files, host.disk.files);
 });
 
 Deno.test("saves, segments and larger files are written while clients hold all free descriptors", async () => {

@@ -27,7 +27,10 @@ import { formatAnnouncement, formatMessage, formatResult, formatState } from "./
 
 export interface ClusterOptions extends
   Partial<
-    Pick<NodeOptions, "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes" | "newestVersion">
+    Pick<
+      NodeOptions,
+      "createMachine" | "maxSessions" | "recalls" | "logsChanges" | "sizes" | "newestVersion" | "program"
+    >
   > {
   /** The initial members. */
   readonly nodes?: readonly string[];

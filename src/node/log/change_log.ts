@@ -103,16 +103,18 @@ export class ChangeLog implements Store {
     this.#trackStores();
     const isSaveWaiting = this.#waiting !== null;
     // A node that has lagged learns many changes at once, and no segment is deleted until all of them are written.
-    if (isSaveWaiting && this.#current?.isOutgrown) {
+    // A staged log must keep the highest generation.
+    if (isSaveWaiting && this.#staged === null && this.#current?.isOutgrown) {
+      const { contents, savedAt } = this.#current;
       this.#retire(this.#current);
-      this.#current = this.createSweep(this.#current.contents, ++this.#generation);
+      this.#current = this.createSweep(contents, ++this.#generation);
+      this.#current.saved(savedAt);
       return this.advance();
     }
     const { stage } = this.node.transfer;
     const canCutCurrent = this.#current !== null && (this.#current.isReferenced || isSaveWaiting);
     if (canCutCurrent && this.#write(this.#current!, isSaveWaiting, null)) return;
-    // A nearly full disk gets the store when it is complete, without the changes that were made during its transfer.
-    if (this.#staged !== null && this.#staged.contents === stage?.contents && !this.node.sizes.savesSpace) {
+    if (this.#staged !== null && this.#staged.contents === stage?.contents) {
       this.#write(this.#staged, false, stage.cursor);
     }
   }
@@ -146,7 +148,9 @@ export class ChangeLog implements Store {
 
   /** Begins a log for each store that is new. */
   #trackStores(): void {
-    const [own, staged] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
+    const [own, fetched] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
+    // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its transfer.
+    const staged = this.node.sizes.savesSpace && fetched !== this.#staged?.contents ? null : fetched;
     if (own === (this.#current?.contents ?? null) && staged === (this.#staged?.contents ?? null)) return;
     const known = [this.#current, this.#staged];
     [this.#current, this.#staged] = [own, staged].map((contents) =>

@@ -100,6 +100,11 @@ export class Sweep {
     return this.sizes.savesSpace === true && this.#tailWeight > this.contents.weight + this.sizes.tail;
   }
 
+  /** The instance of the last durable save. */
+  get savedAt(): number {
+    return this.#savedAt;
+  }
+
   /** The name of the next segment. */
   get nextName(): string {
     return segmentName(this.generation, this.#first + this.#written.length);
