@@ -30,7 +30,7 @@ Deno.test("string arguments are never coerced", () => {
 
 Deno.test("a value that begins with a dash needs -- or an equals sign, and the error says so", () => {
   refuses(["A", "-5"], "write -- before a value that begins with a dash");
-  refuses(["A", "v", "--expect", "-5"], '--expect needs a value after it; if you mean "-5", write --expect=-5');
+  refuses(["A", "v", "--expect", "-5"], '--expect needs a value; if you mean "-5", write --expect=-5');
   assertEquals([parse("A", "--", "-5").VALUE, parse("A", "--", "--").VALUE], ["-5", "--"]);
   assertEquals(parse("A", "--expect=-5").expect, "-5");
 });

@@ -212,7 +212,7 @@ function looksLikeOption(arg: string): boolean {
 function valueAfter(word: string, value: string | undefined): string {
   if (value === undefined) throw new UsageError(`${word} needs a value after it`);
   if (!looksLikeOption(value)) return value;
-  throw new UsageError(`${word} needs a value after it; if you mean ${JSON.stringify(value)}, write ${word}=${value}`);
+  throw new UsageError(`${word} needs a value; if you mean ${JSON.stringify(value)}, write ${word}=${value}`);
 }
 
 function parameterName(parameter: string): string {
