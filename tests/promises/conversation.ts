@@ -95,8 +95,12 @@ export class UdpProbe implements Disposable {
 function answers(sent: string, text: string): boolean {
   const [question, answer] = [JSON.parse(sent), JSON.parse(text)];
   if (question.message !== undefined) {
-    return ANSWERS[question.message.type]!.includes(answer.message?.type) &&
-      (question.message.poll === undefined || question.message.poll === answer.message.poll);
+    const { type, poll, proposalId } = question.message;
+    // A retransmitted question gets a second answer, which may arrive after the next question.
+    const isLate = proposalId !== undefined && answer.message?.proposalId !== undefined &&
+      proposalId.number !== answer.message.proposalId.number;
+    return ANSWERS[type]!.includes(answer.message?.type) && !isLate &&
+      (poll === undefined || poll === answer.message.poll);
   }
   return answer.responses?.[0]?.requestId === question.requests[0].requestId;
 }
