@@ -103,9 +103,10 @@ export class ChangeLog implements Store {
     this.#trackStores();
     const isSaveWaiting = this.#waiting !== null;
     // A node that has lagged learns many changes at once, and no segment is deleted until all of them are written.
-    // A staged log must keep the highest generation.
-    if (isSaveWaiting && this.#staged === null && this.#current?.isOutgrown) {
+    if (isSaveWaiting && this.#current?.isOutgrown) {
       const { contents, savedAt } = this.#current;
+      // A staged log must have the highest generation.
+      this.#dropStaged();
       this.#retire(this.#current);
       this.#current = this.createSweep(contents, ++this.#generation);
       this.#current.saved(savedAt);
@@ -148,6 +149,7 @@ export class ChangeLog implements Store {
 
   /** Begins a log for each store that is new. */
   #trackStores(): void {
+    if (this.#staged?.hasExcessChanges) this.#dropStaged();
     const [own, fetched] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
     // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its transfer.
     const staged = this.node.sizes.savesSpace && fetched !== this.#staged?.contents ? null : fetched;
@@ -157,6 +159,13 @@ export class ChangeLog implements Store {
       contents && (known.find((log) => log?.contents === contents) ?? this.createSweep(contents, ++this.#generation))
     ) as [Sweep | null, Sweep | null];
     for (const log of known) if (log !== null && log !== this.#current && log !== this.#staged) this.#retire(log);
+  }
+
+  #dropStaged(): void {
+    if (this.#staged === null) return;
+    this.#staged.contents.history.listener = null;
+    this.#retire(this.#staged);
+    this.#staged = null;
   }
 
   #retire(log: Sweep): void {

@@ -41,6 +41,8 @@ export class Sweep {
   #tail: InstanceChanges[] = [];
   #weights: number[] = [];
   #tailWeight = 0;
+  /** The weight of all changes that were ever in the tail. */
+  #changesWeight = 0;
   /** The weight of the pages that were deferred because a save was waiting. */
   #deferredPageWeight = 0;
   #historyFrom: number | undefined;
@@ -54,6 +56,7 @@ export class Sweep {
     this.#tail.push(record);
     this.#weights.push(weight);
     this.#tailWeight += weight;
+    this.#changesWeight += weight;
   }
 
   /** Rebuilds the empty store and its history from a saved log. `bytes` is the size in its digest. */
@@ -98,6 +101,15 @@ export class Sweep {
   /** Whether a nearly full disk should get a new log instead of the tail, which is larger than the store. The history is then lost. */
   get isOutgrown(): boolean {
     return this.sizes.savesSpace === true && this.#tailWeight > this.contents.weight + this.sizes.tail;
+  }
+
+  /**
+   * Whether the log of a transfer holds more changes than a new log would have to write. It drops none until it is saved, and writes none
+   * while no page arrives. Those in its segments count only on a nearly full disk.
+   */
+  get hasExcessChanges(): boolean {
+    const { savesSpace, tail } = this.sizes;
+    return (savesSpace ? this.#changesWeight : this.#tailWeight) > this.contents.weight + tail;
   }
 
   /** The instance of the last durable save. */
