@@ -7,6 +7,7 @@ import { CrashDisk } from "./crash_disk.ts";
 import { LoggedHost } from "./logged_host.ts";
 
 const KEYS = 100;
+const PAGE_WEIGHT = 1000;
 
 function emptyStore(): LoggedHost {
   const host = new LoggedHost(new CrashDisk(randomFrom(1)));
@@ -43,6 +44,10 @@ class Transfer {
     return this.#stage.contents!.history.listener !== null;
   }
 
+  get lacksOnePage(): boolean {
+    return this.#donor.state.contents!.page(this.#stage.cursor!, PAGE_WEIGHT)[0].next === "";
+  }
+
   async slice(changes: number, hasPage: boolean): Promise<void> {
     const [donor, stage] = [this.#donor, this.#stage];
     const contents = donor.state.contents!;
@@ -50,8 +55,10 @@ class Transfer {
     for (; changes > 0; changes--) write(donor, "k0");
     stage.add({
       ...{ since, upTo: donor.instanceNumber, changes: [...contents.history.since(since)].map(([record]) => record) },
-      ...(hasPage && { page: contents.page(stage.cursor!, 1000)[0] }),
+      ...(hasPage && { page: contents.page(stage.cursor!, PAGE_WEIGHT)[0] }),
     }, null);
+    // A node installs the store with its last page.
+    if (stage.cursor === null) return;
     this.host.saver.changeLog.advance();
     await this.host.saver.segments.idle();
   }
@@ -73,11 +80,15 @@ class Transfer {
 
 const segmentsOfStore = async () => await (await Transfer.begin()).finish();
 
-Deno.test("a node that trails the writes during a transfer does not write them all at the end", async () => {
-  const transfer = await Transfer.begin();
-  for (let slices = 0; slices < 40; slices++) await transfer.slice(20, false);
-  const [segments, needed] = [await transfer.finish(), await segmentsOfStore()];
-  assert(segments < 3 * needed, `${segments} segments for a store of ${needed}`);
+Deno.test("however long a node trails the writes, a transfer takes little more space than its store", async () => {
+  const needed = await segmentsOfStore();
+  for (const slices of [1, 2, 3, 4, 5, 10, 80]) {
+    const transfer = await Transfer.begin();
+    while (!transfer.lacksOnePage) await transfer.slice(0, true);
+    for (let count = 0; count < slices; count++) await transfer.slice(10, false);
+    const segments = await transfer.finish();
+    assert(segments <= 1.5 * needed, `${segments} segments for a store of ${needed}, after ${slices} slices`);
+  }
 });
 
 Deno.test("a disk that becomes nearly full during a transfer drops the changes that it has logged", async () => {

@@ -149,7 +149,7 @@ export class ChangeLog implements Store {
 
   /** Begins a log for each store that is new. */
   #trackStores(): void {
-    if (this.#staged?.hasExcessChanges) this.#dropStaged();
+    if (this.#staged?.hasExcessTail) this.#dropStaged();
     const [own, fetched] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
     // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its transfer.
     const staged = this.node.sizes.savesSpace && fetched !== this.#staged?.contents ? null : fetched;

@@ -41,8 +41,6 @@ export class Sweep {
   #tail: InstanceChanges[] = [];
   #weights: number[] = [];
   #tailWeight = 0;
-  /** The weight of all changes that were ever in the tail. */
-  #changesWeight = 0;
   /** The weight of the pages that were deferred because a save was waiting. */
   #deferredPageWeight = 0;
   #historyFrom: number | undefined;
@@ -56,7 +54,6 @@ export class Sweep {
     this.#tail.push(record);
     this.#weights.push(weight);
     this.#tailWeight += weight;
-    this.#changesWeight += weight;
   }
 
   /** Rebuilds the empty store and its history from a saved log. `bytes` is the size in its digest. */
@@ -98,18 +95,18 @@ export class Sweep {
     return this.#position.sweeps > 0 && this.#tailWeight <= this.sizes.tail;
   }
 
-  /** Whether a nearly full disk should get a new log instead of the tail, which is larger than the store. The history is then lost. */
+  /**
+   * Whether a save should wait for a new log, which is smaller than the tail with its pages of twice the weight. The history is then lost,
+   * so a log that has been saved is replaced only on a nearly full disk.
+   */
   get isOutgrown(): boolean {
-    return this.sizes.savesSpace === true && this.#tailWeight > this.contents.weight + this.sizes.tail;
+    const { savesSpace = false, tail } = this.sizes;
+    return (savesSpace || !this.isReferenced) && 3 * (this.#tailWeight - tail) > this.contents.weight;
   }
 
-  /**
-   * Whether the log of a transfer holds more changes than a new log would have to write. It drops none until it is saved, and writes none
-   * while no page arrives. Those in its segments count only on a nearly full disk.
-   */
-  get hasExcessChanges(): boolean {
-    const { savesSpace, tail } = this.sizes;
-    return (savesSpace ? this.#changesWeight : this.#tailWeight) > this.contents.weight + tail;
+  /** Whether the tail takes more memory than the store. It grows without limit while a transfer brings changes but no pages. */
+  get hasExcessTail(): boolean {
+    return this.#tailWeight - this.sizes.tail > this.contents.weight;
   }
 
   /** The instance of the last durable save. */
