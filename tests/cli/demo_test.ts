@@ -1,4 +1,5 @@
-import { PaxosClient } from "../../src/client/client.ts";
+import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
+import { awaitBootstrap } from "../../src/cli/demo/bootstrap.ts";
 import { Consoles, roundOf } from "../../src/cli/demo/consoles.ts";
 import { parseInput } from "../../src/cli/demo/input.ts";
 import { runPrompt } from "../../src/cli/demo/prompt.ts";
@@ -43,13 +44,17 @@ longTest("the demo prompt sets values, shows their rounds, and kills, wipes and 
   const consoles = new Consoles();
   await using cluster = new LocalCluster({ count: 3, printed: consoles.add });
   const client = await PaxosClient.open(cluster);
+  await cluster.start();
+  // The bootstrap takes one to three instances, depending on when the nodes start.
+  const first = (await awaitBootstrap(client, cluster.names, 20_000))!;
+  const chosen = (count: number) => `chosen by instance ${first + count}`;
   const dialogue: Record<string, readonly string[]> = {
-    "hello": ["...: -> ... prepare ...", "...: <- ... promise ...", '... accept ... "hello"', "chosen by instance 2"],
+    "hello": ["...: -> ... prepare ...", "...: <- ... promise ...", '... accept ... "hello"', chosen(0)],
     "": [],
     "explain 0": ["Instance 0 chose: admit ..."],
     "kill C": ["C was killed"],
     "crash C": ["C is not running"],
-    "set exit": ["chosen by instance 3"],
+    "set exit": [chosen(1)],
     "wipe C": ["C was killed, and its state is gone"],
     "wipe c": ["C was killed, and its state is gone"],
     "restart c": ['C is back and has caught up: "exit"'],
@@ -93,11 +98,23 @@ Deno.test("the demo shows the round of the node that did not redirect, and count
 
 Deno.test("the demo tour fails if a value is not chosen", async () => {
   const cluster = { names: ["A", "B", "C"], directory: "nowhere", start: () => Promise.resolve() };
-  const client = { propose: () => Promise.resolve({ outcome: "unknown", reason: "nobody answers" }) };
+  const client = {
+    status: () => Promise.resolve({ members: [], nodeInstanceNumber: 2 }),
+    propose: () => Promise.resolve({ outcome: "unknown", reason: "nobody answers" }),
+  };
   const consoles = { ready: () => Promise.resolve(true), settle: () => Promise.resolve(), take: () => [] };
   const output: string[] = [];
   const print = (line: string) => output.push(line);
   const tour = () => runTour({ cluster, client, consoles, print } as unknown as Parameters<typeof runTour>[0]);
   assertEquals((await assertRejects(tour, TourError)).message, '"hello" is unknown: nobody answers');
   assertEquals(output.length, 2, "later steps are not printed");
+});
+
+Deno.test("the demo begins once every node knows that all are admitted and no upgrade is due", async () => {
+  const report = (nodeInstanceNumber: number, memory: string | null, next: number | null = null) =>
+    ({ nodeInstanceNumber, members: [{ memory: "b" }, { memory }], rules: { next } }) as unknown as StatusResult;
+  const reports = [null, report(1, null), report(2, "a", 4), report(3, "a")];
+  const status = (name: string) => Promise.resolve(name === "A" ? reports.shift()! : report(3, "a"));
+  assertEquals([await awaitBootstrap({ status }, ["A", "B"], Infinity), reports], [3, []]);
+  assertEquals(await awaitBootstrap({ status: () => Promise.resolve(report(1, null)) }, ["A"], 0), null);
 });

@@ -5,6 +5,7 @@ import { explainInstance } from "../explain/explain.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
 import { answersOf, askNodes } from "../diagnosis/reports.ts";
 import { summaryOf } from "../diagnosis/summary.ts";
+import { awaitBootstrap } from "./bootstrap.ts";
 import { type Consoles, formatLine, roundOf } from "./consoles.ts";
 import { HELP, type Input, parseInput } from "./input.ts";
 
@@ -26,10 +27,9 @@ const ROUND_PAUSE_MS = 80;
 
 /** Executes commands until `quit` or the end of input. */
 export async function runPrompt(demo: Prompt): Promise<void> {
-  const { cluster, consoles, lines, print, prompt } = demo;
+  const { cluster, client, lines, print, prompt } = demo;
   await cluster.start();
-  // Otherwise the first round would be mixed with the bootstrap.
-  await consoles.ready(cluster.names, ADMISSION_TIMEOUT_MS);
+  await awaitBootstrap(client, cluster.names, ADMISSION_TIMEOUT_MS);
   print(
     `Nodes ${
       cluster.names.join(", ")

@@ -1,5 +1,6 @@
 // The non-interactive demo. Each step reports its actual result, and a failed step aborts the tour.
 import type { PaxosClient, StatusResult } from "../../client/client.ts";
+import { awaitBootstrap } from "./bootstrap.ts";
 import { formatLine, isMessage, type Line, roundOf } from "./consoles.ts";
 import type { Prompt } from "./prompt.ts";
 
@@ -68,8 +69,12 @@ async function runSteps(tour: Tour): Promise<void> {
 
   print(`1. ${names.length} nodes start, each in a process of its own, with its state in ${cluster.directory}.`);
   await start(...names);
+  const next = await awaitBootstrap(client, names, STEP_TIMEOUT_MS);
+  if (next === null) throw new TourError(`not all nodes were admitted within ${STEP_TIMEOUT_MS / 1000} s`);
   await printLines();
-  print(`2. A client asks ${first} to set the value "hello". "-> B" is a message to B, and "@2" is instance 2.`);
+  print(
+    `2. A client asks ${first} to set the value "hello". "-> B" is a message to B, and "@${next}" is instance ${next}.`,
+  );
   await propose(first, "hello", true);
 
   print(`3. ${last} is killed, and its state is deleted, as if its disk had failed. The others go on.`);
