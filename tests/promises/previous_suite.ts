@@ -53,6 +53,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       reason: "a new node summarizes its first seconds, and the clock of this test's log stands still",
     })),
     {
+      file: "tests/cli/demo_test.ts",
+      test: "the demo tour fails if a value is not chosen",
+      reason: "the tour asks for the status, which this test's stub lacks; today's suite has the same test",
+    },
+    {
       file: "tests/cli/commands_test.ts",
       test: "status reports the members and the quorum, and a blocked propose prints the reason",
       reason: "a further line shows the program versions; today's suite has the same test",
