@@ -27,7 +27,10 @@ const WRAPPERS = Object.entries<(script: string, lock: string) => string[]>({
   su: (script) => ["su", "-s", "/bin/sh", "-c", script],
   flock: (script, lock) => ["flock", lock, "sh", "-c", script],
   pipeline: (script) => ["sh", "-c", `timeout 1h sh -c ${quoted(script)} | cat`],
-  all: (script, lock) => ["flock", lock, "timeout", "1h", "su", "-", "-c", `setsid -f sh -c ${quoted(script)} | cat`],
+  // The pause lets the first scan of the process list pass before the work detaches.
+  all: (script, lock) => {
+    return ["flock", lock, "timeout", "1h", "su", "-", "-c", `sleep 1; setsid -f sh -c ${quoted(script)} | cat`];
+  },
 });
 
 const FAULTS = Object.entries<(elect: number, guard: number) => [number, Deno.Signal][]>({

@@ -4,9 +4,10 @@ import { startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";
 import { Descendants, describeProcesses, GRACE_MS, markerFor, type Origin } from "../processes/descendants.ts";
+import type { KnownProcesses } from "../processes/lineage.ts";
 import { OrphanKiller } from "../processes/orphan_killer.ts";
 import { signalGroup } from "../processes/process_group.ts";
-import { adoptOrphans } from "../processes/subreaper.ts";
+import { Subreaper } from "../processes/subreaper.ts";
 import { type CommandLimits, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
 import { flushNotes, type Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
@@ -26,34 +27,47 @@ const NO_LIMITS: CommandLimits = { timeoutMs: null, keepsDaemons: "always" };
  * `paxos elect-guard`: runs the command of `paxos elect` in its own session, and kills all its descendants and then
  * itself if the parent dies or fails to renew the lease. Otherwise it exits with the command's code, once the
  * descendants have ended. The guard connects to the parent's port, sends the token and its clock reading, and receives
- * the limits as JSON and then deadlines on that clock, one per line.
+ * the limits as JSON and then deadlines on that clock, one per line. It also sends the daemons that it adopts, as JSON.
  */
 export const electGuard: Command = command({
   name: "elect-guard",
   summary: "run the command of `paxos elect`, which starts this by itself",
   parameters: ["TTL_MS", "PORT", "TOKEN", "-- COMMAND..."],
 }, async ({ TTL_MS, PORT, TOKEN, COMMAND }, terminal) => {
-  const guard = new Guard(integerInRange("TTL_MS", TTL_MS, 1, 2 ** 52), terminal);
+  const ttlMs = integerInRange("TTL_MS", TTL_MS, 1, 2 ** 52);
+  const guard = new Guard(ttlMs, new Parent(integerInRange("PORT", PORT, 1, 65_535), TOKEN), terminal);
   // The command may have filled the pipe of standard error.
   terminal.unblockNotes?.();
   // The guard must outlive the rest of its process group, so it ignores signals sent to the group.
   onStopSignal(() => {}, true);
-  const orders = ordersFrom(integerInRange("PORT", PORT, 1, 65_535), TOKEN);
-  const code = await guard.run(COMMAND, markerFor(TOKEN), orders);
+  const code = await guard.run(COMMAND, markerFor(TOKEN));
   await flushNotes();
   if (code !== null) return code;
   signalGroup(Deno.pid, "SIGKILL");
   throw new Error("unreachable: the guard belongs to the process group it killed");
 });
 
-/** Yields the parent's lines until it exits or releases the lease. */
-async function* ordersFrom(port: number, token: string): AsyncGenerator<string, void, void> {
-  try {
-    const parent = await Deno.connect({ hostname: "127.0.0.1", port });
-    await parent.write(new TextEncoder().encode(`${token} ${performance.now()} ${TAKES_ORDERS}\n`));
-    yield* linesOf(parent.readable);
-  } catch {
-    // The parent was killed, or has given up.
+/** The connection to `paxos elect`. */
+class Parent {
+  #writer: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>> | null = null;
+
+  constructor(readonly port: number, readonly token: string) {}
+
+  /** Connects, and yields the parent's lines until it exits or releases the lease. */
+  async *orders(): AsyncGenerator<string, void, void> {
+    try {
+      const connection = await Deno.connect({ hostname: "127.0.0.1", port: this.port });
+      this.#writer = connection.writable.getWriter();
+      this.#writer.closed.catch(() => {});
+      this.send(`${this.token} ${performance.now()} ${TAKES_ORDERS}`);
+      yield* linesOf(connection.readable);
+    } catch {
+      // The parent was killed, or has given up.
+    }
+  }
+
+  send(line: string): void {
+    this.#writer?.write(new TextEncoder().encode(`${line}\n`)).catch(() => {});
   }
 }
 
@@ -64,24 +78,21 @@ class Guard {
   readonly #causes: Set<"lease" | "signal" | "timeout"> = new Set();
   #killed: Promise<void> | null = null;
 
-  constructor(ttlMs: number, readonly terminal: Terminal) {
+  constructor(ttlMs: number, readonly parent: Parent, readonly terminal: Terminal) {
     const { stopMs, killMs } = leaseMs(ttlMs);
     this.#deadline = new Deadline(stopMs);
     this.#graceMs = killMs - stopMs;
   }
 
   /** Returns the exit code, or `null` if the lease ended first. */
-  async run(
-    command: readonly string[],
-    marker: string,
-    orders: AsyncGenerator<string, void, void>,
-  ): Promise<number | null> {
+  async run(command: readonly string[], marker: string): Promise<number | null> {
     const { terminal } = this;
+    const orders = this.parent.orders();
     let first = await orders.next();
     const limits: CommandLimits = !first.done && first.value.startsWith("{") ? JSON.parse(first.value) : NO_LIMITS;
     if (limits !== NO_LIMITS) first = await orders.next();
     const keepsDaemons = limits.keepsDaemons === "always";
-    const reap = keepsDaemons ? null : adoptOrphans();
+    const subreaper = keepsDaemons ? null : Subreaper.start();
     await using killer = new OrphanKiller();
     await killer.follow({ known: [[Deno.pid, null]], marker, keepsDaemons });
     if (!first.done) this.#deadline.extend(Number(first.value));
@@ -98,7 +109,8 @@ class Guard {
     this.#follow(orders, all);
     setInterval(() => {
       this.#enforce(all, performance.now() - startMs, timeoutMs);
-      reap?.(awaited);
+      this.#share(subreaper?.newDaemons().filter(([pid]) => pid !== killer.pid) ?? [], all);
+      subreaper?.reap(awaited);
     }, Math.min(this.#graceMs / 10, MAX_TICK_MS));
     const { code } = await child.status;
     awaited.clear();
@@ -109,11 +121,18 @@ class Guard {
     if (this.#causes.size === 0 && keepsDaemons && limits !== NO_LIMITS) await this.#warnOfSteps(all);
     if (this.#causes.size > 0 || keepsDaemons) await all.stop(hasTimedOut ? TIMEOUT_GRACE_MS : GRACE_MS);
     else await this.#cleanUp(all, origin, sparesDaemons);
-    if (reap === null || sparesDaemons) return result;
+    if (keepsDaemons || sparesDaemons) return result;
     // These have child processes too.
     await Promise.all([this.#killed, all[Symbol.asyncDispose](), killer[Symbol.asyncDispose]()]);
-    await this.#awaitUnlisted(all, () => reap(awaited));
+    await this.#awaitUnlisted(all, () => subreaper?.reap(awaited) ?? false);
     return result;
+  }
+
+  /** Tells the killer and the parent of adopted daemons. If the guard dies, nothing else may link them to the command. */
+  #share(daemons: KnownProcesses, all: Descendants): void {
+    if (daemons.length === 0) return;
+    all.include(daemons);
+    this.parent.send(JSON.stringify(daemons));
   }
 
   /** The kernel knows of children that no scan shows, because /proc hides them or they keep forking. */

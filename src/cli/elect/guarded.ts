@@ -99,11 +99,11 @@ export class GuardedCommand {
     else signalGroup(this.#guard.pid, signal);
   }
 
-  /** Accepts the guard's connection, and measures the offset between the two clocks. */
+  /** Accepts the guard's connection, measures the offset between the two clocks, and reads which daemons it adopts. */
   async #acceptGuard(limits: CommandLimits, terminal: Terminal): Promise<void> {
     for await (const connection of this.#listener) {
-      const lines = linesOf(connection.readable)[Symbol.asyncIterator]();
-      const [token, guardMs, ability] = ((await lines.next()).value ?? "").split(" ");
+      const lines = linesOf(connection.readable);
+      const [token, guardMs, ability] = ((await lines.next()).value || "").split(" ");
       // Without a deadline, the guard never starts the command.
       if (token !== this.#token || this.#wasSignalled) {
         connection.close();
@@ -119,7 +119,9 @@ export class GuardedCommand {
       else if (limits.timeoutMs !== null) {
         terminal.note("warning: --timeout has no effect, because paxos was downgraded");
       }
-      return this.#sendDeadline();
+      this.#sendDeadline();
+      for await (const daemons of lines) this.#descendants.include(JSON.parse(daemons));
+      return;
     }
   }
 

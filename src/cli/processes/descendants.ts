@@ -27,7 +27,7 @@ export interface Origin {
   /** Whether to leave out daemons: orphans in a session of their own. */
   readonly keepsDaemons: boolean;
   /** No descendant started before this time. The default is the start of this process. */
-  readonly since?: number;
+  readonly since?: number | undefined;
 }
 
 export interface DescendantsOptions extends Origin {
@@ -71,6 +71,17 @@ export class Descendants implements AsyncDisposable {
     if (!options.keepsDaemons) {
       this.#repeat(() => this.#scan(false), SCAN_MS.least, (tookMs) => clamp(tookMs / SCAN_SHARE, SCAN_MS));
     }
+  }
+
+  /** Adds descendants that were found without a scan. */
+  include(found: KnownProcesses): void {
+    const add = (): void => {
+      for (const [pid, started] of found) this.#lineage.add(pid, started);
+      this.#informKiller();
+    };
+    add();
+    // A scan that began before they started takes them for ended.
+    this.#lastScan.then(add);
   }
 
   /** Returns those that are running. */
@@ -203,8 +214,13 @@ export class Descendants implements AsyncDisposable {
       for (const pid of await havingVariable(marker, others.map(({ pid }) => pid))) this.#lineage.add(pid);
       found = this.#lineage.select(listed);
     }
-    killer?.follow({ known: this.#lineage.known, marker, keepsDaemons, since });
+    this.#informKiller();
     return found.filter(({ pid }) => pid !== own.pid);
+  }
+
+  #informKiller(): void {
+    const { marker, keepsDaemons, killer } = this.#options;
+    killer?.follow({ known: this.#lineage.known, marker, keepsDaemons, since: this.#since });
   }
 
   /**

@@ -22,8 +22,8 @@ export class Lineage {
     return this.#known.has(pid);
   }
 
-  add(pid: number): void {
-    this.#known.set(pid, null);
+  add(pid: number, started: number | null = null): void {
+    this.#known.set(pid, started);
   }
 
   /** Returns the known processes and their descendants. */

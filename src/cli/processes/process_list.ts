@@ -22,16 +22,24 @@ export function listProcesses(): Promise<ListedProcess[]> {
 }
 
 export function listFromProc(): Promise<ListedProcess[]> {
-  return list("cat /proc/[0-9]*/stat", STAT, ([, pid, name, state, parent, group, session, threads, started]) => {
+  return list("cat /proc/[0-9]*/stat", parseStat);
+}
+
+export function listFromPs(): Promise<ListedProcess[]> {
+  return list("ps -A -o pid= -o ppid= -o pgid= -o stat= -o lstart= -o comm=", parsePs);
+}
+
+/** Parses the contents of any number of files /proc/PID/stat. Omits zombies. */
+export function parseStat(text: string): ListedProcess[] {
+  return [...text.matchAll(STAT)].flatMap(([, pid, name, state, parent, group, session, threads, started]) => {
     // A process whose main thread has exited shows as a zombie while its other threads run.
-    if ("ZX".includes(state!) && Number(threads) <= 1) return null;
+    if ("ZX".includes(state!) && Number(threads) <= 1) return [];
     return { pid: +pid!, parent: +parent!, group: +group!, session: +session!, started: +started!, name: name! };
   });
 }
 
-export function listFromPs(): Promise<ListedProcess[]> {
-  const line = "ps -A -o pid= -o ppid= -o pgid= -o stat= -o lstart= -o comm=";
-  return list(line, PS_ROW, ([, pid, parent, group, time, name]) => {
+function parsePs(text: string): ListedProcess[] {
+  return [...text.matchAll(PS_ROW)].map(([, pid, parent, group, time, name]) => {
     return { pid: +pid!, parent: +parent!, group: +group!, session: +group!, started: Date.parse(time!), name: name! };
   });
 }
@@ -46,14 +54,10 @@ export async function havingVariable(name: string, pids: readonly number[]): Pro
   return [...found.matchAll(/^(?:\/proc\/| *)(\d+)/gm)].map(([, pid]) => Number(pid));
 }
 
-async function list(
-  line: string,
-  row: RegExp,
-  parse: (fields: string[]) => ListedProcess | null,
-): Promise<ListedProcess[]> {
+async function list(line: string, parse: (text: string) => ListedProcess[]): Promise<ListedProcess[]> {
   const text = await shellOutput(`echo $$; exec ${line}`);
   const listerPid = parseInt(text);
-  const listed = [...text.matchAll(row)].flatMap((fields) => parse(fields) ?? []);
+  const listed = parse(text);
   // The /proc of another PID namespace would direct signals at the wrong processes.
   const isValid = listed.some(({ pid, parent }) => pid === listerPid && parent === Deno.pid);
   return isValid ? listed.filter(({ pid }) => pid !== listerPid) : [];

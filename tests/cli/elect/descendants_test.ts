@@ -46,6 +46,28 @@ for (const fault of ["a stop signal", "SIGKILL of elect", "SIGKILL of the guard"
   }, NEEDS);
 }
 
+for (const fault of ["SIGKILL of the guard", "SIGKILL of both"]) {
+  longTest(`a daemon that cleared its environment between two scans ends after ${fault}`, async () => {
+    using daemon = new Step();
+    using step = new Step();
+    // The guard looks for daemons whenever it reaps, so the second orphan that it reaps shows that it has looked.
+    const script = `sleep 1; env -i setsid -f ${daemon.command()}; until [ -s ${daemon.file} ]; do sleep 0.01; done
+      for i in 1 2; do orphan=$(sleep 0.05 > /dev/null & echo $!); while kill -0 $orphan; do sleep 0.01; done; done
+      exec ${step.command()}`;
+    const { child, guardPid, ended } = holder(script);
+    await step.started();
+    const [pid, guard] = [await daemon.started(), await guardPid()];
+    if (fault === "SIGKILL of both") {
+      Deno.kill(guard, "SIGSTOP");
+      child.kill("SIGKILL");
+    }
+    Deno.kill(guard, "SIGKILL");
+    if ((await child.status).signal === null) assertEquals(isRunning(pid), false);
+    await untilKilled(pid);
+    assertEquals((await ended).noted, "");
+  }, NEEDS);
+}
+
 longTest("a daemon outlives its command only after a job's success, or on request", async () => {
   for (
     const [keepsDaemons, exitCode, stays, note] of [
