@@ -61,7 +61,7 @@ function replacement(value: unknown): string {
   return JSON.stringify([value]);
 }
 
-/** Joins such parts; `null` if there are none. */
+/** Joins the results of `field` or `splice` into a patch. Returns `null` if there are no changes. */
 export function patchOf(changes: readonly string[]): string | null {
   return changes.length === 0 ? null : `{${changes.join(",")}}`;
 }

@@ -96,8 +96,9 @@ export class Sweep {
   }
 
   /**
-   * Whether a save should wait for a new log, which is smaller than the tail with its pages of twice the weight. The history is then lost,
-   * so a log that has been saved is replaced only on a nearly full disk.
+   * Whether a new log would be smaller than what this one must write before a save. Writing the tail costs three times
+   * its weight, because pages of twice that weight go with it. A new log loses the history, so one that has been saved
+   * is replaced only on a nearly full disk.
    */
   get isOutgrown(): boolean {
     const { savesSpace = false, tail } = this.sizes;
