@@ -3,9 +3,9 @@ import type { PaxosClient } from "../../client/client.ts";
 import { describeText } from "../../state/entry_text.ts";
 import { explainInstance } from "../explain/explain.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
-import { answersOf, askNodes } from "../diagnosis/reports.ts";
+import { askNodes } from "../diagnosis/reports.ts";
 import { summaryOf } from "../diagnosis/summary.ts";
-import { awaitBootstrap } from "./bootstrap.ts";
+import { awaitBootstrap, awaitStatus, newestInstance } from "./await_status.ts";
 import { type Consoles, formatLine, roundOf } from "./consoles.ts";
 import { HELP, type Input, parseInput } from "./input.ts";
 
@@ -69,7 +69,7 @@ async function execute({ cluster, client, consoles }: Prompt, input: Input): Pro
         return [`${input.node} is running; to stop it first, type: crash ${input.node}`];
       }
       await cluster.start(input.node);
-      return [await awaitCatchUp(input.node, client)];
+      return [await awaitCatchUp(input.node, cluster.names, client)];
     case "get": {
       const read = await client.get(input.node === undefined ? {} : { node: input.node });
       if (read.outcome !== "value") return afterRound(`${read.outcome}: ${read.reason}`);
@@ -93,16 +93,11 @@ async function execute({ cluster, client, consoles }: Prompt, input: Input): Pro
 }
 
 /** Waits for a restarted node to catch up, and describes its state. */
-async function awaitCatchUp(node: string, client: PaxosClient): Promise<string> {
-  const untilMs = performance.now() + ADMISSION_TIMEOUT_MS;
-  for (;;) {
-    const answers = answersOf(await askNodes(client, { timeoutMs: 500, reach: false }));
-    const newest = Math.max(...answers.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
-    const status = answers.find(({ name }) => name === node);
-    if (status?.votes && status.nodeInstanceNumber === newest) {
-      return `${node} is back and has caught up: ${JSON.stringify(status.value)}`;
-    }
-    if (performance.now() > untilMs) return `${node} is running, but is still waiting to be admitted`;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+async function awaitCatchUp(node: string, names: readonly string[], client: PaxosClient): Promise<string> {
+  const at = names.indexOf(node);
+  const statuses = await awaitStatus(client, names, ADMISSION_TIMEOUT_MS, (all) => {
+    return !!all[at]?.votes && all[at].nodeInstanceNumber === newestInstance(all);
+  });
+  if (statuses === null) return `${node} is running, but is still waiting to be admitted`;
+  return `${node} is back and has caught up: ${JSON.stringify(statuses[at]!.value)}`;
 }

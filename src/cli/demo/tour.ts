@@ -1,11 +1,10 @@
 // The non-interactive demo. Each step reports its actual result, and a failed step aborts the tour.
-import type { PaxosClient, StatusResult } from "../../client/client.ts";
-import { awaitBootstrap } from "./bootstrap.ts";
+import type { PaxosClient } from "../../client/client.ts";
+import { awaitBootstrap, awaitStatus } from "./await_status.ts";
 import { formatLine, isMessage, type Line, roundOf } from "./consoles.ts";
 import type { Prompt } from "./prompt.ts";
 
 const STEP_TIMEOUT_MS = 20_000;
-const POLL_MS = 50;
 /** The pause in the nodes' output that ends a step. A node reports changes of the cluster up to 250 ms late. */
 const STEP_PAUSE_MS = 350;
 
@@ -84,7 +83,9 @@ async function runSteps(tour: Tour): Promise<void> {
 
   print(`4. ${last} starts again, with nothing. The others admit it, and it catches up.`);
   await start(last);
-  await waitForAll(client, [last], "be admitted", ({ value, votes }) => votes && value === "world");
+  if (!await awaitStatus(client, [last], STEP_TIMEOUT_MS, ([status]) => !!status?.votes && status.value === "world")) {
+    throw new TourError(`${last} was not admitted within ${STEP_TIMEOUT_MS / 1000} s`);
+  }
   await printLines();
 
   const victim = await masterOf(client, names) ?? first;
@@ -111,24 +112,4 @@ async function runSteps(tour: Tour): Promise<void> {
 async function masterOf(client: PaxosClient, names: readonly string[]): Promise<string | null> {
   const reports = await Promise.all(names.map((name) => client.status(name, { timeoutMs: STEP_TIMEOUT_MS })));
   return reports.find((status) => status?.master != null)?.master ?? null;
-}
-
-/** Polls the nodes until each one's status satisfies the condition. */
-async function waitForAll(
-  client: PaxosClient,
-  names: readonly string[],
-  what: string,
-  condition: (status: StatusResult) => boolean,
-): Promise<void> {
-  const untilMs = performance.now() + STEP_TIMEOUT_MS;
-  for (const name of names) {
-    for (;;) {
-      const status = await client.status(name, { timeoutMs: STEP_TIMEOUT_MS });
-      if (status !== null && condition(status)) break;
-      if (performance.now() >= untilMs) {
-        throw new TourError(`${name} did not ${what} within ${STEP_TIMEOUT_MS / 1000} s`);
-      }
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-  }
 }

@@ -1,0 +1,46 @@
+// Waits for the demo's nodes to reach a state.
+import type { PaxosClient, StatusResult } from "../../client/client.ts";
+
+const POLL_MS = 20;
+/** A node that the user has killed delays each poll by this long. */
+const ANSWER_TIMEOUT_MS = 500;
+
+/** In the order of the names; `null` for a node that did not answer. */
+type Statuses = readonly (StatusResult | null)[];
+
+/** Polls the nodes until their statuses satisfy the condition, and returns those; `null` on a timeout. */
+export async function awaitStatus(
+  client: Pick<PaxosClient, "status">,
+  names: readonly string[],
+  timeoutMs: number,
+  condition: (statuses: Statuses) => boolean,
+): Promise<Statuses | null> {
+  const untilMs = performance.now() + timeoutMs;
+  for (;;) {
+    const statuses = await Promise.all(names.map((name) => client.status(name, { timeoutMs: ANSWER_TIMEOUT_MS })));
+    if (condition(statuses)) return statuses;
+    if (performance.now() >= untilMs) return null;
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+/**
+ * Waits until every node knows that all are admitted, and returns the next instance; `null` on a timeout. An initial
+ * member says that it is ready before its admission is chosen, and that entry would show in the demo's first round.
+ */
+export async function awaitBootstrap(
+  client: Pick<PaxosClient, "status">,
+  names: readonly string[],
+  timeoutMs: number,
+): Promise<number | null> {
+  const statuses = await awaitStatus(client, names, timeoutMs, (all) => all.every(isBootstrapped));
+  return statuses === null ? null : newestInstance(statuses);
+}
+
+export function newestInstance(statuses: Statuses): number {
+  return Math.max(...statuses.map((status) => status?.nodeInstanceNumber ?? 0));
+}
+
+function isBootstrapped(status: StatusResult | null): boolean {
+  return status !== null && status.members.every(({ memory }) => memory !== null) && !status.rules?.next;
+}
