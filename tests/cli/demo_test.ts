@@ -61,6 +61,10 @@ longTest("the demo prompt sets values, shows their rounds, and kills, wipes and 
     "crash": ["Which node? crash A | B | C. ..."],
     "get C": ["C: -> A poll", "exit"],
     "status": ["quorum: yes, 3 of 3 members vote and 2 are needed"],
+    "crash A": ["A was killed"],
+    "crash B": ["B was killed"],
+    "kill c": ["C was killed"],
+    "restart A": ["A is running, but has not rejoined the cluster", "quorum: no, ..."],
     "exit": [],
   };
   const answers: string[][] = [[]];

@@ -69,7 +69,7 @@ async function execute({ cluster, client, consoles }: Prompt, input: Input): Pro
         return [`${input.node} is running; to stop it first, type: crash ${input.node}`];
       }
       await cluster.start(input.node);
-      return [await awaitCatchUp(input.node, cluster.names, client)];
+      return awaitCatchUp(input.node, cluster.names, client);
     case "get": {
       const read = await client.get(input.node === undefined ? {} : { node: input.node });
       if (read.outcome !== "value") return afterRound(`${read.outcome}: ${read.reason}`);
@@ -86,18 +86,22 @@ async function execute({ cluster, client, consoles }: Prompt, input: Input): Pro
     case "explain":
       return explainInstance(client, input.instanceNumber);
     case "status":
-      return summaryOf(await askNodes(client, { timeoutMs: 1000, reach: true }));
+      return summarize(client);
     default:
       return HELP;
   }
 }
 
 /** Waits for a restarted node to catch up, and describes its state. */
-async function awaitCatchUp(node: string, names: readonly string[], client: PaxosClient): Promise<string> {
+async function awaitCatchUp(node: string, names: readonly string[], client: PaxosClient): Promise<string[]> {
   const at = names.indexOf(node);
   const statuses = await awaitStatus(client, names, ADMISSION_TIMEOUT_MS, (all) => {
     return !!all[at]?.votes && all[at].nodeInstanceNumber === newestInstance(all);
   });
-  if (statuses === null) return `${node} is running, but is still waiting to be admitted`;
-  return `${node} is back and has caught up: ${JSON.stringify(statuses[at]!.value)}`;
+  if (statuses === null) return [`${node} is running, but has not rejoined the cluster`, ...await summarize(client)];
+  return [`${node} is back and has caught up: ${JSON.stringify(statuses[at]!.value)}`];
+}
+
+async function summarize(client: PaxosClient): Promise<string[]> {
+  return summaryOf(await askNodes(client, { timeoutMs: 1000, reach: true }));
 }
