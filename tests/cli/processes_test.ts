@@ -37,6 +37,19 @@ Deno.test("a lineage leaves out a process that reuses an ID", () => {
   assertEquals(select(lineage, [31, 1, 21, 21, 3]), []);
 });
 
+Deno.test("a lineage takes a reported process only if it is listed with the same start time", () => {
+  const rows = [[20, 20, 1], [21, 20, 2], [30, 30, 2], [41, 40, 2]] as const;
+  const listed = rows.map(([pid, session, started]) => ({
+    pid,
+    parent: 1,
+    group: session,
+    session,
+    started,
+    name: "",
+  }));
+  assertEquals(new Lineage([]).select(listed, [[20, 1], [30, 1], [40, 1]]).map(({ pid }) => pid), [20, 21]);
+});
+
 systemTest("/proc and ps list a process whose name imitates their fields", async () => {
   using step = new Step();
   const script = `exec ${step.command('printf "a) Z 1\\n1 (b" > /proc/$$/comm')}`;

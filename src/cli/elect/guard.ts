@@ -8,7 +8,7 @@ import type { KnownProcesses } from "../processes/lineage.ts";
 import { OrphanKiller } from "../processes/orphan_killer.ts";
 import { signalGroup } from "../processes/process_group.ts";
 import { Subreaper } from "../processes/subreaper.ts";
-import { type CommandLimits, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
+import { type CommandLimits, EXPIRED, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
 import { flushNotes, type Terminal } from "../shared/terminal.ts";
 import { Deadline } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
@@ -27,7 +27,8 @@ const NO_LIMITS: CommandLimits = { timeoutMs: null, keepsDaemons: "always" };
  * `paxos elect-guard`: runs the command of `paxos elect` in its own session, and kills all its descendants and then
  * itself if the parent dies or fails to renew the lease. Otherwise it exits with the command's code, once the
  * descendants have ended. The guard connects to the parent's port, sends the token and its clock reading, and receives
- * the limits as JSON and then deadlines on that clock, one per line. It also sends the daemons that it adopts, as JSON.
+ * the limits as JSON and then deadlines on that clock, one per line.
+ * It sends back the PIDs and start times of the daemons that it adopts, as JSON, and `EXPIRED` when the lease ends.
  */
 export const electGuard: Command = command({
   name: "elect-guard",
@@ -96,7 +97,10 @@ class Guard {
     await using killer = new OrphanKiller();
     await killer.follow({ known: [[Deno.pid, null]], marker, keepsDaemons });
     if (!first.done) this.#deadline.extend(Number(first.value));
-    if (this.#deadline.leftMs() <= 0) return null;
+    if (this.#deadline.leftMs() <= 0) {
+      this.parent.send(EXPIRED);
+      return null;
+    }
     const streams = { stdin: "inherit", stdout: "inherit", stderr: "inherit" } as const;
     const child = startCommand(command, { env: { [marker]: "1" }, ...streams }, terminal);
     if (typeof child === "number") return child;
@@ -128,7 +132,7 @@ class Guard {
     return result;
   }
 
-  /** Tells the killer and the parent of adopted daemons. If the guard dies, nothing else may link them to the command. */
+  /** Tells the killer and the parent of adopted daemons. If the guard dies, that may be their only link to the command. */
   #share(daemons: KnownProcesses, all: Descendants): void {
     if (daemons.length === 0) return;
     all.include(daemons);
@@ -167,6 +171,7 @@ class Guard {
   }
 
   #terminate(all: Descendants, cause: "lease" | "signal" | "timeout"): void {
+    if (cause === "lease" && !this.#causes.has(cause)) this.parent.send(EXPIRED);
     this.#causes.add(cause);
     all.terminate();
   }

@@ -19,6 +19,8 @@ export interface CommandLimits {
 export const TAKES_ORDERS = "orders";
 /** The line that tells the guard to stop the command, while the lease is still renewed. */
 export const TERMINATE = "terminate";
+/** The line with which the guard says that it will kill itself. Its deadline can pass first, as after a suspend. */
+export const EXPIRED = "expired";
 
 /** Runs the command under a guard process. Both processes enforce the lease deadline, in case one dies or hangs. */
 export class GuardedCommand {
@@ -41,6 +43,7 @@ export class GuardedCommand {
   #killed: Promise<void> | null = null;
   #takesOrders = false;
   #wasSignalled = false;
+  #isStopping = false;
 
   constructor(
     command: readonly string[],
@@ -72,7 +75,7 @@ export class GuardedCommand {
     });
     this.#lease = lease;
     this.#acceptGuard(limits, terminal).catch(() => {});
-    this.ended = this.#end();
+    this.ended = this.#end(terminal);
     this.extend(lease);
   }
 
@@ -86,6 +89,7 @@ export class GuardedCommand {
 
   /** Stops the command with SIGTERM, then with SIGKILL at the deadline. */
   stop(): void {
+    this.#isStopping = true;
     // If the guard is gone, `ended` reports it.
     this.#deadlines?.close().catch(() => {});
     this.#closeListener();
@@ -99,7 +103,7 @@ export class GuardedCommand {
     else signalGroup(this.#guard.pid, signal);
   }
 
-  /** Accepts the guard's connection, measures the offset between the two clocks, and reads which daemons it adopts. */
+  /** Accepts the guard's connection, measures the offset between the two clocks, and reads its reports. */
   async #acceptGuard(limits: CommandLimits, terminal: Terminal): Promise<void> {
     for await (const connection of this.#listener) {
       const lines = linesOf(connection.readable);
@@ -120,7 +124,10 @@ export class GuardedCommand {
         terminal.note("warning: --timeout has no effect, because paxos was downgraded");
       }
       this.#sendDeadline();
-      for await (const daemons of lines) this.#descendants.include(JSON.parse(daemons));
+      for await (const line of lines) {
+        if (line === EXPIRED) this.#isStopping = true;
+        else this.#descendants.include(JSON.parse(line));
+      }
       return;
     }
   }
@@ -133,9 +140,16 @@ export class GuardedCommand {
     this.#deadlines?.write(new TextEncoder().encode(`${line}\n`)).catch(() => {});
   }
 
-  async #end(): Promise<number | null> {
+  async #end(terminal: Terminal): Promise<number | null> {
     await using _ = this.#descendants;
     const { code, signal } = await this.#guard.status;
+    const isExpected = this.#isStopping || this.#wasSignalled || performance.now() >= this.#lease.stopAtMs;
+    if (signal !== null && !isExpected) {
+      terminal.note(
+        `warning: the guard process (PID ${this.#guard.pid}) was ended by ${signal}, so the command is killed and ` +
+          "the lease is left to expire. If nobody sent that signal, check whether this host ran out of memory",
+      );
+    }
     this.stop();
     // A guard that exits has stopped the rest, unless it cannot list processes.
     if (signal === null) signalGroup(this.#guard.pid, "SIGKILL");

@@ -27,7 +27,7 @@ export interface Origin {
   /** Whether to leave out daemons: orphans in a session of their own. */
   readonly keepsDaemons: boolean;
   /** No descendant started before this time. The default is the start of this process. */
-  readonly since?: number | undefined;
+  readonly since?: number;
 }
 
 export interface DescendantsOptions extends Origin {
@@ -37,7 +37,11 @@ export interface DescendantsOptions extends Origin {
   /** A process that is never paused, because it must finish the work if this one dies. */
   readonly guardPid?: number;
   /** Is told the origin whenever it may have changed, and is no descendant itself. */
-  readonly killer?: { readonly pid: number | undefined; follow(origin: Origin): unknown };
+  readonly killer?: {
+    readonly pid: number | undefined;
+    follow(origin: Origin, included: KnownProcesses): unknown;
+    include(found: KnownProcesses): unknown;
+  };
 }
 
 /** The ID is part of the name, so that a nested command carries the markers of all its supervisors. */
@@ -54,6 +58,8 @@ export function describeProcesses(processes: readonly ListedProcess[]): string {
 export class Descendants implements AsyncDisposable {
   readonly #options: DescendantsOptions;
   readonly #lineage: Lineage;
+  /** What `include` has added, until a scan has looked for it. */
+  #included: KnownProcesses = [];
   #since: number | undefined;
   /** Scans take turns, so that an old list never replaces a newer one. */
   #lastScan: Promise<ListedProcess[] | null> = Promise.resolve(null);
@@ -75,13 +81,8 @@ export class Descendants implements AsyncDisposable {
 
   /** Adds descendants that were found without a scan. */
   include(found: KnownProcesses): void {
-    const add = (): void => {
-      for (const [pid, started] of found) this.#lineage.add(pid, started);
-      this.#informKiller();
-    };
-    add();
-    // A scan that began before they started takes them for ended.
-    this.#lastScan.then(add);
+    this.#included = this.#included.concat(found);
+    this.#options.killer?.include(found);
   }
 
   /** Returns those that are running. */
@@ -200,6 +201,7 @@ export class Descendants implements AsyncDisposable {
 
   async #scanNow(looksForMarker: boolean): Promise<ListedProcess[] | null> {
     const { marker, keepsDaemons, killer } = this.#options;
+    const includedBefore = this.#included.length;
     const all = await listProcesses();
     const own = all.find(({ pid }) => pid === Deno.pid);
     if (own === undefined) return null;
@@ -207,20 +209,17 @@ export class Descendants implements AsyncDisposable {
     // The children of a subreaper include daemons.
     const listed = all.filter(({ pid }) => pid !== killer?.pid)
       .map((process) => keepsDaemons && process.parent === own.pid ? { ...process, parent: 1 } : process);
-    let found = this.#lineage.select(listed);
+    let found = this.#lineage.select(listed, this.#included);
+    // The list may lack those that were included while it was made.
+    this.#included = this.#included.slice(includedBefore);
     if (looksForMarker) {
       const others = listed.filter(({ pid, started }) => started >= since && pid !== own.pid && !this.#lineage.has(pid))
         .filter(({ session }) => !keepsDaemons || session === own.session);
       for (const pid of await havingVariable(marker, others.map(({ pid }) => pid))) this.#lineage.add(pid);
       found = this.#lineage.select(listed);
     }
-    this.#informKiller();
+    killer?.follow({ known: this.#lineage.known, marker, keepsDaemons, since }, this.#included);
     return found.filter(({ pid }) => pid !== own.pid);
-  }
-
-  #informKiller(): void {
-    const { marker, keepsDaemons, killer } = this.#options;
-    killer?.follow({ known: this.#lineage.known, marker, keepsDaemons, since: this.#since });
   }
 
   /**

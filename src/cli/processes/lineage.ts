@@ -22,12 +22,16 @@ export class Lineage {
     return this.#known.has(pid);
   }
 
-  add(pid: number, started: number | null = null): void {
-    this.#known.set(pid, started);
+  add(pid: number): void {
+    this.#known.set(pid, null);
   }
 
-  /** Returns the known processes and their descendants. */
-  select(listed: readonly ListedProcess[]): ListedProcess[] {
+  /**
+   * Returns the known processes and their descendants. A reported process becomes known only if it is listed, because
+   * the ID of one that has ended may now name an unrelated session.
+   */
+  select(listed: readonly ListedProcess[], reported: KnownProcesses = []): ListedProcess[] {
+    const reportedStarts = new Map(reported);
     const related = new Map<number, ListedProcess[]>();
     for (const process of listed) {
       const { pid, parent, group, session, started } = process;
@@ -35,6 +39,7 @@ export class Lineage {
         if (!related.get(id)?.push(process)) related.set(id, [process]);
       }
       if ((this.#known.get(pid) ?? started) !== started) this.#known.delete(pid);
+      if (reportedStarts.get(pid) === started) this.#known.set(pid, started);
     }
     const found = new Set<ListedProcess>();
     // The loop also visits what it adds.

@@ -2,13 +2,17 @@ import { signalChild } from "../shared/child.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { quoted, selfCommand } from "../shared/self.ts";
 import { Descendants, type Origin } from "./descendants.ts";
+import type { KnownProcesses } from "./lineage.ts";
 
 /**
- * Keeps the last complete line until its input closes. The group is paused while the program starts, and is killed even
- * if that fails. The program's name is not on the shell's command line, where `pkill -f` would match it.
+ * Keeps the last complete origin, and the lists of processes that follow it, until its input closes. The group is paused
+ * while the program starts, and is killed even if that fails. The program's name is not on the shell's command line,
+ * where `pkill -f` would match it.
  */
 const SCRIPT = `trap "" HUP INT TERM
-  while read -r line; do group=\${line%% *} origin=\${line#* }; done
+  while read -r line; do
+    case $line in "["*) origin="$origin\n$line";; *) group=\${line%% *} origin=\${line#* };; esac
+  done
   [ "$origin" ] || exit
   kill -s STOP -- "-$group" 2> /dev/null
   printf %s "$origin" | eval "$KILL_COMMAND" || kill -s KILL -- "-$group"`;
@@ -19,8 +23,10 @@ export const killOrphans: Command = command({
   summary: "kill the command of a `paxos watch` or `paxos elect` that has died, which starts this by itself",
 }, async (_, terminal) => {
   const input = await terminal.readInput(MAX_ORIGIN_BYTES) ?? undefined;
-  const origin: Origin = JSON.parse(new TextDecoder().decode(input));
+  const [first, ...lists] = new TextDecoder().decode(input).trim().split("\n");
+  const origin: Origin = JSON.parse(first!);
   await using descendants = new Descendants({ since: 0, ...origin, terminal });
+  descendants.include(lists.flatMap((list): KnownProcesses => JSON.parse(list)));
   await descendants.kill();
   return EXIT.done;
 });
@@ -30,7 +36,7 @@ export class OrphanKiller implements AsyncDisposable {
   readonly #shell?: Deno.ChildProcess;
   readonly #input?: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>>;
   #group: number | undefined;
-  #lastLine = "";
+  #lastText = "";
 
   /** Create it before the command, which would otherwise be unprotected while the shell starts. */
   constructor() {
@@ -52,12 +58,20 @@ export class OrphanKiller implements AsyncDisposable {
   }
 
   /** Replaces the description of what to kill. The first process ever named may lead the command's group. */
-  async follow(origin: Origin): Promise<void> {
+  async follow(origin: Origin, included: KnownProcesses = []): Promise<void> {
     this.#group ??= origin.known[0]?.[0];
-    const line = `${this.#group ?? "none"} ${JSON.stringify(origin)}\n`;
-    if (line === this.#lastLine) return;
-    this.#lastLine = line;
-    await this.#input?.write(new TextEncoder().encode(line)).catch(() => {});
+    const text = `${this.#group ?? "none"} ${JSON.stringify(origin)}\n${JSON.stringify(included)}\n`;
+    if (text !== this.#lastText) await this.#write(text);
+  }
+
+  /** Adds to the description without repeating it, because the shell reads slowly. */
+  include(found: KnownProcesses): Promise<void> {
+    return this.#write(`${JSON.stringify(found)}\n`);
+  }
+
+  async #write(text: string): Promise<void> {
+    this.#lastText = text;
+    await this.#input?.write(new TextEncoder().encode(text)).catch(() => {});
   }
 
   /** Leaves everything running. */

@@ -59,7 +59,7 @@ export class Subreaper {
     return daemons.map(({ pid, started }) => [pid, started]);
   }
 
-  /** Returns an empty text if the file cannot be read. Deno's own functions open /proc only with --allow-all. */
+  /** Returns an empty string if the file cannot be read. Deno's own functions open /proc only with --allow-all. */
   #read(path: string): string {
     const file = this.#libc.open(new TextEncoder().encode(`${path}\0`), O_RDONLY);
     if (file < 0) return "";

@@ -16,6 +16,11 @@ function holder(script: string, limits: Partial<CommandLimits> = {}, cwd = Deno.
     const lease = { stopAtMs: 60_000, killAtMs: 80_000 };
     const command = new GuardedCommand(["sh", "-c", Deno.args[0]], limits, lease, {}, { note: console.error });
     Deno.addSignalListener("SIGTERM", () => command.signal("SIGTERM"));
+    // Only the guard's deadline passes, as after a suspend.
+    Deno.addSignalListener("SIGHUP", () => {
+      command.extend(Object.assign(lease, { stopAtMs: 0 }));
+      lease.stopAtMs = 60_000;
+    });
     Deno.exit(await command.ended ?? 99);`;
   const map = `--import-map=${import.meta.resolve("../../../src/npm_import_map.json")}`;
   const args = ["eval", "--no-config", map, code, `exec 2> /dev/null; ${script}`, JSON.stringify(limits)];
@@ -27,6 +32,10 @@ function holder(script: string, limits: Partial<CommandLimits> = {}, cwd = Deno.
       (await listProcesses()).find(({ parent, pid, group }) => parent === child.pid && group === pid)!.pid,
     ended: child.output().then(({ code, stderr }) => ({ code, noted: new TextDecoder().decode(stderr) })),
   };
+}
+
+function notesAfter(fault: string) {
+  return fault === "SIGKILL of the guard" ? /^warning: the guard process \(PID \d+\) was ended by SIGKILL.*\n$/ : /^$/;
 }
 
 for (const fault of ["a stop signal", "SIGKILL of elect", "SIGKILL of the guard", "SIGKILL of both"]) {
@@ -42,7 +51,7 @@ for (const fault of ["a stop signal", "SIGKILL of elect", "SIGKILL of the guard"
     if (/guard|both/.test(fault)) Deno.kill(guard, "SIGKILL");
     if ((await child.status).signal === null) assertEquals(pids.filter(isRunning), []);
     await Promise.all(pids.map(untilKilled));
-    assertEquals((await ended).noted, "");
+    assertMatch((await ended).noted, notesAfter(fault));
   }, NEEDS);
 }
 
@@ -64,9 +73,17 @@ for (const fault of ["SIGKILL of the guard", "SIGKILL of both"]) {
     Deno.kill(guard, "SIGKILL");
     if ((await child.status).signal === null) assertEquals(isRunning(pid), false);
     await untilKilled(pid);
-    assertEquals((await ended).noted, "");
+    assertMatch((await ended).noted, notesAfter(fault));
   }, NEEDS);
 }
+
+longTest("a guard whose deadline passes before that of its parent is not reported as killed", async () => {
+  using step = new Step();
+  const { child, ended } = holder(step.command());
+  await step.started();
+  child.kill("SIGHUP");
+  assertEquals(await ended, { code: 99, noted: "" });
+}, NEEDS);
 
 longTest("a daemon outlives its command only after a job's success, or on request", async () => {
   for (
