@@ -65,6 +65,7 @@ longTest("the demo prompt sets values, shows their rounds, and kills, wipes and 
     "crash B": ["B was killed"],
     "kill c": ["C was killed"],
     "restart A": ["A is running, but has not rejoined the cluster", "quorum: no, ..."],
+    "restart B": ['B is back and has caught up: "exit"'],
     "exit": [],
   };
   const answers: string[][] = [[]];

@@ -98,8 +98,10 @@ async function awaitCatchUp(node: string, names: readonly string[], client: Paxo
   const statuses = await awaitStatus(client, names, ADMISSION_TIMEOUT_MS, (all) => {
     return !!all[at]?.votes && all[at].nodeInstanceNumber === newestInstance(all);
   });
-  if (statuses === null) return [`${node} is running, but has not rejoined the cluster`, ...await summarize(client)];
-  return [`${node} is back and has caught up: ${JSON.stringify(statuses[at]!.value)}`];
+  // If all nodes have crashed, their status may lack the last value until a read completes its instance.
+  const read = statuses === null ? null : await client.get({ node });
+  if (read?.outcome === "value") return [`${node} is back and has caught up: ${JSON.stringify(read.value)}`];
+  return [`${node} is running, but has not rejoined the cluster`, ...await summarize(client)];
 }
 
 async function summarize(client: PaxosClient): Promise<string[]> {
