@@ -143,17 +143,18 @@ export class GuardedCommand {
   async #end(terminal: Terminal): Promise<number | null> {
     await using _ = this.#descendants;
     const { code, signal } = await this.#guard.status;
-    const isExpected = this.#isStopping || this.#wasSignalled || performance.now() >= this.#lease.stopAtMs;
-    if (signal !== null && !isExpected) {
+    const heldLease = performance.now() < this.#lease.stopAtMs;
+    // A guard that exits has stopped the rest, unless it cannot list processes.
+    if (signal === null) signalGroup(this.#guard.pid, "SIGKILL");
+    else await this.#kill();
+    // The guard's last reports have been read during the kill. An older guard sends none.
+    if (signal !== null && heldLease && this.#takesOrders && !this.#isStopping && !this.#wasSignalled) {
       terminal.note(
-        `warning: the guard process (PID ${this.#guard.pid}) was ended by ${signal}, so the command is killed and ` +
+        `warning: the guard process (PID ${this.#guard.pid}) was ended by ${signal}, so the command was killed and ` +
           "the lease is left to expire. If nobody sent that signal, check whether this host ran out of memory",
       );
     }
     this.stop();
-    // A guard that exits has stopped the rest, unless it cannot list processes.
-    if (signal === null) signalGroup(this.#guard.pid, "SIGKILL");
-    else await this.#kill();
     clearTimeout(this.#killTimer);
     return signal === null || this.#wasSignalled ? code : null;
   }
