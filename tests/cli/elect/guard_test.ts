@@ -33,8 +33,8 @@ class GuardProcess implements AsyncDisposable {
 
   async #accept(): Promise<{ connection: Deno.TcpConn; offsetMs: number }> {
     const connection = await this.#listener.accept();
-    const { value } = await linesOf(connection.readable)[Symbol.asyncIterator]().next();
-    const [token, guardMs] = value.split(" ");
+    const { value } = await linesOf(connection.readable).next();
+    const [token, guardMs] = value!.split(" ");
     assertEquals(token, "secret");
     return { connection, offsetMs: performance.now() - Number(guardMs) };
   }
