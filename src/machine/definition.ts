@@ -13,7 +13,15 @@ export interface Edition {
   upgrade?(old: never): unknown;
 }
 
-/** The deterministic context of a command, identical on every node. */
+/** How nodes run the functions of one version of a machine. */
+export interface Limits {
+  /** How long a command, a query or `upgrade` may run, in milliseconds. The node does nothing else meanwhile. The default is 5,000. */
+  readonly timeLimitMs?: number;
+  /** Runs each command on every node, instead of once. Commands must then be deterministic, and have no time limit. */
+  readonly everyNode?: boolean;
+}
+
+/** The context of a command. */
 export interface Moment {
   /** The command's unique ID. */
   readonly id: string;
@@ -27,8 +35,8 @@ export interface Moment {
  * Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. A command is also
  * refused if it is `async` or exceeds a limit. With `initial`, so is an argument that names a property such as `constructor`.
  */
-export type Commands<State> = Readonly<
-  Record<string, (state: State, argument: never, moment: Moment) => unknown>
+export type Commands<State, More extends unknown[] = []> = Readonly<
+  Record<string, (state: State, argument: never, moment: Moment, ...more: More) => unknown>
 >;
 
 /** Functions that read the state. If one throws, the read is refused. With `initial`, they see the time of the last command, and a mutation is undone. */
@@ -53,7 +61,7 @@ export type Answer<Call> = Call extends (...all: never) => infer Result
 export type Names<Calls> = string extends keyof Calls ? never : keyof Calls & string;
 
 /** A state machine definition. State, arguments and results must be JSON-serializable. */
-export interface Definition<State, Calls extends Commands<State>, Asks extends Queries<State>> extends Edition {
+export interface Definition<State, Calls extends Commands<State>, Asks extends Queries<State>> extends Edition, Limits {
   /** The initial state. */
   readonly initial: State;
   /** The functions that mutate the state. */
@@ -69,7 +77,8 @@ export interface Definition<State, Calls extends Commands<State>, Asks extends Q
 }
 
 /** A state machine with typed calls, for programs and tests without a cluster. */
-export interface Machine<State, Calls extends Commands<State>, Asks extends Queries<State>> extends StateMachine {
+export interface Machine<State, Calls extends Commands<State, [timers: never]>, Asks extends Queries<State>>
+  extends StateMachine {
   /** Runs a command and returns its result. If it throws, rolls back the state and rethrows. */
   do<Name extends Names<Calls>>(name: Name, ...argument: Arguments<Calls[Name]>): Answer<Calls[Name]>;
   /** Returns the answer to a query. */

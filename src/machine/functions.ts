@@ -2,6 +2,10 @@ import { MAX_RESULT_BYTES } from "../state/limits.ts";
 import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../state/state_machine.ts";
 import { Handlers } from "./handlers.ts";
 
+function refuseTimers(): never {
+  throw new Error("a machine with initial has no timers: move its state into collections");
+}
+
 /** A `Definition` with its type parameters erased. */
 export interface Functions {
   readonly initial: unknown;
@@ -23,7 +27,10 @@ export class FunctionMachine implements PlacedMachine {
   }
 
   apply(command: Command): Applied {
-    const result = this.#handlers.command(this.#state, command, this[PLACE]);
+    const result = this.#handlers.command(this.#state, command, this[PLACE], {
+      schedule: refuseTimers,
+      cancel: refuseTimers,
+    });
     return { applied: true, ...(result !== undefined && { result }) };
   }
 

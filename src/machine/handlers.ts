@@ -2,9 +2,10 @@ import { utf8Bytes } from "../state/limits.ts";
 import type { Command, CommandPlace } from "../state/state_machine.ts";
 import { parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
+import type { Timers } from "./keyed/definition.ts";
 import { Random } from "./random.ts";
 
-type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment) => unknown>>;
+type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment, timers?: Timers) => unknown>>;
 
 /** Calls the commands and queries of a definition. Results are JSON. */
 export class Handlers {
@@ -22,10 +23,12 @@ export class Handlers {
   }
 
   /** Runs the command, or the list of commands, that the value contains. */
-  command(state: unknown, command: Command, place: CommandPlace): string | undefined {
+  command(state: unknown, command: Command, place: CommandPlace, timers: Timers): string | undefined {
     const { calls, isList } = parseCommands(command, Object.keys(this.#commands), this.isObject);
     const moment = momentAt(place);
-    const results = calls.map(([name, argument]) => synchronous(name, this.#commands[name]!(state, argument, moment)));
+    const results = calls.map(([name, argument]) =>
+      synchronous(name, this.#commands[name]!(state, argument, moment, timers))
+    );
     const text: string | undefined = JSON.stringify(isList ? results : results[0]);
     const bytes = utf8Bytes(text ?? "");
     if (bytes <= this.maxResultBytes) return text;

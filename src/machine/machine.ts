@@ -1,6 +1,6 @@
 /**
- * Replicated programs in a few lines. A machine has collections, commands that change them, and queries that read them. Every node runs the same
- * commands in the same order, so all have the same state.
+ * Replicated programs in a few lines. A machine has collections, commands that change them, and queries that read them. One node runs each
+ * command, and all apply its writes in the same order.
  *
  * ```ts
  * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
@@ -35,7 +35,7 @@ import type { Commands, Definition, Edition, MachineClass, Queries } from "./def
 import { FunctionMachine, type Functions } from "./functions.ts";
 import type * as keyed from "./keyed/definition.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
-import { Versions } from "./versions.ts";
+import { DUE, Versions } from "./versions.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
@@ -61,7 +61,7 @@ export function defineMachine<
 /** Creates a state machine whose state is collections in the key-value store. */
 export function defineMachine<
   S extends keyed.Schema,
-  Calls extends Commands<keyed.Collections<S>>,
+  Calls extends Commands<keyed.Collections<S>, [timers: keyed.Timers]>,
   Asks extends Queries<keyed.ReadonlyCollections<S>>,
 >(definition: keyed.KeyedDefinition<S, Calls, Asks>): keyed.KeyedMachineClass<S, Calls, Asks>;
 /** Wraps a custom `StateMachine` class with a name and versions. */
@@ -113,11 +113,22 @@ export function defineMachine(
   };
 }
 
-/** Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is set. */
+/**
+ * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is set.
+ *
+ * The timers that are due then run, with this `now`. If some fail, they are removed, and the first error is thrown after the last timer.
+ */
 export function setTime(machine: StateMachine, now: number): void {
   if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
   if (!(PLACE in machine)) throw new Error("this has no clock: pass an instance of a class from defineMachine");
   machine[PLACE] = { ...machine[PLACE] as CommandPlace, now };
+  const failures = ((machine as Partial<Versions>)[DUE]?.(now) ?? []).flatMap((timer) => {
+    const { instanceNumber } = machine[PLACE] as CommandPlace;
+    machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
+    const { applied, result } = machine.apply(timer, instanceNumber);
+    return applied || result === undefined ? [] : [`the timer ${timer.value} has failed: ${result}`];
+  });
+  if (failures.length > 0) throw new Error(failures[0]);
 }
 
 /** A definition that spreads the previous one must not repeat its migration. */

@@ -1,3 +1,5 @@
+import type { Update } from "../state/entry.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../state/limits.ts";
 import {
   type Applied,
   type Command,
@@ -10,8 +12,15 @@ import {
   VERSIONS,
 } from "../state/state_machine.ts";
 import { PROGRAM, type Program, programOf } from "../state/keyed/program.ts";
-import type { Edition } from "./definition.ts";
+import type { Edition, Limits } from "./definition.ts";
+import { FunctionMachine } from "./functions.ts";
 import { KeyedMachine } from "./keyed/keyed_machine.ts";
+
+/** The method that returns the due timers of a machine without a cluster. */
+export const DUE: unique symbol = Symbol.for("paxos.due") as never;
+
+/** A day. The runtime's timeout must fit in 32 bits. */
+const MAX_TIME_LIMIT_MS = 86_400_000;
 
 /** Delegates to the active version of a machine: the newest, until the node selects another. */
 export class Versions implements VersionedMachine, PlacedMachine {
@@ -19,22 +28,33 @@ export class Versions implements VersionedMachine, PlacedMachine {
   readonly #previous: Partial<VersionedMachine & PlacedMachine> & StateMachine | null;
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
 
-  constructor({ name, version = 1, previous, upgrade }: Edition, readonly own: StateMachine) {
+  constructor(edition: Edition & Limits, readonly own: StateMachine) {
+    const { name, version = 1, previous, upgrade, timeLimitMs = DEFAULT_TIME_LIMIT_MS, everyNode = false } = edition;
     // Peers would reject messages with an invalid name or version as malformed.
     if (typeof name !== "string" || !/^.{1,100}$/.test(name) || name === USUAL_MACHINE.name) {
       throw new Error(`the name is ${JSON.stringify(name)}: use 1 to 100 characters, but not "${USUAL_MACHINE.name}"`);
     }
+    const isKeyed = own instanceof KeyedMachine;
     const minVersion = previous === undefined ? 1 : 2;
     if (!Number.isSafeInteger(version) || version < minVersion) {
       throw new Error(`the version of ${name} is ${JSON.stringify(version)}: use a whole number from ${minVersion}`);
     }
+    if (!(typeof timeLimitMs === "number" && timeLimitMs >= 1 && timeLimitMs <= MAX_TIME_LIMIT_MS)) {
+      throw new Error(
+        `timeLimitMs of ${name} is ${JSON.stringify(timeLimitMs)}: use a number from 1 to ${MAX_TIME_LIMIT_MS}`,
+      );
+    }
+    if (typeof everyNode !== "boolean") {
+      throw new Error(`everyNode of ${name} is ${JSON.stringify(everyNode)}: use true or false`);
+    }
+    const policy = isKeyed || own instanceof FunctionMachine ? { timeLimitMs, everyNode } : null;
     const before: Partial<VersionedMachine> & StateMachine | null = previous === undefined ? null : new previous();
     const older = before?.[VERSIONS] ??
       { oldest: version - 1, newest: version - 1, current: version - 1, upgrade() {} };
     if (before !== null && older.newest !== version - 1) {
       throw new Error(`version ${version} of ${name} needs version ${version - 1} as previous, not ${older.newest}`);
     }
-    const [wasKeyed, isKeyed] = [programOf(before) !== null, own instanceof KeyedMachine];
+    const wasKeyed = programOf(before) !== null;
     const isWrapped = !isKeyed || this.apply !== Versions.prototype.apply || this.read !== Versions.prototype.read;
     if (isWrapped && programOf(own) !== null) {
       throw new Error(
@@ -61,6 +81,12 @@ export class Versions implements VersionedMachine, PlacedMachine {
         current = next;
         if (next < version) older.current = next;
       },
+      policyOf: (wanted) => {
+        // A subclass may rely on seeing every command on every node.
+        const { apply, save, restore } = Versions.prototype;
+        if (!isKeyed && (this.apply !== apply || this.save !== save || this.restore !== restore)) return null;
+        return wanted < version ? before?.[VERSIONS]?.policyOf?.(wanted) ?? null : policy;
+      },
       upgrade: () => {
         if (older.current < version - 1) return older.upgrade();
         const old = JSON.parse(JSON.stringify(before!.save())) as never;
@@ -83,6 +109,11 @@ export class Versions implements VersionedMachine, PlacedMachine {
 
   get [PROGRAM](): Program | null {
     return programOf(this.#active);
+  }
+
+  [DUE](now: number): Update[] {
+    const active: StateMachine & Partial<Pick<Versions, typeof DUE>> = this.#active;
+    return active instanceof KeyedMachine ? active.dueTimers(now) : active[DUE]?.(now) ?? [];
   }
 
   apply(command: Command, instanceNumber: number): Applied {

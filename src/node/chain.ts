@@ -2,6 +2,8 @@ import type { Chosen, PaxosInstance } from "../paxos/instance.ts";
 import type { AcceptMessage } from "../paxos/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
+import { DUE_TIMERS } from "./commands/due_timers.ts";
+import { EXECUTION } from "./commands/execution.ts";
 import { Components } from "./deprecated.ts";
 import { EntrySize } from "./entry_size.ts";
 import { reasonToDrop, route, screen, serve } from "./inbound.ts";
@@ -61,7 +63,9 @@ export class Chain extends Components {
   /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
     const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes));
-    const entry = this.idleSessions.addTo(this.instanceSkip.replace(this[ROOM].screen(pending)));
+    const entry = this.idleSessions.addTo(
+      this.instanceSkip.replace(this[ROOM].screen(this[DUE_TIMERS].addTo(pending))),
+    );
     return this.time.addTo(this.identity.addTo(this.firstQuota.addTo(this.machines.addTo(this.upgrade.addTo(entry)))));
   }
 
@@ -174,8 +178,14 @@ export class Chain extends Components {
 
   // Proposing and learning.
 
-  /** Records the promises behind the accept. */
+  /** Runs the commands of this node's own entry, and records the promises behind the accept. */
   protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
+    const { proposer } = this.paxos;
+    if (message !== null && this.state.runner.wantsTime && proposer.free) {
+      // Nobody has seen the accept yet, not even this node's acceptor, so its ID still stands for one value.
+      const value = this[EXECUTION].complete(message.value, this.#entrySize.maxBytes);
+      message = proposer.accept = { ...message, value };
+    }
     if (message !== null) this.decisions.proposed(message.proposalId);
     super.broadcastAcceptIfAny(message);
   }
@@ -216,6 +226,8 @@ export class Chain extends Components {
     if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
+    this[EXECUTION].applied(entry, this.#results);
+    this[DUE_TIMERS].applied(this.#results);
     return { results: this.#results, next };
   }
 

@@ -2,14 +2,22 @@ import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Context } from "./context.ts";
 
+/** The speed of a cluster time that is ahead of the clocks. It lets them catch up, even on a host whose clock drifts by 2.5 %. */
+const AHEAD_RATE = 0.95;
+/** A lead over the clocks that is worth a line in the log. */
+const LARGE_LEAD_MS = 60_000;
+
 /**
  * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
- * clocks tolerates one faulty clock.
+ * clocks tolerates one faulty clock. While that is behind the last timestamp, the time goes on by this node's monotonic clock.
  *
  * @internal
  */
 export class ClusterTime {
   #askedInInstance = -1;
+  /** The latest timestamp that was ahead of this node's count, and when the node saw it. */
+  #anchor = { now: 0, atMs: 0 };
+  #isAhead = false;
 
   /** `node` is the node that proposes the entries. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
@@ -19,7 +27,7 @@ export class ClusterTime {
     const { runner, rules, now: last } = this.node.state;
     const runsCode = entry?.updates !== undefined || runner.isKeyed(entry?.machineVersion ?? 0);
     if (!runsCode || !runner.wantsTime || !rules.tellsTime) return entry;
-    const now = this.#median();
+    const now = this.#estimate();
     if (now !== null) return now <= last ? entry : { ...entry, now };
     const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
     if (!env.wallNow || members.hasQuorum((name) => name === self || this.heartbeats.of(name) !== null)) return entry;
@@ -32,7 +40,31 @@ export class ClusterTime {
   /** The time for a query. That of a keyed machine passes without writes too. */
   get forQuery(): number {
     const { now, runner } = this.node.state;
-    return runner.program === null ? now : Math.max(now, this.#median() ?? now);
+    return runner.program === null ? now : Math.max(now, this.#estimate() ?? now);
+  }
+
+  /** Call this whenever the state has changed, and periodically. */
+  review(): void {
+    const { env, out, state: { now } } = this.node;
+    // Counting from every timestamp anew would lose the time that each decision takes.
+    if (now > this.#counted || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
+    const leadMs = this.#counted - (this.#median() ?? NaN);
+    if (leadMs > LARGE_LEAD_MS && !this.#isAhead) {
+      const text = `the cluster time is ${Math.round(leadMs / 1000)} s ahead of the members' clocks, ` +
+        "and runs slightly slower until they catch up: check the clocks";
+      out.put({ kind: "trouble", text });
+    }
+    if (!Number.isNaN(leadMs)) this.#isAhead = leadMs > (this.#isAhead ? 0 : LARGE_LEAD_MS);
+  }
+
+  get #counted(): number {
+    const { now, atMs } = this.#anchor;
+    return now === 0 ? 0 : now + Math.floor(AHEAD_RATE * (this.node.env.now() - atMs));
+  }
+
+  #estimate(): number | null {
+    const median = this.#median();
+    return median === null ? null : Math.max(median, this.#counted);
   }
 
   #median(): number | null {

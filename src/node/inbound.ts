@@ -1,4 +1,5 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
+import { EXECUTION } from "./commands/execution.ts";
 import type { Parts } from "./parts.ts";
 import { type ChainMessage, isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
@@ -53,6 +54,8 @@ export function route(
     case "sync":
       node.bootstrap.heard(from);
       if (message.hello !== undefined) return node.heartbeats.receive(from, message.hello);
+      if (message.execution !== undefined) return node[EXECUTION].receive(message.execution);
+      if (message.overlong !== undefined) return node[EXECUTION].timeLimit.remember(message.overlong);
       return node.comparePositions(from, message.instanceNumber);
     case "snapshot": {
       if (!node.bootstrap.hear(from, message)) return node.out.drop("snapshot: of another cluster");

@@ -1,6 +1,7 @@
 // Starts, wakes, saves and restores the parts on behalf of `Chain`.
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
+import { DUE_TIMERS, TIMER_DUE } from "./commands/due_timers.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import { ROOM, ROOM_CHANGED } from "./room/room.ts";
@@ -12,6 +13,7 @@ export function startParts(node: Parts): void {
   node.clients.skipped();
   node.idleSessions.review();
   node[ROOM].measure();
+  reviewTime(node);
   node.copies.start();
   node.rollbackDetector.start();
   node.voter.start();
@@ -38,6 +40,7 @@ export function dispatchTimer(node: Parts, name: string): void {
     node.expectReplies(node.proposals[LINKS]?.silentPeers ?? []);
     node.offerSoon();
   }
+  if (name === TIMER_DUE || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;
   node[ROOM].measure();
@@ -61,7 +64,14 @@ export function resumeWaitingWork(node: Parts): void {
   node.idleSessions.review();
   node.quorumCheck.review();
   node.voter.review();
+  reviewTime(node);
   node.offerSoon();
+}
+
+function reviewTime(node: Parts): void {
+  if (!node.state.runner.wantsTime) return;
+  node.time.review?.();
+  node[DUE_TIMERS].review();
 }
 
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */

@@ -1,4 +1,5 @@
 import type { ClusterTime } from "./cluster_time.ts";
+import type { Execution } from "./commands/execution.ts";
 import type { Bootstrap } from "./membership/bootstrap.ts";
 import type { CopyDetector } from "./membership/copy_detector.ts";
 import type { Identity } from "./membership/identity.ts";
@@ -27,6 +28,7 @@ export interface PartClasses {
   readonly StateChecksums?: typeof StateChecksums;
   readonly ClusterTime?: typeof ClusterTime;
   readonly Room?: typeof Room;
+  readonly Execution?: typeof Execution;
   readonly Upgrade?: typeof Upgrade;
   readonly MachineVersions?: typeof MachineVersions;
   readonly Bootstrap?: typeof Bootstrap;

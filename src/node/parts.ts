@@ -3,6 +3,8 @@ import { ChainState, type Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import { ClusterTime } from "./cluster_time.ts";
+import { DUE_TIMERS, DueTimers } from "./commands/due_timers.ts";
+import { EXECUTION, Execution } from "./commands/execution.ts";
 import type { Context, Verdict } from "./context.ts";
 import { Decisions } from "./decisions.ts";
 import { IdleSessions } from "./idle_sessions.ts";
@@ -106,7 +108,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   // Peers.
 
-  /** Tracks each peer's version and configuration, and carries the fields of four later parts. */
+  /** Tracks each peer's version and configuration, and carries the fields of five later parts. */
   readonly heartbeats: Heartbeats = new (this.#classes.Heartbeats ?? Heartbeats)(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
@@ -141,6 +143,17 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
   /** @internal */
   readonly [ROOM]: Room = new (this.#classes.Room ?? Room)(this.#node, this.heartbeats);
+
+  // The state machine's commands.
+
+  /** @internal */
+  readonly [DUE_TIMERS]: DueTimers = new DueTimers(this.#node, this.heartbeats, this.time);
+  /** @internal */
+  readonly [EXECUTION]: Execution = new (this.#classes.Execution ?? Execution)(
+    this.#node,
+    this[ROOM],
+    this[DUE_TIMERS],
+  );
 
   // Versions.
 

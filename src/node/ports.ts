@@ -90,6 +90,13 @@ export interface NodeOptions {
     readonly spareWeight: number;
     readonly entryBytes?: number;
   };
+  /**
+   * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`, or `null` if the
+   * process was paused for most of that time. Without it, a state machine's calls have no time limit.
+   *
+   * @internal
+   */
+  readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
 }
 
 /** The address of a client. The node does not interpret it. */

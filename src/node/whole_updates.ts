@@ -1,7 +1,7 @@
 // Without flow control, as on a custom host or beside an earlier release, a large update travels in the accept. Timeouts allow for that.
 import type { Entry } from "../state/entry.ts";
 import { MAX_ENTRY_BYTES } from "../state/limits.ts";
-import { updateBytes } from "../state/sizes.ts";
+import { outputBytes, updateBytes } from "../state/sizes.ts";
 import type { Context } from "./context.ts";
 import { LINKS } from "./links.ts";
 
@@ -21,6 +21,13 @@ export function wholeUpdateBytes({ paxos, proposals }: Pick<Context, "paxos" | "
 }
 
 function bytesOf(entry: Entry): number {
+  // Only the last command of an entry can have a large output.
+  const output = entry.migration ?? entry.outputs?.at(-1);
+  if (output) {
+    const update = entry.updates?.at(-1);
+    if (!sizes.has(entry)) sizes.set(entry, outputBytes(output) + (update?.value?.length ?? 0));
+    return sizes.get(entry)!;
+  }
   if (entry.updates?.length !== 1) return 0;
   const update = entry.updates[0]!;
   if (update.steps === undefined) return (update.value?.length ?? 0) + (update.expect?.length ?? 0);

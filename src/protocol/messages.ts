@@ -4,7 +4,7 @@ import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../state/store/changes.ts";
-import type { Entry, Holder, Update } from "../state/entry.ts";
+import type { Entry, Holder, Output, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../chain/messages.ts";
 import type { Flow } from "./chunks.ts";
 import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
@@ -32,6 +32,18 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
   /** With `updates`: a skip that the sender asks the receiver to propose. Since protocol version 4. */
   readonly skipTo?: number;
+  /**
+   * Commands that took the sender long to run. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly execution?: Execution;
+  /**
+   * A call that the sender has stopped at the time limit. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly overlong?: Overlong;
   /**
    * Asks for a piece of a store that has a quota.
    *
@@ -62,6 +74,28 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly probe?: { readonly padding?: string; readonly asks: boolean };
+}
+
+/**
+ * Updates with the outputs that they had in an instance, at a cluster time.
+ *
+ * @internal
+ */
+export interface Execution {
+  readonly instanceNumber: number;
+  readonly now: number;
+  readonly updates: readonly Update[];
+  readonly outputs: readonly (Output | null)[];
+}
+
+/**
+ * Identifies a command or query with its argument, and has the reason for its client.
+ *
+ * @internal
+ */
+export interface Overlong {
+  readonly id: string;
+  readonly text: string;
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */

@@ -118,7 +118,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     logsChanges: true,
     sizes,
     measureRoom: () => gauge.room(),
-    ...(createMachine && { createMachine }),
+    // Imported lazily, so that a node without a state machine spends no memory on it.
+    ...(createMachine && { createMachine, runWithin: (await import("../platform/run_within.ts")).runWithin }),
   });
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);

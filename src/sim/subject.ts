@@ -58,6 +58,12 @@ export interface Subject {
    * @internal
    */
   readonly describeError?: (error: unknown) => string;
+  /**
+   * Interrupts a call of the state machine at its time limit. Returns whether it has ended before.
+   *
+   * @internal
+   */
+  readonly endsInTime?: (limitMs: number, call: () => void) => boolean;
   /** @internal */
   readonly createChecker?: () => Checker;
   /** Violations to ignore, so that a worse one can follow. */

@@ -1,5 +1,6 @@
-import type { Update } from "./entry.ts";
+import type { Entry, Output, Update } from "./entry.ts";
 import { isLong, LONG_RESULT } from "./keyed/long_results.ts";
+import { isCommand } from "./keyed/program.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
@@ -35,6 +36,7 @@ export class Batch {
     updates: readonly Update[],
     private readonly instanceNumber: number,
     private readonly revisionAt: (position: number) => number,
+    private readonly outputs?: Entry["outputs"],
   ) {
     // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
     if (storeRunner !== null) this.#updates = updates.slice(0, POSITIONS - 1);
@@ -47,6 +49,7 @@ export class Batch {
     const { state, state: { sessions, runner, rules }, storeRunner } = this;
     const adapter = runner.hasOwnState && storeRunner instanceof SubclassWriter ? storeRunner : null;
     if (storeRunner !== null && adapter === null) return this.#applyAll(false);
+    if (this.outputs !== undefined) return runner.patching(() => this.#applyAll(false));
     runner.begin(rules);
     // Transactions often fail, and `keep` checks what each has written.
     if (adapter !== null && this.#updates.some(({ steps }) => steps !== undefined)) return this.#applyAll(true);
@@ -68,21 +71,32 @@ export class Batch {
     const results: UpdateResult[] = [];
     for (const update of this.#updates) {
       if (storeRunner !== null && isInstanceFull(storeRunner.store)) break;
-      results.push(sessions.screen(update, instanceNumber) ?? this.#applyOne(update, results.length, keepsEach));
+      const output = this.outputs?.[results.length];
+      const screened = update.timer === undefined ? sessions.screen(update, instanceNumber) : null;
+      // The proposer took it for a duplicate. It stays pending, because no replica may run it.
+      if (screened === null && output === null && (storeRunner === null || isCommand(update))) break;
+      const result = screened ?? this.#applyOne(update, results.length, keepsEach, output ?? undefined);
+      results.push(result);
+      // The later commands have read these changes, so they stay pending too.
+      if ((output?.writes ?? output?.patch)?.length && !(result.applied && result.isNew)) break;
     }
     return results;
   }
 
-  #applyOne(update: Update, position: number, keeps: boolean): UpdateResult {
-    const { state: { sessions, now }, storeRunner, instanceNumber } = this;
+  #applyOne(update: Update, position: number, keeps: boolean, output?: Output): UpdateResult {
+    const { state: { sessions, now, runner }, storeRunner, instanceNumber } = this;
     const place = { instanceNumber, position, now };
-    if (storeRunner === null) return sessions.record(update, instanceNumber, this.#runCommand(update, place, keeps));
+    if (storeRunner === null) {
+      const outcome = output === undefined ? this.#runCommand(update, place, keeps) : runner.applyOutput(output);
+      return sessions.record(update, instanceNumber, outcome);
+    }
     const revision = this.revisionAt(position);
     const outcome = keeps && storeRunner instanceof SubclassWriter
       ? storeRunner.applyAndKeep(update, place, revision)
-      : storeRunner.apply(update, place, revision);
+      : storeRunner.apply(update, place, revision, output);
+    if (update.timer !== undefined) return { ...outcome, update, instanceNumber, expired: false, isNew: true };
     const { applied, result } = outcome;
-    if (!applied || !isLong(result) || this.state.runner.program === null) {
+    if (!applied || !isLong(result) || runner.program === null) {
       return sessions.record(update, instanceNumber, outcome, revision);
     }
     return { ...sessions.record(update, instanceNumber, { applied, result: LONG_RESULT }, revision), result };

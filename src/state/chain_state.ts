@@ -2,9 +2,9 @@ import { Batch } from "./batch.ts";
 import type { KeyChange } from "./store/changes.ts";
 import { Contents } from "./store/contents.ts";
 import type { Draft } from "./draft.ts";
-import type { Entry, Update } from "./entry.ts";
+import type { Entry, Output, Update } from "./entry.ts";
 import { CommandWriter } from "./keyed/command_writer.ts";
-import { isQuery } from "./keyed/program.ts";
+import { isCommand, isQuery } from "./keyed/program.ts";
 import { LeaseClock } from "./store/lease_clock.ts";
 import type { Listing, Selection } from "./store/listing.ts";
 import { MachineRunner } from "./machine_runner.ts";
@@ -23,6 +23,10 @@ export type { Snapshot };
 
 /** @internal */
 export const DEFERS_UPGRADE: unique symbol = Symbol("defers upgrade");
+/** @internal */
+export const DEFERS_COMMANDS: unique symbol = Symbol("defers commands");
+/** @internal */
+export const CHANGED_IN: unique symbol = Symbol("changed in");
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
@@ -46,6 +50,14 @@ export class ChainState {
    * @internal
    */
   readonly leaseClock: LeaseClock = new LeaseClock();
+  /**
+   * See `Snapshot.changedIn`; -1 if there is none.
+   *
+   * @internal
+   */
+  [CHANGED_IN]: number = -1;
+  /** Those of the entry that is being applied. */
+  #outputs: Entry["outputs"];
   #storeRunner: StoreRunner | null = null;
   #hasCustomValues: boolean;
   #announced: readonly KeyChange[] | null = null;
@@ -84,8 +96,16 @@ export class ChainState {
    * @internal
    */
   get [DEFERS_UPGRADE](): boolean {
-    return this.runner.isKeyed(this.runner.version + 1) &&
-      (!this.rules.hasTransactions || !!this.#commands?.isRestoring);
+    return this.runner.isKeyed(this.runner.version + 1) && (!this.rules.hasTransactions || this[DEFERS_COMMANDS]);
+  }
+
+  /**
+   * Whether a restore has closed the machine.
+   *
+   * @internal
+   */
+  get [DEFERS_COMMANDS](): boolean {
+    return !!this.#commands?.isRestoring;
   }
 
   /** The protocol version under which the next entry is applied. */
@@ -156,6 +176,7 @@ export class ChainState {
       this.sessions.forget(idleUpTo);
       this.#saved = null;
     }
+    if (entry.initial !== undefined && this.runner.hasOwnState) this.runner.load(entry.initial);
     const before = this.#saved ?? undefined;
     this.#saved = this.#head = null;
     for (const change of members) this.members.apply(change, instanceNumber);
@@ -165,8 +186,10 @@ export class ChainState {
     // The changes of an instance must fit in a message, so updates and expiries stay pending during a migration.
     const migrates = upgrades && this.runner.isKeyed(machineVersion);
     if (this.#commands !== null) this.#commands.shortage = entry.shortage;
+    this.#outputs = entry.outputs;
     const results = this.applyUpdates(migrates ? [] : updates, instanceNumber, before);
-    if (migrates) this.#migrate(instanceNumber);
+    this.#outputs = undefined;
+    if (migrates) this.#migrate(instanceNumber, entry.migration);
     // Expiry comes last, so that a renewal in the same entry defeats it.
     const { store } = this;
     if (store !== null && entry.expired !== undefined && !migrates) {
@@ -182,14 +205,18 @@ export class ChainState {
     this.#setQuota(results.findLast(isNewQuota)?.update.quota ?? this.#quota ?? entry.quota);
     this.#clusterId ??= clusterId;
     this.#leaseWindowMs = lease?.windowMs ?? this.#leaseWindowMs;
-    if (upgrades && !migrates) this.runner.upgrade(this.rules);
+    if (upgrades && !migrates) this.runner.upgrade(this.rules, undefined, entry.migration);
+    if (this.rules.carriesOutputs && this.runner.wantsTime) {
+      const isCalled = ({ update }: UpdateResult) => store === null || isCommand(update) || update.restores;
+      if (upgrades || results.some(isCalled)) this[CHANGED_IN] = instanceNumber;
+    }
     return results;
   }
 
-  #migrate(instanceNumber: number): void {
+  #migrate(instanceNumber: number, output?: Output): void {
     this.runner.upgrade(this.rules, (old) => {
       this.#adoptVersion();
-      this.#commands!.upgrade(old, { instanceNumber, now: this.now });
+      this.#commands!.upgrade(old, { instanceNumber, now: this.now }, output);
     });
     this.#adoptVersion();
   }
@@ -205,7 +232,9 @@ export class ChainState {
     this.#announced = store?.beginEntry() ?? null;
     if (updates.length === 0) return [];
     const revisionAt = (position: number) => this.revisionAt(instanceNumber, position);
-    return new Batch(this, store && this.#storeRunner, updates, instanceNumber, revisionAt).apply(before);
+    return new Batch(this, store && this.#storeRunner, updates, instanceNumber, revisionAt, this.#outputs).apply(
+      before,
+    );
   }
 
   /** Returns the revision of the update at this position of an instance. */
@@ -261,6 +290,7 @@ export class ChainState {
     if (store !== undefined) saved.store = store;
     if (this.now > 0) saved.now = this.now;
     if (runs !== undefined) saved.runs = runs;
+    if (this[CHANGED_IN] >= 0) saved.changedIn = this[CHANGED_IN];
     if (this.rules.hasTransactions && this.hasCustomValues) saved.customValues = true;
     if (this.#clusterId !== undefined) saved.clusterId = this.#clusterId;
     if (this.#leaseWindowMs !== undefined) saved.leaseWindowMs = this.#leaseWindowMs;
@@ -284,6 +314,7 @@ export class ChainState {
     }
     this.members.restore(snapshot.members);
     this.now = snapshot.now ?? 0;
+    this[CHANGED_IN] = snapshot.changedIn ?? -1;
     this.#quota = snapshot.quota;
     this.#setVersion(snapshot.version ?? 1);
     this.#hasCustomValues = this.rules.hasTransactions ? snapshot.customValues ?? false : this.#isCustomized;

@@ -2,6 +2,7 @@
 import type { MemberChange } from "./members.ts";
 import type { Command } from "./state_machine.ts";
 import type { Step } from "./store/steps.ts";
+import type { TextPatch } from "./text_patch.ts";
 
 /** Identifies an update, so that it is applied only once. The sequence number grows within a session. */
 export type SessionTag = readonly [openedAt: number, id: string, sequence: number];
@@ -20,6 +21,38 @@ export interface Update extends Command {
    * @internal
    */
   readonly restores?: boolean;
+  /**
+   * The key of the timer that this command comes from. The session is then a placeholder. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly timer?: string;
+}
+
+/**
+ * A new value, or a deletion.
+ *
+ * @internal
+ */
+export type Write = readonly [key: string, value: string | null];
+
+/**
+ * What a command or a migration did when the proposer ran it.
+ *
+ * @internal
+ */
+export interface Output {
+  /** The changes to the items of a keyed machine. */
+  readonly writes?: readonly Write[];
+  /** The changes to the JSON of a machine with `initial`. */
+  readonly patch?: TextPatch;
+  readonly result?: string;
+  /** Why it changes nothing. */
+  readonly refusal?: string;
+  /** Set if the refusal is for lack of room, so that a timer stays. */
+  readonly lacksRoom?: boolean;
+  /** Set if the entry has only the start of the command, to make room for the output. */
+  readonly isCut?: boolean;
 }
 
 /** A lease holder. It includes the storage ID, because a replacement under the same name knows nothing of the lease. */
@@ -47,8 +80,20 @@ export interface Entry {
    * @internal
    */
   readonly shortage?: { readonly result: string; readonly maxBytes: number; readonly maxLeaseBytes: number };
+  /**
+   * The proposer's `initial` state as JSON, in the entry that moves to protocol version 5, unless a command has changed it.
+   *
+   * @internal
+   */
+  readonly initial?: string;
   /** The updates of clients. */
   readonly updates?: readonly Update[];
+  /**
+   * By position, the outputs of the updates that are new commands. Without them, each node runs the commands. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly outputs?: readonly (Output | null)[];
   /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */
   readonly expired?: readonly (readonly [lease: string, revision: number])[];
   /** The new reading of the clock that measures the age of key leases, in milliseconds. Since protocol version 4. */
@@ -59,6 +104,12 @@ export interface Entry {
   readonly quota?: number;
   /** The version of the state machine that runs the next commands. */
   readonly machineVersion?: number;
+  /**
+   * The output of the migration to that version. Without it, each node runs the migration. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly migration?: Output;
   /** The cluster timestamp in Unix milliseconds, if the state machine uses time. */
   readonly now?: number;
   /** A random ID for the cluster. The first one that is chosen stays forever. */

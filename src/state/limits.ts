@@ -80,6 +80,12 @@ export const MAX_CALL_WEIGHT = 10_000_000;
 /** Maximum size of the result of such a command. */
 export const MAX_KEYED_RESULT_BYTES = 100_000;
 
+/** Maximum size of a timer's command with its argument. */
+export const MAX_TIMER_BYTES = 10_000;
+
+/** How long a command or query may run, unless its machine says otherwise. A client waits as long by default. */
+export const DEFAULT_TIME_LIMIT_MS = 5000;
+
 /** Maximum size of all key leases as JSON, unless the store has a quota. They do not count towards `MAX_STATE_BYTES`. */
 export const MAX_LEASE_BYTES = 150_000;
 

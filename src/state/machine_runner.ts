@@ -1,4 +1,5 @@
-import { type Program, programOf } from "./keyed/program.ts";
+import { ActiveVersion } from "./active_version.ts";
+import type { Output } from "./entry.ts";
 import { utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
 import type { Rules } from "./rules.ts";
@@ -7,19 +8,14 @@ import {
   type Applied,
   type Command,
   type CommandPlace,
-  type MachineIdentity,
-  NAMELESS_MACHINE,
   PLACE,
   type PlacedMachine,
-  type RunningMachine,
   type StateMachine,
-  USUAL_MACHINE,
-  type VersionedMachine,
-  VERSIONS,
 } from "./state_machine.ts";
 import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
-import { overrides, storeOf, Values } from "./values.ts";
+import { Values } from "./values.ts";
 import { REFUSALS } from "./refusals.ts";
+import { applyPatch } from "./text_patch.ts";
 
 type Call = readonly [command: Command, place: CommandPlace];
 
@@ -32,14 +28,14 @@ type Call = readonly [command: Command, place: CommandPlace];
  * A checkpoint costs time in proportion to the whole state. From protocol version 4 on, only a custom state machine or a subclass of
  * `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without it.
  */
-export class MachineRunner {
-  /** What holds the state of the active version: a plain `Values` if that has a `program`. */
-  machine!: StateMachine;
-  program: Program | null = null;
+export class MachineRunner extends ActiveVersion {
   /** What the log should say about the machine in the last entry, besides its mistakes. */
   warnings: readonly string[] = [];
   /** The state after the last entry, as JSON. */
   #checkpoint: string;
+  readonly #initial: string;
+  /** The state after the outputs of the current entry so far. */
+  #patched = "";
   /** Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. Not used after protocol version 3. */
   #values: MeasuredList | null = null;
   /** Commands applied since the checkpoint, kept for replay. */
@@ -48,50 +44,60 @@ export class MachineRunner {
   #isRestored = false;
   /** Whether the machine ever returned a promise, in which case it may mutate its state at any time. */
   #isAsync = false;
-  /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
-  #isBuiltIn!: boolean;
-  readonly #given: StateMachine;
-  /** The store that all keyed versions share. */
-  #keyedValues: Values | undefined;
-  readonly #versions: VersionedMachine[typeof VERSIONS] | null;
   #errors: string[] = [];
   #failedUpgrade: { readonly from: number; readonly text: string } | null = null;
 
   constructor(machine: StateMachine) {
-    this.#given = machine;
-    const versions = this.#versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
-    // All nodes start at the oldest version, and upgrade only through the chain.
-    this.select(versions?.oldest ?? 1);
-    this.#checkpoint = JSON.stringify(this.machine.save());
+    super(machine);
+    this.#initial = this.#checkpoint = JSON.stringify(this.machine.save());
   }
 
-  /** Activates a version without migrating to it. */
-  select(version: number): void {
-    if (this.#versions !== null) this.#versions.current = version;
-    this.program = programOf(this.#given);
-    // After a return to an earlier state, the next migration must find an empty store.
-    if (this.program === null) this.#keyedValues = undefined;
-    const machine = this.program === null ? this.#given : this.#keyedValues ??= new Values();
-    if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
-    this.machine = machine;
+  get checkpoint(): string {
+    return this.#checkpoint;
   }
 
-  get keyedVersions(): NonNullable<VersionedMachine[typeof VERSIONS]["keyed"]> {
-    return this.#versions?.keyed ?? [];
+  /** Whether the machine has `initial`, and its state is still that. */
+  get isInitial(): boolean {
+    return this.hasOwnState && this.#checkpoint === this.#initial;
   }
 
-  isKeyed(version: number = this.#versions?.newest ?? 1): boolean {
-    return version >= (this.#versions?.keyed?.[0]?.version ?? Infinity);
+  /** Moves a machine with `initial` to the next version without a checkpoint. */
+  migrateObject(): void {
+    this.versions!.upgrade();
+  }
+
+  /** Undoes what a rehearsal has done to a machine with `initial`, whose version this was. */
+  revert(version: number): void {
+    this.select(version);
+    if (this.hasOwnState) this.drop();
+  }
+
+  /** Calls `apply`, which uses `applyOutput`, and then gives the machine its new state. */
+  patching<T>(apply: () => T): T {
+    this.#patched = this.#checkpoint;
+    const result = apply();
+    if (this.#patched !== this.#checkpoint) this.load(this.#patched);
+    return result;
+  }
+
+  applyOutput({ patch, result, refusal }: Output): Applied {
+    if (refusal !== undefined) return { applied: false, result: refusal };
+    if (patch !== undefined) this.#patched = applyPatch(this.#patched, patch);
+    return result === undefined ? { applied: true } : { applied: true, result };
+  }
+
+  /** Replaces the state with the proposer's JSON. A patch garbles that only on a replica that differs, which the checksums find. */
+  load(text: string): void {
+    try {
+      this.restore(JSON.parse(text));
+    } catch {
+      this.#errors.push("the proposer's changes do not fit this node's state");
+    }
   }
 
   /** Discards changes made outside of commands. Call it before each entry or read. */
   begin(rules: Rules): void {
-    if (rules.restoresState && !this.#isBuiltIn && (!this.#isRestored || this.#isAsync)) this.#restore();
-  }
-
-  /** Whether the machine saves and restores its state itself, so that it needs a checkpoint. */
-  get hasOwnState(): boolean {
-    return !this.#isBuiltIn;
+    if (rules.restoresState && this.hasOwnState && (!this.#isRestored || this.#isAsync)) this.#restore();
   }
 
   /** Calls the machine. Throws, and undoes nothing, if that throws or returns an invalid result. */
@@ -151,7 +157,7 @@ export class MachineRunner {
 
   /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. `verify` may object to the restored state. */
   keep({ maxStateBytes, restoresState }: Rules, verify?: () => string | null): string | null {
-    if (this.#isBuiltIn) {
+    if (!this.hasOwnState) {
       const values = measureList((this.machine as Values).save(), this.#values);
       if (values.bytes > maxStateBytes) return REFUSALS.valuesFull.text(values.bytes, maxStateBytes);
       this.#values = values;
@@ -169,11 +175,16 @@ export class MachineRunner {
       this.#isRestored = restoresState;
       this.#checkpoint = text;
     } catch (error) {
-      this.#errors.push(`its state cannot be saved and restored: ${describeBuiltInError(error) ?? refusalOf(error)}`);
-      return REFUSALS.unsavable.text(refusalOf(error));
+      return this.unsavable(error);
     }
     this.#calls = [];
     return null;
+  }
+
+  /** Like `refusalFor`, for an error from saving the state. */
+  unsavable(error: unknown): string {
+    this.#errors.push(`its state cannot be saved and restored: ${describeBuiltInError(error) ?? refusalOf(error)}`);
+    return REFUSALS.unsavable.text(refusalOf(error));
   }
 
   /** Reverts to the last checkpoint. */
@@ -194,7 +205,7 @@ export class MachineRunner {
   }
 
   save({ restoresState }: Rules): unknown {
-    return restoresState && !this.#isBuiltIn ? JSON.parse(this.#checkpoint) : this.machine.save();
+    return restoresState && this.hasOwnState ? JSON.parse(this.#checkpoint) : this.machine.save();
   }
 
   /** The size of the last checkpoint, in bytes. */
@@ -202,27 +213,9 @@ export class MachineRunner {
     return this.#values?.bytes ?? utf8Bytes(this.#checkpoint);
   }
 
-  /** The machine's name and the versions that this node supports. */
-  get identity(): MachineIdentity {
-    if (this.#versions === null) return this.machine instanceof Values ? USUAL_MACHINE : NAMELESS_MACHINE;
-    const { name, oldest, newest } = this.#versions;
-    return { name, oldest, newest };
-  }
-
-  /** The active version of the machine. */
-  get version(): number {
-    return this.#versions?.current ?? 1;
-  }
-
-  /** Returns the machine's name and active version, if snapshots record them. */
-  running({ namesMachine }: Rules): RunningMachine | undefined {
-    const { identity: { name }, version } = this;
-    return namesMachine && name !== USUAL_MACHINE.name ? { name, version } : undefined;
-  }
-
   /** Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. A keyed one needs `migrate`. */
-  upgrade(rules: Rules, migrate?: (old: unknown) => void): void {
-    const versions = this.#versions;
+  upgrade(rules: Rules, migrate?: (old: unknown) => void, output?: Output): void {
+    const versions = this.versions;
     if (versions === null) return;
     this.begin(rules);
     const { current } = versions;
@@ -233,8 +226,9 @@ export class MachineRunner {
         this.select(current + 1);
         return migrate(old);
       }
-      versions.upgrade();
-      reason = this.keep(rules);
+      if (output === undefined) versions.upgrade();
+      else if (output.patch !== undefined) this.restore(JSON.parse(applyPatch("", output.patch)), current + 1);
+      reason = output?.refusal ?? this.keep(rules);
     } catch (error) {
       reason = describeBuiltInError(error) ?? refusalOf(error);
     }
@@ -257,7 +251,7 @@ export class MachineRunner {
     this.#values = null;
     this.#calls = [];
     // Pass a copy, because a custom machine may mutate it.
-    this.machine.restore(this.#isBuiltIn ? state : JSON.parse(this.#checkpoint));
+    this.machine.restore(this.hasOwnState ? JSON.parse(this.#checkpoint) : state);
     this.#isRestored = true;
   }
 
@@ -266,17 +260,13 @@ export class MachineRunner {
     return this.#errors.splice(0);
   }
 
-  get wantsTime(): boolean {
-    return PLACE in this.#given;
-  }
-
   #call(command: Command, place: CommandPlace): Applied {
     this.#setPlace(place);
     return this.machine.apply(command, place.instanceNumber);
   }
 
   #setPlace(place: CommandPlace): void {
-    if (this.wantsTime) (this.#given as PlacedMachine)[PLACE] = place;
+    if (this.wantsTime) (this.given as PlacedMachine)[PLACE] = place;
   }
 
   #restore(): void {

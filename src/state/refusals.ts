@@ -74,6 +74,12 @@ export const REFUSALS = {
     text: (limit: number) => `the call touches more than ${limit} bytes of items: limit its scans, or split it`,
     pattern: /^the call touches more than \d+ bytes of items/,
   },
+  overlong: {
+    cause: "refused",
+    text: (call: string, limitMs: number) =>
+      `${call} was stopped after ${limitMs} ms: check it for an endless loop, or raise the machine's timeLimitMs`,
+  },
+  noTimers: { cause: "refused", text: () => "timers need protocol version 5: upgrade all nodes, and see paxos status" },
   machineKey: {
     cause: "refused",
     text: (key: string) => `the key ${quote(key)} belongs to the state machine: change it with a command`,

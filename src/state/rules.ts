@@ -61,11 +61,11 @@ export interface Rules {
   /** The quota that replaces `maxStateBytes` once all members can hold a large store; 0 if the version has no quotas. */
   readonly defaultQuota: number;
   /**
-   * Whether entries carry the outcomes of a state machine's commands, and its timers.
+   * Whether entries carry the outputs of a state machine's commands, and its timers.
    *
    * @internal
    */
-  readonly carriesOutcomes?: boolean;
+  readonly carriesOutputs?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -134,7 +134,7 @@ const VERSION_4: Rules = {
 };
 
 /** Protocol version 5, from release 0.6. Its state is saved in format 5 too. */
-const VERSION_5: Rules = { ...VERSION_4, carriesOutcomes: true };
+const VERSION_5: Rules = { ...VERSION_4, carriesOutputs: true };
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5];

@@ -1,5 +1,5 @@
 // Computes JSON sizes without serializing. They must be exact, because all nodes evict sessions based on them.
-import type { Update } from "./entry.ts";
+import type { Output, Update } from "./entry.ts";
 import { jsonBytes } from "./limits.ts";
 import type { KeyLease } from "./store/steps.ts";
 
@@ -71,6 +71,14 @@ export function updateBytes(update: Update): number {
     const value = update[key as keyof Update];
     if (value !== undefined) bytes += key.length + '"":,'.length + valueBytes(value);
   }
+  return bytes;
+}
+
+/** Returns about the JSON size of an output, without the names of its fields. */
+export function outputBytes(output: Output | null): number {
+  if (output === null) return 0;
+  let bytes = valueBytes(output.result ?? output.refusal ?? "");
+  for (const part of output.writes ?? output.patch ?? []) bytes += valueBytes(part) + 1;
   return bytes;
 }
 

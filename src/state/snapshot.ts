@@ -15,6 +15,12 @@ export interface Snapshot extends SessionsState {
   readonly now?: number;
   /** The state machine's name and version. Absent for the built-in `Values`. */
   readonly runs?: RunningMachine;
+  /**
+   * The last instance that may have changed the state of a machine from `defineMachine`. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly changedIn?: number;
   /** Set under protocol version 3 if the cluster has no store, because it came there with a subclass of `Values`. */
   readonly customValues?: boolean;
   /** The random ID that distinguishes this cluster from others of the same name. Absent before protocol version 3. */

@@ -104,6 +104,16 @@ export function isOther(one: string, other: string): boolean {
 /** The property through which a named machine exposes its versions. */
 export const VERSIONS: unique symbol = Symbol.for("paxos.versions") as never;
 
+/**
+ * How nodes run the commands and queries of one version of a machine.
+ *
+ * @internal
+ */
+export interface Policy {
+  readonly timeLimitMs: number;
+  readonly everyNode: boolean;
+}
+
 /** A state machine with a name and versions. */
 export interface VersionedMachine extends StateMachine {
   /** The supported versions, and the means to switch between them. */
@@ -112,6 +122,12 @@ export interface VersionedMachine extends StateMachine {
     current: number;
     /** The versions that keep their state in the store, oldest first, each with its code as text for nodes to compare. */
     readonly keyed?: readonly ({ version: number } & Record<"names" | "source" | "upgrade", string>)[];
+    /**
+     * Returns `null` for a class. A machine from an earlier release of the library lacks this method.
+     *
+     * @internal
+     */
+    policyOf?(version: number): Policy | null;
     /** Migrates the state to the next version and activates that version. */
     upgrade(): void;
   };

@@ -59,13 +59,14 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   const members = { members: [{ name, address, memory: storageId, since: instanceNumber - 1 }], removed: [] };
   const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
   // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new cluster.
-  const { updates, now, shortage } = accepted ?? {};
+  const { updates, outputs, now, shortage } = accepted ?? {};
+  const lastVote = { ...(outputs && { outputs }), ...(now !== undefined && { now }), ...(shortage && { shortage }) };
   return {
     ...{ memory: storageId, wasMember: true, leaseWindowMs: 0, instanceNumber },
     snapshot: { ...snapshot, members, ...identity },
     acceptor: acceptor === undefined || updates === undefined
       ? { promisedId: null, acceptedId: null, acceptedValue: null }
-      : { ...acceptor, acceptedValue: { updates, ...(now !== undefined && { now }), ...(shortage && { shortage }) } },
+      : { ...acceptor, acceptedValue: { updates, ...lastVote } },
     // Changes may be lost between the survivor and the new cluster, so a watcher must get a gap.
     ...(log !== undefined && { log: { ...log, directory: storageId, historyFrom: instanceNumber } }),
   };

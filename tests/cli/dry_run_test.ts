@@ -12,6 +12,7 @@ function names(
 ) {
   return defineMachine({
     name: "names",
+    everyNode: true,
     initial: [] as string[],
     commands: { join: (names, name: string) => names.push(name), more },
     queries: { count },

@@ -16,9 +16,10 @@ import { longTest } from "../permissions.ts";
 
 type MachineClass = new () => StateMachine;
 
-function counter(next: (count: number) => number) {
+function counter(next: (count: number) => number, everyNode = false) {
   return defineMachine({
     name: "counter",
+    everyNode,
     collections: { counts: collection<"n", number>() },
     commands: { step: ({ counts }) => counts.set("n", next(counts.get("n") ?? 0)) },
     sample: () => ["step"],
@@ -37,10 +38,10 @@ const Single = defineMachine({
   sample: () => ["add"],
 });
 
-function upgrading(previous: MachineClass, convert: (count: number) => number): MachineClass {
+function upgrading(previous: MachineClass, convert: (count: number) => number, everyNode = false): MachineClass {
   const upgrade = ({ counts }: { counts: Collection<"n", number> }, old?: { n: number }) =>
     counts.set("n", convert(old?.n ?? counts.get("n") ?? 0));
-  return defineMachine({ ...Correct.definition, version: 2, previous, upgrade });
+  return defineMachine({ ...Correct.definition, version: 2, previous, upgrade, everyNode });
 }
 
 function fail(): never {
@@ -71,9 +72,9 @@ let outside = 0;
 Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewest commands", () => {
   const bugs: readonly (readonly [MachineClass, RegExp])[] = [
     [Negative, /^step step leaves counts\/n = -1 .*the count is negative/],
-    [counter(() => Date.now()), /^step leaves .*called Date.now\(\)/],
-    [counter(() => Math.random()), /^step leaves .*called Math.random\(\)/],
-    [counter(() => ++outside), /^step leaves .*All state must be in the collections/],
+    [counter(() => Date.now(), true), /^step leaves .*called Date.now\(\)/],
+    [counter(() => Math.random(), true), /^step leaves .*called Math.random\(\)/],
+    [counter(() => ++outside, true), /^step leaves .*All state must be in the collections/],
     [counter(() => Object().a.b), /^step .*TypeError/],
     [defineMachine({ ...Correct.definition, check: () => false }), /^step .*check returned false/],
     [defineMachine({ ...Correct.definition, check: () => Promise.reject() }), /^step .*check must not be async/],
@@ -85,7 +86,7 @@ Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewes
     [upgrading(Correct, (count) => count > 1 ? fail() : count), /^step step upgrade cannot be upgraded/],
     [upgrading(Single, (count) => count > 1 ? fail() : count), /^add add upgrade cannot be upgraded/],
     [upgrading(Single, (count) => -count), /^add upgrade leaves .*the count is negative/],
-    [upgrading(Correct, () => Date.now()), /^upgrade leaves .*called Date.now\(\)/],
+    [upgrading(Correct, () => Date.now(), true), /^upgrade leaves .*called Date.now\(\)/],
   ];
   for (const [Machine, expected] of bugs) {
     assertMatch(failureLines(dryRun(() => new Machine()).mistake!).join(" ").replace(/ +/g, " ").trim(), expected);
@@ -134,8 +135,8 @@ longTest("correct machines pass: without sample, after a buggy version, and with
   }
 });
 
-Deno.test("storms find a keyed machine's module variable and its failing upgrade", () => {
-  assertEquals(runStorm(GENES, subjectOf(counter(() => ++outside))).violation?.kind, "chain");
+Deno.test("storms find a module variable of a keyed machine that runs on every node, and a failing upgrade", () => {
+  assertEquals(runStorm(GENES, subjectOf(counter(() => ++outside, true))).violation?.kind, "chain");
   assertStringIncludes(runStorm(GENES, subjectOf(upgrading(Correct, fail))).violation!.message, "version 2: too many");
 });
 

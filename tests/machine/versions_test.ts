@@ -197,6 +197,7 @@ Deno.test("an upgrade that throws is not retried forever, and status and the det
 Deno.test("the determinism check runs the commands of the newest machine version", () => {
   const Nondeterministic = defineMachine({
     ...Second.definition,
+    everyNode: true,
     commands: { roll: () => Math.random() },
     sample: () => ["roll"],
   });

@@ -14,6 +14,7 @@ import type { StormResult, Subject } from "../../sim/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
 import { definitionOf } from "./machine_definition.ts";
+import { endsInTime } from "./time_limit.ts";
 
 /** The options of the storms, as plain data for a worker. */
 export interface SimJob {
@@ -77,7 +78,7 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
     }
   };
   return {
-    ...(definition !== null && { sample: definition.sample, check }),
+    ...(definition !== null && { sample: definition.sample, check, endsInTime }),
     ...(master && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
     ...(nodes !== null && { nodes }),

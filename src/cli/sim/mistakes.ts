@@ -59,8 +59,8 @@ export function runWarnings(genes: Genes, subject: Subject, path: string): strin
 }
 
 function machineHint(timer: string): string {
-  return `${timer} runs outside any command, so what it changes is not replicated. Store a deadline in the state, ` +
-    "and compare it with the time in a later command.";
+  return `${timer} runs outside any command, so what it changes is not replicated. Use the fourth parameter of a command, ` +
+    "timers, or store a deadline in the state and compare it with the time in a later command.";
 }
 
 function reportingTrouble(Base: NodeClass, report: (text: string) => void): NodeClass {

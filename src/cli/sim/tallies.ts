@@ -7,15 +7,20 @@ export interface Tally {
   /** How many calls changed the state. */
   changed: number;
   firstRefusal?: string;
+  /** Set if it has had two outputs on one state, with the same global clocks and random sources. */
+  varies?: boolean;
 }
 
 export function newTally(): Tally {
   return { chosen: 0, refused: 0, changed: 0 };
 }
 
+export function tallyOf(tallies: Map<string, Tally>, command: string): Tally | undefined {
+  return tallies.get(formatCommand(command).split(" ")[0]!);
+}
+
 export function count(tallies: Map<string, Tally>, command: string, refusal: string | null, hasChanged: boolean): void {
-  const [name = ""] = formatCommand(command).split(" ");
-  const tally = tallies.get(name);
+  const tally = tallyOf(tallies, command);
   if (tally === undefined) return;
   tally[refusal === null ? "chosen" : "refused"]++;
   if (refusal !== null) tally.firstRefusal ??= refusal.replace(/^refused: /, "").replace(/\s+/g, " ");

@@ -55,7 +55,7 @@ export class StoredCollection implements Collection<Key, unknown> {
 }
 
 /** Refuses what JSON would silently alter, such as `NaN` or a `Map`. A property that is `undefined` counts as absent. */
-function checkJson(value: unknown, depth: number): void {
+export function checkJson(value: unknown, depth: number): void {
   if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
   if (depth >= MAX_DEPTH) throw new Error(`the value is nested more than ${MAX_DEPTH} levels deep: flatten it`);
   const prototype = typeof value === "object" ? Object.getPrototypeOf(value) : undefined;

@@ -1,5 +1,5 @@
 // The types of a keyed machine.
-import type { Commands, Edition, Machine, Moment, Queries } from "../definition.ts";
+import type { Commands, Edition, Limits, Machine, Moment, Queries } from "../definition.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
@@ -38,6 +38,14 @@ export interface Collection<K extends Key, Value> {
   delete(key: K): boolean;
 }
 
+/** Commands that the cluster runs later. They are part of the state, so a command that throws schedules and cancels nothing. */
+export interface Timers {
+  /** Runs a command once, when `now` has reached `at`, in Unix milliseconds. Returns the ID of the timer. */
+  schedule(at: number, name: string, argument?: unknown): string;
+  /** Removes a timer, and returns whether it was still waiting. */
+  cancel(id: string | undefined): boolean;
+}
+
 /** The declarations of a machine's collections, by name. `type` exists only for the compiler. */
 export type Schema = Readonly<Record<string, { readonly type?: object }>>;
 
@@ -50,7 +58,7 @@ export type ReadonlyCollections<S extends Schema> = {
 };
 
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
-export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edition, "upgrade"> {
+export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edition, "upgrade">, Limits {
   /** The collections, each declared with `collection`. They start empty. */
   readonly collections: S;
   /** The functions that change the collections. One that throws changes nothing. */
@@ -58,7 +66,7 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
   /** The functions that read them. */
   readonly queries?: Asks;
   /** Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`. */
-  upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment): void;
+  upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment, timers: Timers): void;
   /** Throws or returns `false` if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(collections: ReadonlyCollections<NoInfer<S>>): void;
   /** Generates a random command for `paxos sim`, such as `["add", 5]`. */
@@ -69,7 +77,11 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
 }
 
 /** The class that `defineMachine` returns for collections. */
-export interface KeyedMachineClass<S extends Schema, Calls extends Commands<never>, Asks extends Queries<never>> {
+export interface KeyedMachineClass<
+  S extends Schema,
+  Calls extends Commands<never, [timers: never]>,
+  Asks extends Queries<never>,
+> {
   /** Creates a machine with an empty store of its own. */
   new (): Machine<never, Calls, Asks>;
   /** The definition passed to `defineMachine`. */

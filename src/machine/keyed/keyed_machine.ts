@@ -1,7 +1,10 @@
+import type { Update } from "../../state/entry.ts";
 import { CommandWriter } from "../../state/keyed/command_writer.ts";
 import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } from "../../state/keyed/program.ts";
+import { timersIn } from "../../state/keyed/timer_rows.ts";
 import { Workspace } from "../../state/keyed/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../state/limits.ts";
+import { describeBuiltInError, refusalOf } from "../../state/machine_errors.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../../state/state_machine.ts";
 import { Contents } from "../../state/store/contents.ts";
@@ -10,6 +13,7 @@ import { Store } from "../../state/store/store.ts";
 import { Handlers, momentAt, synchronous } from "../handlers.ts";
 import { StoredCollection } from "./collection.ts";
 import type { KeyedDefinition, Schema } from "./definition.ts";
+import { timersOf } from "./timers.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -32,10 +36,12 @@ function createProgram(definition: KeyedFunctions): Program {
   };
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
   return {
-    command: (keys, command, place) => handlers.command(open(keys), command, place),
+    command: (keys, command, place) =>
+      handlers.command(open(keys), command, place, timersOf(keys, definition.commands, place)),
     query: (keys, key, place) => handlers.query(open(keys), key, place),
     upgrade(keys, old, place) {
-      synchronous("upgrade", definition.upgrade?.(open(keys), old as never, momentAt(place)));
+      const timers = timersOf(keys, definition.commands, place);
+      synchronous("upgrade", definition.upgrade?.(open(keys), old as never, momentAt(place), timers));
     },
     inspect(saved) {
       const { rows } = new Contents();
@@ -64,9 +70,27 @@ export class KeyedMachine implements PlacedMachine {
       source: commands.join("\n").replace(COMMENTS_AND_LAYOUT, ""),
       upgrade: String(definition.upgrade).replace(COMMENTS_AND_LAYOUT, ""),
     };
-    this.#writer = new CommandWriter(this.#store, limits, this[PROGRAM], headerOf({ name, version }), (error) => {
-      throw error;
-    });
+    this.#writer = new CommandWriter(
+      this.#store,
+      limits,
+      this[PROGRAM],
+      headerOf({ name, version }),
+      (error, { timer }) => {
+        // A timer that fails must still be removed.
+        if (timer === undefined) throw error;
+        return describeBuiltInError(error) ?? refusalOf(error);
+      },
+    );
+  }
+
+  /** Returns the updates that run the timers which are due. */
+  dueTimers(now: number): Update[] {
+    const due: Update[] = [];
+    for (const [at, update] of timersIn(this.#store.rows)) {
+      if (at > now) break;
+      due.push(update);
+    }
+    return due;
   }
 
   apply(command: Command, instanceNumber: number): Applied {

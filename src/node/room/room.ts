@@ -113,7 +113,7 @@ export class Room {
   screen(entry: Entry | null): Entry | null {
     const { state: { contents, runner }, proposals } = this.node;
     if (entry?.updates === undefined) return entry;
-    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * proposals.bytes, proposals.bytes);
+    const near = this.lacksFor(MAX_WEIGHT_PER_BYTE * Math.max(proposals.bytes, 1), proposals.bytes);
     if (near.length === 0) return entry;
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
     const growths = [...scales].map((isMemory) => new Growth(contents!, isMemory));
@@ -137,6 +137,12 @@ export class Room {
     this.#resultLimit = Math.min(this.#resultLimit, contents!.leases.bytes + 3 * MAX_KEYED_RESULT_BYTES);
     const shortage = { result: resultFor(lacks), maxBytes: this.#commandLimit, maxLeaseBytes: this.#resultLimit };
     return { ...entry, updates, shortage };
+  }
+
+  /** Returns why no quorum can save an entry with writes of this size; `null` if one can. */
+  refusalToSave(bytes: number): string | null {
+    const lacks = bytes > SMALL_UPDATE_BYTES ? this.lacksFor(0, bytes) : [];
+    return lacks.length === 0 ? null : resultFor(lacks);
   }
 
   #fitsReserve(growth: number): boolean {

@@ -1,6 +1,7 @@
 import type { Bug } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
 import { CHANGE_LOG_BUGS } from "./change_log.ts";
+import { COMMAND_BUGS } from "./commands.ts";
 import { CONNECTION_BUGS } from "./connections.ts";
 import { DISK_BUGS } from "./disk.ts";
 import { FLOW_CONTROL_BUGS } from "./flow_control.ts";
@@ -30,6 +31,7 @@ export const BUGS: readonly Bug[] = [
   ...CHANGE_LOG_BUGS,
   ...TRANSFER_BUGS,
   ...CHAIN_BUGS,
+  ...COMMAND_BUGS,
   ...CONNECTION_BUGS,
   ...FLOW_CONTROL_BUGS,
   ...ROOM_BUGS,

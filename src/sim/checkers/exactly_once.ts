@@ -15,9 +15,9 @@ export class ExactlyOnceChecker implements Checker {
   announced(_witness: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, results } = effect;
-    for (const { update: { value, session }, applied, isNew } of results) {
+    for (const { update: { value, session, timer }, applied, isNew } of results) {
       if (!applied || !isNew || value === null) continue;
-      const write = this.repeats ? String(session) : value;
+      const write = timer ?? (this.repeats ? String(session) : value);
       const before = this.#instances.get(write) ?? instanceNumber;
       this.#instances.set(write, before);
       if (before === instanceNumber) continue;

@@ -19,6 +19,9 @@ export class InvariantChecker implements Checker {
   }
 
   announced({ name, instanceNumber, snapshot: { machine, runs } }: Witness, effect: Effect): Violation | null {
+    if (effect.kind === "trouble" && effect.text.includes("timeLimitMs")) {
+      return { kind: "error", message: effect.text.split(". ")[0]!, rule: "every command ends within its time limit" };
+    }
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
     try {
       this.check(...this.view(machine, runs?.version));

@@ -27,7 +27,9 @@ export class ValidityChecker implements Checker {
       }
       if (expect !== undefined) fenced.add(key);
     }
-    const unproposed = effect.entry.updates?.find(({ value }) => value !== null && !this.#proposed.has(value));
+    const unproposed = effect.entry.updates?.find(({ value, timer }) =>
+      value !== null && !timer && !this.#proposed.has(value)
+    );
     if (unproposed === undefined) return null;
     const value = JSON.stringify(unproposed.value);
     const message =

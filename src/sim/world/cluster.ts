@@ -1,4 +1,6 @@
 // The hosts of a simulated cluster.
+import { SLOW_MS } from "../../node/commands/execution.ts";
+import type { NodeOptions } from "../../node/ports.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import { Members } from "../../state/members.ts";
@@ -113,7 +115,7 @@ export function worldOf(
       ...(logging && { sizes: logging.sizes, logsChanges: logging.except !== name }),
       ...(version !== undefined && { newestVersion: version }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,
-      ...(createMachine && { createMachine }),
+      ...(createMachine && { createMachine, runWithin: simulatedDurations(subject) }),
       ...(initial.has(name) && { initial: initial.get(name) }),
     })),
     checkers: [
@@ -130,6 +132,17 @@ export function worldOf(
     ...(hostClass && { hostClass }),
     ...(tolerates && { tolerates }),
     ...(describeError && { describeError }),
+  };
+}
+
+/** Real durations would make a storm irreproducible. Instead, every third call counts as slow, so that nodes share its output. */
+function simulatedDurations({ endsInTime }: Subject): NonNullable<NodeOptions["runWithin"]> {
+  let calls = 0;
+  return (limitMs, run) => {
+    const call = (): void => run(() => 0);
+    if (endsInTime === undefined) call();
+    else if (!endsInTime(limitMs, call)) return Infinity;
+    return ++calls % 3 === 0 ? SLOW_MS : 0;
   };
 }
 

@@ -1,17 +1,16 @@
-import type { Entry, Update } from "../entry.ts";
+import type { Entry, Output, Update, Write } from "../entry.ts";
 import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, maxLeaseBytesOf } from "../limits.ts";
-import { REFUSALS } from "../refusals.ts";
+import { causeOfResult, REFUSALS } from "../refusals.ts";
 import type { Applied, Command, CommandPlace } from "../state_machine.ts";
 import { DirectWriter } from "../store/direct_writer.ts";
 import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreLimits, StoreSize } from "../store/writer.ts";
 import { isLong, keepResult } from "./long_results.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade } from "./outputs.ts";
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
+import { TIMER_PREFIX } from "./timer_rows.ts";
 import { Workspace } from "./workspace.ts";
-
-/** Reading is this much cheaper than a change, when it comes to filling an instance. */
-const READS_PER_CHANGE = 10;
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
@@ -29,7 +28,7 @@ export class CommandWriter extends DirectWriter {
     limits: StoreLimits,
     readonly program: Program,
     private readonly header: string,
-    private readonly refusalFor: (error: unknown) => string,
+    private readonly refusalFor: (error: unknown, update: Update) => string,
   ) {
     super(store, limits);
   }
@@ -38,38 +37,56 @@ export class CommandWriter extends DirectWriter {
     return (this.row(MACHINE_PREFIX)?.[1] ?? this.header) !== this.header;
   }
 
-  override apply(update: Update, place: CommandPlace, revision: number): Applied {
+  /** Runs a command, unless the proposer has. */
+  override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Applied {
     this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
     if (this.#origin !== "command") return super.apply(update, place, revision);
     if (this.isRestoring) return { applied: false, result: REFUSALS.restoring.text() };
-    const { store } = this;
     // The table remembers its last search, so the header is free now.
     const header = this.row(MACHINE_PREFIX)?.[1];
-    const keys = new Workspace(store.rows, true);
-    let result: string | undefined;
+    const { timer } = update;
+    if (timer !== undefined && this.row(timer) === undefined) return { applied: false };
+    const { writes = [], result, refusal } = given ?? this.#run(update, place);
+    this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
+    const outcome = refusal === undefined
+      ? this.#commit(writes, header, place, revision)
+      : { applied: false, result: refusal };
+    if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
+    const lacksRoom = refusal === undefined
+      ? outcome.result === this.shortage?.result || causeOfResult(outcome.result!) === "no_room"
+      : given?.lacksRoom;
+    if (timer !== undefined && !lacksRoom) this.#commit([[timer, null]], header, place, revision);
+    return outcome;
+  }
+
+  #run(update: Update, place: CommandPlace): Output {
+    const keys = new Workspace(this.store.rows, true);
     try {
-      result = this.program.command(keys, update, place);
+      return this.#checked(runCommand(this.program, keys, update, place));
     } catch (error) {
       // The stack overflows at a different depth on each node, and all must find the instance equally full.
       if (error instanceof RangeError) keys.weight = MAX_CALL_WEIGHT;
-      return { applied: false, result: this.refusalFor(error) };
+      return { refusal: this.refusalFor(error, update) };
     } finally {
-      store.wastedWeight += keys.weight / READS_PER_CHANGE;
+      this.store.wastedWeight += keys.weight / READS_PER_CHANGE;
     }
-    this.#resultGrowth = isLong(result) ? keepResult(store, update.session[1], result, revision) : 0;
-    const outcome = this.#commit(keys.steps, header, place, revision);
-    return outcome.applied && result !== undefined ? { applied: true, result } : outcome;
   }
 
-  /** Runs the program's `upgrade` as the only change of an instance. Throws, and changes nothing, if that fails. */
-  upgrade(old: unknown, { instanceNumber, now }: Omit<CommandPlace, "position">): void {
+  /** On a node of 0.5, a command that uses timers fails. */
+  #checked(output: Output): Output {
+    const isValid = this.limits.rules.carriesOutputs || !output.writes!.some(([key]) => key.startsWith(TIMER_PREFIX));
+    return isValid ? output : { refusal: REFUSALS.noTimers.text() };
+  }
+
+  /** Runs the program's `upgrade`, unless the proposer has. Throws, and changes nothing, if that fails. */
+  upgrade(old: unknown, { instanceNumber, now }: Omit<CommandPlace, "position">, given?: Output): void {
     this.#origin = "upgrade";
     this.store.beginEntry();
-    const keys = new Workspace(this.store.rows, true);
     const place = { instanceNumber, position: POSITIONS - 1, now };
-    this.program.upgrade(keys, old, place);
+    const { writes = [], refusal } = given ?? this.#checked(runUpgrade(this.program, this.store.rows, old, place));
+    if (refusal !== undefined) throw new Error(refusal);
     const header = this.row(MACHINE_PREFIX)?.[1];
-    const { applied, result } = this.#commit(keys.steps, header, place, revisionAt(instanceNumber, place.position));
+    const { applied, result } = this.#commit(writes, header, place, revisionAt(instanceNumber, place.position));
     if (!applied) throw new Error(result);
   }
 
@@ -83,7 +100,10 @@ export class CommandWriter extends DirectWriter {
     }
   }
 
-  #commit(steps: Step[], header: string | undefined, place: CommandPlace, revision: number): Applied {
+  #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Applied {
+    const steps = writes.map(([key, value]): Step =>
+      value === null ? { op: "delete", key } : { op: "set", key, value }
+    );
     if (header === undefined ? steps.some(({ op }) => op === "set") : header !== this.header) {
       steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
     }

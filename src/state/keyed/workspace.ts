@@ -1,11 +1,17 @@
+import type { Write } from "../entry.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../limits.ts";
 import { REFUSALS } from "../refusals.ts";
 import { OVERHEAD_BYTES } from "../store/changes.ts";
 import { compareKeys } from "../store/key_order.ts";
 import { SortedMap } from "../store/sorted_map.ts";
-import type { Row, Step } from "../store/steps.ts";
-import type { Table } from "../store/table.ts";
 import type { Item, Keys } from "./program.ts";
+
+/** What a call reads. */
+export interface Rows {
+  get(key: string): Item | undefined;
+  /** Returns the items at and after a key, in key order. */
+  from(key: string): Iterable<Item>;
+}
 
 /**
  * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack overflow nor a
@@ -21,13 +27,14 @@ export class Workspace implements Keys {
   #skips: Map<string, string> | undefined;
 
   constructor(
-    private readonly rows: Table<Row>,
+    private readonly rows: Rows,
     private readonly isWritable: boolean,
     private readonly maxWeight: number = MAX_CALL_WEIGHT,
   ) {}
 
-  get steps(): Step[] {
-    return [...this.#written].map(([key, value]) => value === null ? { op: "delete", key } : { op: "set", key, value });
+  /** Leaves out the items that the call has both added and deleted, so the writes are no larger than the changes. */
+  get writes(): Write[] {
+    return [...this.#written].filter(([key, value]) => value !== null || this.rows.get(key) !== undefined);
   }
 
   get(key: string): string | null {

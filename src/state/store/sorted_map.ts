@@ -99,6 +99,8 @@ export class SortedMap<Item> {
 
   #find(key: string): Leaf<Item> {
     if (key !== this.#found && !this.#followsLastSearch(key)) {
+      // The time limit of a command may end this search halfway.
+      this.#found = null;
       this.#leaf = countUpTo(this.#bounds, key) - 1;
       this.#count = countUpTo(this.#leaves[this.#leaf]!.keys, key);
     }

@@ -1,5 +1,5 @@
 // What `DirectWriter` and `SubclassWriter` offer to the replicated state and to transactions.
-import type { Entry, Update } from "../entry.ts";
+import type { Entry, Output, Update } from "../entry.ts";
 import type { Rules } from "../rules.ts";
 import type { Applied, Command, CommandPlace } from "../state_machine.ts";
 import type { Listing, Selection } from "./listing.ts";
@@ -16,7 +16,7 @@ export interface StoreLimits {
 export interface StoreRunner {
   readonly store: Store;
   /** Applies an update completely, or not at all. */
-  apply(update: Update, place: CommandPlace, revision: number): Applied;
+  apply(update: Update, place: CommandPlace, revision: number, output?: Output): Applied;
   /** Ends the leases that the entry names. */
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void;
   /** Returns a page of a key or prefix. Throws if the state machine cannot read it. */

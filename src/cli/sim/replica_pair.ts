@@ -1,0 +1,233 @@
+import { formatCommand } from "../../machine/calls.ts";
+import { DUE, type Versions } from "../../machine/versions.ts";
+import { describeItems, type MachineView, machineView } from "../../sim/machine_view.ts";
+import type { Update } from "../../state/entry.ts";
+import { PROGRAM } from "../../state/keyed/program.ts";
+import { MachineRunner } from "../../state/machine_runner.ts";
+import { REFUSALS } from "../../state/refusals.ts";
+import { NEWEST_VERSION, type Rules, rulesOf } from "../../state/rules.ts";
+import { type Applied, PLACE, type StateMachine } from "../../state/state_machine.ts";
+import { APPLIED } from "../../state/store/transactions.ts";
+import { withStubbedGlobals } from "../user_code/stubbed_globals.ts";
+import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { count, type Tally, tallyOf } from "./tallies.ts";
+import { endsInTime } from "./time_limit.ts";
+
+/** The number of commands in a short round. */
+export const MIN_ROUND = 20;
+/** How often a command is repeated on one state, to find out whether it is random. */
+const REPETITIONS = 20;
+/** Disables the runner's own restore, so that only the second replica's state round-trips through JSON. */
+const NO_RESTORE: Rules = { ...rulesOf(NEWEST_VERSION), restoresState: false };
+const UNLIMITED: Rules = { ...NO_RESTORE, maxStateBytes: Infinity };
+/** A keyed machine's round ends at this size, because each step compares whole states. */
+const MAX_KEYED_BYTES = 50_000;
+/** Stands for the move to the next version in a list of commands. */
+export const UPGRADE = "upgrade";
+export const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
+const TIMER_RULE = "A timer has no client to refuse, so nodes log it as failed: return instead, or cancel the timer";
+export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
+/** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
+export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(
+  Object.entries({ ms: 1, s: 1_000, min: 60_000, h: 3_600_000, d: 86_400_000 })
+    .flatMap(([unit, ms]) => [1, 5, 50].map((count) => [`(${count} ${unit} later)`, count * ms] as const)),
+);
+
+/** A bug in a state machine, with the commands that reproduce it. */
+export interface Failure {
+  /** The last command triggers the bug. */
+  readonly commands: readonly string[];
+  /** The symptom. */
+  readonly what: string;
+  /** The likely cause or fix. */
+  readonly why: string;
+  /** An error whose stack leads to the mistake. */
+  readonly cause?: unknown;
+}
+
+/** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
+function standalone(machine: StateMachine): MachineRunner {
+  return new MachineRunner(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
+}
+
+/** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
+export function upgraded(machine: StateMachine): MachineRunner {
+  const runner = standalone(machine);
+  if (runner.isKeyed()) return runner;
+  while (runner.version < runner.identity.newest && runner.upgradeFailure === null) runner.upgrade(NO_RESTORE);
+  return runner;
+}
+
+type Call = Pick<Update, "value" | "timer">;
+export type Diagnosis = Pick<Failure, "what" | "why" | "cause">;
+
+/** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
+export class ReplicaPair {
+  readonly #definition: TestedDefinition | null;
+  readonly #first: MachineRunner;
+  readonly #view: MachineView;
+  #second: MachineRunner;
+  #count = 0;
+  #now = 1_700_000_000_000;
+  /** The global clocks and random sources that the last command called, each with the stack of its first call. */
+  #nondeterministicCalls = new Map<string, Error>();
+
+  constructor(readonly createMachine: () => StateMachine) {
+    this.#definition = definitionOf(createMachine());
+    this.#view = machineView({ createMachine });
+    this.#first = upgraded(createMachine());
+    this.#second = upgraded(createMachine());
+  }
+
+  get view(): ReturnType<MachineView> {
+    return this.#view(this.#second.save(NO_RESTORE), this.#second.version);
+  }
+
+  get isOld(): boolean {
+    return this.#first.version < this.#first.identity.newest;
+  }
+
+  get isLarge(): boolean {
+    return !this.isOld && this.#first.isKeyed() && this.#first.bytes > MAX_KEYED_BYTES && this.#count >= MIN_ROUND;
+  }
+
+  /** Applies a command to both replicas, or a pause with the timers that are then due. Returns the failure, if any. */
+  run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
+    if (!PAUSES.has(command)) return this.#step({ value: command }, tallies);
+    this.#now += PAUSES.get(command)!;
+    for (;;) {
+      const [timer] = (this.#first.machine as Partial<Versions>)[DUE]?.(this.#now) ?? [];
+      const failure = timer === undefined ? null : this.#step(timer, tallies);
+      if (failure !== null) return { ...failure, what: `the timer ${formatCommand(timer!.value!)}: ${failure.what}` };
+      if (timer === undefined) return null;
+    }
+  }
+
+  #restarted(state: string, version: number): MachineRunner {
+    const runner = standalone(this.createMachine());
+    runner.restore(JSON.parse(state), version);
+    return runner;
+  }
+
+  #step(call: Call, tallies: Map<string, Tally>): Diagnosis | null {
+    this.#nondeterministicCalls.clear();
+    const [command, before, { version }] = [call.value!, JSON.stringify(this.#second.save(NO_RESTORE)), this.#first];
+    const restarted = this.#second = this.#restarted(before, version);
+    const wasOld = this.isOld;
+    const policy = restarted.policyOf(command === UPGRADE && wasOld ? version + 1 : version);
+    // A command that runs once may use any clock or random source, so both replicas get the same answers from those.
+    const limitMs = policy?.everyNode === false ? policy.timeLimitMs : null;
+    let one = this.#apply(this.#first, call, 1, limitMs);
+    const other = one && this.#apply(restarted, call, limitMs === null ? 2 : 1, limitMs);
+    if (one === null || other === null) {
+      const [what, why] = REFUSALS.overlong.text("it", limitMs!).split(": ");
+      return { what: what!, why: `A node would refuse it: ${why}` };
+    }
+    const differs = (from: typeof one) => from?.response !== other.response || from.state !== other.state;
+    if (limitMs !== null) this.#nondeterministicCalls.clear();
+    for (let again = 0; limitMs !== null && differs(one) && again < REPETITIONS; again++) {
+      if (!differs(this.#apply(this.#restarted(before, version), call, 1, limitMs))) continue;
+      // It differs without a restore too, as with node:crypto. Replicas apply the proposer's output, whatever that is.
+      this.#first.restore(JSON.parse(other.state), restarted.version);
+      one = other;
+      Object.assign(tallyOf(tallies, command) ?? {}, { varies: true });
+    }
+    this.#count++;
+    if (!restarted.isKeyed()) this.#now += 1_000;
+    if (restarted.upgradeFailure !== null) return { what: restarted.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
+    if (!wasOld) count(tallies, command, other.isChosen ? null : other.response, before !== other.state);
+    const where = this.#nondeterministicCalls.size > 0 || restarted.isKeyed()
+      ? "on another node"
+      : "once the state was saved and restored";
+    const [cause] = this.#nondeterministicCalls.values();
+    if (one.response !== other.response) {
+      return { what: `${one.response}, but ${other.response} ${where}`, why: this.#reason, cause };
+    }
+    if (one.state !== other.state) {
+      const [mine, theirs] = [this.#describe(one.state), this.#describe(other.state)];
+      return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#reason, cause };
+    }
+    if (this.isOld) return null;
+    if (call.timer !== undefined && !other.isChosen) return { what: other.response, why: TIMER_RULE };
+    const isAsync = !other.isChosen && other.response.includes("must not be async");
+    if (isAsync && restarted.isKeyed()) return { what: other.response, why: ASYNC_RULE };
+    // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
+    const [fault] = this.#definition?.hasSample ? other.mistakes : [];
+    if (fault !== undefined) {
+      return { what: fault, why: "To refuse a command, throw an Error with a message for the client" };
+    }
+    return this.#checkState(other.state);
+  }
+
+  /** Returns `null` if the call has exceeded the limit. */
+  #apply(runner: MachineRunner, call: Call, node: number, limitMs: number | null) {
+    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
+    const calls = this.#nondeterministicCalls;
+    return withStubbedGlobals(2 * this.#count + node, (what) => calls.has(what) || calls.set(what, new Error()), () => {
+      const upgrades = call.value === UPGRADE && runner.version < runner.identity.newest;
+      if (upgrades) Object.assign(runner.machine, { [PLACE]: place });
+      let outcome: Applied = APPLIED;
+      const run = () => upgrades ? runner.upgrade(UNLIMITED) : outcome = runner.apply(call, place, NO_RESTORE);
+      if (limitMs === null) run();
+      else if (!endsInTime(limitMs, run)) return null;
+      const { applied, result } = outcome;
+      const stateError = runner.keep(runner.isKeyed(runner.version) ? UNLIMITED : NO_RESTORE);
+      if (stateError !== null) runner.drop();
+      const response = stateError ?? (applied ? result ?? "nothing" : `refused: ${result}`);
+      const mistakes = runner.takeMistakes();
+      return {
+        response,
+        isChosen: applied && stateError === null,
+        state: JSON.stringify(runner.save(NO_RESTORE)),
+        mistakes,
+      };
+    });
+  }
+
+  /** Checks that queries leave the state unchanged and that the user's invariant holds. */
+  #checkState(state: string): Diagnosis | null {
+    const place = this.#count + 1;
+    // The queries of a keyed machine get read-only collections.
+    for (const key of this.#first.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
+      try {
+        this.#first.read(key, { instanceNumber: place, position: 0, now: 0 });
+      } catch {
+        // This query needs an argument.
+      }
+      if (JSON.stringify(this.#first.save(NO_RESTORE)) === state) continue;
+      const what = key === "" ? "read" : `the query ${key}`;
+      return {
+        what: `then ${what} changes the state`,
+        why: "Only commands may change the state: copy an array before you sort or splice it",
+      };
+    }
+    try {
+      this.#definition?.check(...this.view);
+      return null;
+    } catch (error) {
+      const message = error instanceof Error ? error.message : String(error);
+      return {
+        what: `leaves ${this.#describe(state)}`,
+        why: `The state machine's check() failed: ${message}`,
+        cause: error,
+      };
+    }
+  }
+
+  #describe(state: string): string {
+    return this.#first.isKeyed(this.#first.version) ? describeItems(JSON.parse(state)) : state;
+  }
+
+  get #reason(): string {
+    if (this.#nondeterministicCalls.size === 0) {
+      if (this.#first.isKeyed()) return "All state must be in the collections: a variable outside is not replicated";
+      return "The state must be plain data, and save() must return all of it";
+    }
+    const instead = this.#definition === null
+      ? "a state machine must be deterministic"
+      : "use now, id and random() from the third argument";
+    return `The command called ${
+      [...this.#nondeterministicCalls.keys()].join(" and ")
+    }, which differs between nodes: ${instead}`;
+  }
+}

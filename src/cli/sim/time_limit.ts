@@ -1,0 +1,13 @@
+import { runWithin } from "../../platform/run_within.ts";
+
+/** The limit once a call has exceeded its own. Shrinking repeats that call many times. */
+const SHRINKING_MS = 200;
+
+let hasTimedOut = false;
+
+/** Returns whether a call of the user's state machine has ended within its limit. */
+export function endsInTime(limitMs: number, call: () => void): boolean {
+  const tookMs = runWithin(hasTimedOut ? Math.min(limitMs, SHRINKING_MS) : limitMs, call) ?? Infinity;
+  hasTimedOut ||= tookMs === Infinity;
+  return tookMs !== Infinity;
+}

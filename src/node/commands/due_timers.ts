@@ -1,0 +1,100 @@
+import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
+import type { Entry, Update } from "../../state/entry.ts";
+import { timersIn } from "../../state/keyed/timer_rows.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import { updateBytes } from "../../state/sizes.ts";
+import type { ClusterTime } from "../cluster_time.ts";
+import type { Context } from "../context.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import { nameOf } from "./time_limit.ts";
+
+/** The key of a node's `DueTimers`, and the name of the timer that wakes it. */
+export const DUE_TIMERS: unique symbol = Symbol("due timers");
+export const TIMER_DUE = "machine timer";
+
+const MAX_PER_ENTRY = 256;
+/** Members without a lead propose a timer this much later than the one before them, so that they do not duel. */
+const TURN_MS = 50;
+/** How long timers that the store had no room for are passed over. */
+const RETRY_MS = 5000;
+
+/**
+ * Proposes the timers of a keyed machine when their time has come. Any node may: a timer's run deletes it, so it takes effect once.
+ *
+ * @internal
+ */
+export class DueTimers {
+  #nextAt = Infinity;
+  /** The last timer that the store had no room for. It waits with all earlier ones, so that later ones can run. */
+  #blocked: { readonly key: string; readonly atMs: number } | undefined;
+  #loggedAtMs = -Infinity;
+  #goesFirst = false;
+
+  constructor(
+    private readonly node: Context,
+    private readonly heartbeats: Heartbeats,
+    private readonly time: ClusterTime,
+  ) {}
+
+  #timers(): Iterable<readonly [at: number, Update]> {
+    const { state, state: { runner, rules, store } } = this.node;
+    const isOpen = runner.program !== null && rules.carriesOutputs && store !== null && !state[DEFERS_COMMANDS];
+    return isOpen ? timersIn(store.rows, this.#blocked?.key) : [];
+  }
+
+  /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
+  review(): void {
+    const { env, out, settings } = this.node;
+    const [next] = this.#timers();
+    this.#nextAt = next?.[0] ?? Infinity;
+    const waitMs = this.#waitMs(false);
+    if (waitMs <= 0) return this.node.offerSoon();
+    if (waitMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, waitMs + 1);
+    if (this.#blocked === undefined || env.now() < this.#blocked.atMs + RETRY_MS) return;
+    this.#blocked = undefined;
+    this.review();
+  }
+
+  #waitMs(hasUpdates: boolean): number {
+    if (this.#nextAt === Infinity) return Infinity;
+    const { name, promisedEarlier, state: { members } } = this.node;
+    const turn = hasUpdates || promisedEarlier ? 0 : Math.max(members.names.indexOf(name), 0);
+    return this.#nextAt + turn * (TURN_MS + 2 * this.heartbeats.roundTrips.quorumMs) - this.time.forQuery;
+  }
+
+  /** Asks for an entry with updates while a timer is due. The timers join it in `fill`, so that no follower forwards them. */
+  addTo(entry: Entry | null): Entry | null {
+    return entry?.updates === undefined && this.#waitMs(false) <= 0 ? { ...entry, updates: [] } : entry;
+  }
+
+  /** Adds the timers that are due. An entry may end after any command, so they take turns with the clients' updates in going first. */
+  fill(updates: readonly Update[], now: number, maxBytes: number): readonly Update[] {
+    if (now < this.#nextAt) return updates;
+    const due: Update[] = [];
+    let bytes = 0;
+    for (const [at, update] of this.#timers()) {
+      if (at > now || due.length === MAX_PER_ENTRY || bytes >= maxBytes / 2) break;
+      due.push(update);
+      bytes += updateBytes(update);
+    }
+    this.#goesFirst = !this.#goesFirst;
+    return this.#goesFirst ? [...due, ...updates] : [...updates, ...due];
+  }
+
+  /** Reports the timers of an entry that have not taken effect. */
+  applied(results: readonly UpdateResult[]): void {
+    const { env, out, state: { store } } = this.node;
+    for (const { update: { timer: key, value }, applied, result } of results) {
+      if (key === undefined || applied || result === undefined) continue;
+      const timer = `the timer of the command ${nameOf(value ?? "")}`;
+      if (store?.rows.get(key) === undefined) {
+        out.put({ kind: "trouble", text: `${timer} has failed, and was removed: ${result}` });
+        continue;
+      }
+      this.#blocked = { key, atMs: env.now() };
+      if (env.now() - this.#loggedAtMs < 12 * RETRY_MS) continue;
+      this.#loggedAtMs = env.now();
+      out.put({ kind: "trouble", text: `${timer} waits for room in the store: see paxos status` });
+    }
+  }
+}

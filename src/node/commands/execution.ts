@@ -1,0 +1,195 @@
+import type { Execution as Run } from "../../protocol/messages.ts";
+import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
+import type { Entry, Output, Update } from "../../state/entry.ts";
+import { isCommand } from "../../state/keyed/program.ts";
+import { excerptOf, FULL_INSTANCE_WEIGHT, MAX_CHANGE_BYTES } from "../../state/limits.ts";
+import { REFUSALS } from "../../state/refusals.ts";
+import { rehearse, rehearseUpgrade } from "../../state/rehearsal.ts";
+import { rulesOf } from "../../state/rules.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import { outputBytes, updateBytes } from "../../state/sizes.ts";
+import type { Context } from "../context.ts";
+import { DEFER } from "../pending_updates.ts";
+import type { Room } from "../room/room.ts";
+import type { DueTimers } from "./due_timers.ts";
+import { tellPeers, TimeLimit } from "./time_limit.ts";
+
+/** The key of a node's `Execution`. */
+export const EXECUTION: unique symbol = Symbol("execution");
+
+/** No further command of an entry starts after this time. So one timeout can cover the entry, and still give each command its limit. */
+const START_WITHIN_MS = 20;
+/** Peers take over from a proposer that is silent for about this long. */
+export const SLOW_MS = 50;
+/** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
+const PRIORITY_MS = 10_000;
+
+/**
+ * Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has exactly the state
+ * to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command does.
+ *
+ * A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore sends them a slow
+ * command with its output. They propose that before any other command, and run it only if another one has changed the state.
+ *
+ * @internal
+ */
+export class Execution {
+  readonly timeLimit: TimeLimit;
+  /** This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its instance. */
+  #last: Run & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
+  #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
+
+  constructor(protected readonly node: Context, private readonly room: Room, private readonly timers: DueTimers) {
+    this.timeLimit = new TimeLimit(node);
+  }
+
+  /** Completes an entry that no promise has reported. An adopted one must stay as it is. */
+  complete(given: Entry, maxBytes: number): Entry {
+    const { state, state: { runner } } = this.node;
+    if (!rulesOf(given.version ?? state.version).carriesOutputs) return given;
+    const runsHere = (version?: number) => runner.policyOf(version)?.everyNode === false;
+    const now = Math.max(given.now ?? 0, state.now);
+    // `initial` may depend on the host too.
+    const isFirst = !state.rules.carriesOutputs && runsHere() && runner.isInitial;
+    const entry = isFirst ? { ...given, initial: runner.checkpoint } : given;
+    if (entry.machineVersion === runner.version + 1 && !state[DEFERS_UPGRADE]) {
+      const { updates: _, ...rest } = entry;
+      if (runsHere(entry.machineVersion)) return { ...rest, ...this.#migrate(now) };
+      if (runner.isKeyed(entry.machineVersion)) return rest;
+    }
+    if (entry.updates === undefined || (runner.program !== null && state.store === null)) return entry;
+    // Expiries have displaced the updates, because those would fill the instance.
+    const yields = entry.updates.length === 0 && entry.expired !== undefined;
+    const updates = yields ? [] : this.timers.fill(entry.updates, now, maxBytes);
+    if (!runsHere() || !updates.some((update) => this.#isCommand(update))) return { ...entry, updates };
+    const run = this.#runFor({ ...entry, updates }, now, maxBytes);
+    return { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
+  }
+
+  #isCommand(update: Update): boolean {
+    return this.node.state.runner.program === null || isCommand(update);
+  }
+
+  /** Returns whether the machine's state is the one that it had in an instance. */
+  protected isUnchangedSince(instanceNumber: number): boolean {
+    return instanceNumber <= this.node.instanceNumber && this.node.state[CHANGED_IN] < instanceNumber;
+  }
+
+  /** The run to propose before any other command. */
+  get #waiting(): Run | null {
+    const { env, instanceNumber, state: { clusterId, sessions, store } } = this.node;
+    const last = this.#last;
+    if (last === null || last.clusterId !== clusterId) return null;
+    if (env.now() >= last.untilMs) return last.instanceNumber === instanceNumber ? last : null;
+    const update = last.updates.at(-1)!;
+    const isOpen = update.timer ? store?.rows.get(update.timer) : sessions.resultOf(update, instanceNumber) === null;
+    return isOpen ? last : null;
+  }
+
+  #runFor(entry: Entry, now: number, maxBytes: number): Run {
+    const { instanceNumber, proposals, state } = this.node;
+    const waiting = this.#waiting;
+    if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
+    const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
+    const { tookMs, ...done } = this.#run({ ...entry, updates }, now, maxBytes);
+    const run = { instanceNumber, now, ...done };
+    // A queue of heavy commands would hold up lease renewals for many instances.
+    if (2 * run.updates.length < updates.length) proposals[DEFER]((update) => this.#isCommand(update));
+    // Before the upgrade to this protocol version, the state does not tell when it has changed.
+    if (!state.rules.carriesOutputs || run.updates.length === 0) return run;
+    this.#keep(run, tookMs >= SLOW_MS);
+    if (tookMs >= SLOW_MS) tellPeers(this.node, { execution: run });
+    return run;
+  }
+
+  #keep(run: Run, isSlow: boolean): void {
+    const { env, state: { clusterId, runner } } = this.node;
+    // The node's clock has stood still during the run.
+    const untilMs = isSlow ? env.now() + 2 * (runner.policyOf()?.timeLimitMs ?? 0) + PRIORITY_MS : -Infinity;
+    this.#last = { ...run, untilMs, clusterId };
+  }
+
+  /** Takes a peer's slow run. Of two, the one on the later state is more likely to hold. */
+  receive(run: Run): void {
+    if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
+    if (run.instanceNumber >= (this.#waiting?.instanceNumber ?? 0)) this.#keep(run, true);
+  }
+
+  /** Call this after each entry. */
+  applied(entry: Entry, results: readonly UpdateResult[]): void {
+    const timer = this.#last?.updates.at(-1)?.timer;
+    // A timer that waits for room is still in the store.
+    if (timer !== undefined && results.some(({ update }) => update.timer === timer)) this.#last = null;
+    if (this.#waiting === null) this.#last = null;
+    if (entry.machineVersion !== undefined) this.#migration = null;
+  }
+
+  /** Runs updates until the entry is full. The others stay pending. */
+  #run(entry: Entry, now: number, maxBytes: number): Pick<Run, "updates" | "outputs"> & { tookMs: number } {
+    const { instanceNumber, state, state: { runner, sessions, store, quota } } = this.node;
+    const { version } = runner;
+    const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
+    let done: (readonly [Update, Output | null])[] = [];
+    let running: Update | undefined;
+    const tookMs = this.timeLimit.measure(runner.policyOf()!.timeLimitMs + START_WITHIN_MS, (elapsedMs) => {
+      if (running !== undefined || done.length > 0) runner.revert(version);
+      [done, running] = [[], undefined];
+      const rehearsal = rehearse(state);
+      let [bytes, written] = [0, 0];
+      for (const update of entry.updates!) {
+        const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
+        let output: Output | null = null;
+        if (isNew && this.#isCommand(update)) {
+          running = update;
+          const refusal = state[DEFERS_COMMANDS]
+            ? REFUSALS.restoring.text()
+            : this.timeLimit.knownRefusal("command", update.value ?? "");
+          output = refusal ? { refusal } : rehearsal.run(update, { instanceNumber, position: done.length, now });
+          running = undefined;
+          if (output === null) continue;
+        }
+        done.push([update, output]);
+        const size = outputBytes(output);
+        bytes += updateBytes(update) + size;
+        if (output?.writes?.some(([, value]) => value !== null)) written += size;
+        // Later commands would run in vain after a restore, or if the store refuses these writes.
+        const isFull = bytes >= maxBytes || rehearsal.weight >= FULL_INSTANCE_WEIGHT ||
+          written > Math.max(freeBytes, 0);
+        if (isFull || update.restores || elapsedMs() >= START_WITHIN_MS) return;
+      }
+    });
+    runner.revert(version);
+    if (running !== undefined) {
+      done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "") }]);
+    }
+    if (done.length > 0) done.push(this.#fitted(...done.pop()!));
+    return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs };
+  }
+
+  /** Only the last command of an entry can be large. An entry that cannot be sent or saved would be adopted for ever. */
+  #fitted(update: Update, output: Output | null): readonly [Update, Output | null] {
+    const bytes = outputBytes(output);
+    const refusal = output?.writes?.some(([, value]) => value !== null) ? this.room.refusalToSave(bytes) : null;
+    if (refusal !== null) return [update, { refusal, lacksRoom: true }];
+    if (output === null || bytes + updateBytes(update) <= MAX_CHANGE_BYTES) return [update, output];
+    return [{ ...update, value: excerptOf(update.value ?? "") }, { ...output, isCut: true }];
+  }
+
+  /** Every node wants the upgrade before any command, so a slow migration stays valid until some node has proposed it. */
+  #migrate(now: number): Pick<Entry, "migration" | "now"> {
+    const { instanceNumber, state, state: { runner, runner: { version } } } = this.node;
+    let known = this.#migration;
+    if (known === null || !this.isUnchangedSince(known.instanceNumber)) {
+      const limitMs = runner.policyOf(version + 1)!.timeLimitMs;
+      let output: Output = { refusal: REFUSALS.overlong.text("upgrade", limitMs) };
+      this.timeLimit.measure(limitMs, () => {
+        runner.revert(version);
+        output = rehearseUpgrade(state, { instanceNumber, now });
+      });
+      runner.revert(version);
+      known = { instanceNumber, now, output };
+      if (state.rules.carriesOutputs) this.#migration = known;
+    }
+    return { migration: known.output, ...(known.now > now && { now: known.now }) };
+  }
+}

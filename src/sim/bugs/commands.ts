@@ -1,0 +1,42 @@
+// A planted bug in how a proposer runs commands.
+import { collection, defineMachine } from "../../machine/machine.ts";
+import { FollowingNode } from "../../mod.ts";
+import { Execution } from "../../node/commands/execution.ts";
+import type { Subject } from "../subject.ts";
+import { withParts } from "../with_parts.ts";
+import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+
+const Tickets = defineMachine({
+  name: "tickets",
+  collections: { tickets: collection<string, number>() },
+  commands: { draw: ({ tickets }, _, { id }) => tickets.set(id, tickets.scan().length) },
+  check({ tickets }) {
+    const numbers = tickets.scan().map(([, number]) => number);
+    if (new Set(numbers).size < numbers.length) throw new Error("two tickets have the same number");
+  },
+});
+
+const DRAWING: Subject = {
+  ...PLAIN,
+  createMachine: () => new Tickets(),
+  sample: () => "draw",
+  check: (collections) => Tickets.definition.check!(collections as never),
+};
+
+class ReusesStaleWrites extends Execution {
+  protected override isUnchangedSince(): boolean {
+    return true;
+  }
+}
+
+export const COMMAND_BUGS: readonly Bug[] = [
+  {
+    // A's command is slow, and B's is chosen meanwhile. A proposes the writes that it has, which ignore B's.
+    name: "stale-writes",
+    rule: "the writes of a command are proposed only for the state on which it ran",
+    ruleRef: "C11",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: withParts(FollowingNode, { Execution: ReusesStaleWrites }) }, DRAWING),
+    kinds: ["error"],
+  },
+];

@@ -1,0 +1,96 @@
+import { type Program, programOf } from "./keyed/program.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "./limits.ts";
+import type { Rules } from "./rules.ts";
+import {
+  type MachineIdentity,
+  NAMELESS_MACHINE,
+  PLACE,
+  type Policy,
+  type RunningMachine,
+  type StateMachine,
+  USUAL_MACHINE,
+  type VersionedMachine,
+  VERSIONS,
+} from "./state_machine.ts";
+import { overrides, storeOf, Values } from "./values.ts";
+
+const DEFAULT_POLICY: Policy = { timeLimitMs: DEFAULT_TIME_LIMIT_MS, everyNode: false };
+
+/** Knows the versions of a state machine, and which of them is active. */
+export class ActiveVersion {
+  /** What holds the state of the active version: a plain `Values` if that has a `program`. */
+  machine!: StateMachine;
+  program: Program | null = null;
+  /** The built-in `Values` restores exactly what it saves, so it skips the JSON round trip. */
+  #isBuiltIn!: boolean;
+  protected readonly given: StateMachine;
+  /** The store that all keyed versions share. */
+  #keyedValues: Values | undefined;
+  protected readonly versions: VersionedMachine[typeof VERSIONS] | null;
+
+  constructor(machine: StateMachine) {
+    this.given = machine;
+    const versions = this.versions = (machine as Partial<VersionedMachine>)[VERSIONS] ?? null;
+    // All nodes start at the oldest version, and upgrade only through the chain.
+    this.select(versions?.oldest ?? 1);
+  }
+
+  /** Activates a version without migrating to it. */
+  select(version: number): void {
+    if (this.versions !== null) this.versions.current = version;
+    this.program = programOf(this.given);
+    // After a return to an earlier state, the next migration must find an empty store.
+    if (this.program === null) this.#keyedValues = undefined;
+    const machine = this.program === null ? this.given : this.#keyedValues ??= new Values();
+    if (machine !== this.machine) this.#isBuiltIn = storeOf(machine) !== null && !overrides(machine, "save", "restore");
+    this.machine = machine;
+  }
+
+  get keyedVersions(): NonNullable<VersionedMachine[typeof VERSIONS]["keyed"]> {
+    return this.versions?.keyed ?? [];
+  }
+
+  isKeyed(version: number = this.versions?.newest ?? 1): boolean {
+    return version >= (this.versions?.keyed?.[0]?.version ?? Infinity);
+  }
+
+  /** Returns how to run a version's calls; `null` for a class, which runs on every node and has no time limit. */
+  policyOf(version: number = this.version): Policy | null {
+    return this.versions?.policyOf?.(version) ?? (this.isKeyed(version) ? DEFAULT_POLICY : null);
+  }
+
+  programOf(version: number): Program | null {
+    const [versions, current] = [this.versions!, this.version];
+    versions.current = version;
+    const program = programOf(this.given);
+    versions.current = current;
+    return program;
+  }
+
+  /** Whether the machine saves and restores its state itself, so that it needs a checkpoint. */
+  get hasOwnState(): boolean {
+    return !this.#isBuiltIn;
+  }
+
+  /** The machine's name and the versions that this node supports. */
+  get identity(): MachineIdentity {
+    if (this.versions === null) return this.machine instanceof Values ? USUAL_MACHINE : NAMELESS_MACHINE;
+    const { name, oldest, newest } = this.versions;
+    return { name, oldest, newest };
+  }
+
+  /** The active version of the machine. */
+  get version(): number {
+    return this.versions?.current ?? 1;
+  }
+
+  /** Returns the machine's name and active version, if snapshots record them. */
+  running({ namesMachine }: Rules): RunningMachine | undefined {
+    const { identity: { name }, version } = this;
+    return namesMachine && name !== USUAL_MACHINE.name ? { name, version } : undefined;
+  }
+
+  get wantsTime(): boolean {
+    return PLACE in this.given;
+  }
+}

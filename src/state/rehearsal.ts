@@ -1,0 +1,106 @@
+// Runs a machine's code for an entry that is not chosen yet, and leaves the replicated state as it is.
+import type { ChainState } from "./chain_state.ts";
+import type { Output, Update } from "./entry.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade, withinLimit } from "./keyed/outputs.ts";
+import { Overlay } from "./keyed/overlay.ts";
+import type { Program } from "./keyed/program.ts";
+import { Workspace } from "./keyed/workspace.ts";
+import { utf8Bytes } from "./limits.ts";
+import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
+import { REFUSALS } from "./refusals.ts";
+import type { CommandPlace } from "./state_machine.ts";
+import { Contents } from "./store/contents.ts";
+import { patchBetween } from "./text_patch.ts";
+
+/** Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used afterwards. */
+export interface Rehearsal {
+  /** The weight of what the commands have read, as it counts towards a full instance. */
+  readonly weight: number;
+  /** Returns `null` for a timer that has run or was cancelled. */
+  run(update: Update, place: CommandPlace): Output | null;
+}
+
+/** Call `runner.revert` when it has ended. */
+export function rehearse(state: ChainState): Rehearsal {
+  const { program } = state.runner;
+  return program === null ? new ObjectRehearsal(state) : new KeyedRehearsal(state, program);
+}
+
+class KeyedRehearsal implements Rehearsal {
+  weight = 0;
+  readonly #rows: Overlay;
+
+  constructor(private readonly state: ChainState, private readonly program: Program) {
+    this.#rows = new Overlay(state.store!.rows);
+  }
+
+  run(update: Update, place: CommandPlace): Output | null {
+    const { timer } = update;
+    if (timer !== undefined && this.#rows.get(timer) === undefined) return null;
+    const keys = new Workspace(this.#rows, true);
+    let output: Output;
+    try {
+      output = withinLimit(runCommand(this.program, keys, update, place));
+    } catch (error) {
+      output = { refusal: this.state.runner.refusalFor(error) };
+    }
+    this.weight += keys.weight / READS_PER_CHANGE;
+    this.#rows.add(output.writes ?? (timer === undefined ? [] : [[timer, null]]));
+    return output;
+  }
+}
+
+/** For a machine with `initial`, whose commands change the object itself. */
+class ObjectRehearsal implements Rehearsal {
+  readonly weight = 0;
+  #text: string;
+
+  constructor(private readonly state: ChainState) {
+    this.#text = state.runner.checkpoint;
+    state.runner.begin({ ...state.rules, restoresState: true });
+  }
+
+  run(update: Update, place: CommandPlace): Output {
+    const { runner, rules } = this.state;
+    try {
+      if (update.steps !== undefined) throw new Error(REFUSALS.noTransactions.text());
+      const { result } = runner.call(update, place, rules);
+      const [old, text] = [this.#text, savedText(this.state)];
+      this.#text = text;
+      return { ...(text !== old && { patch: patchBetween(old, text) }), ...(result !== undefined && { result }) };
+    } catch (error) {
+      runner.machine.restore(JSON.parse(this.#text));
+      return { refusal: refusalOf(error) };
+    }
+  }
+}
+
+/** Throws if the state of a machine with `initial` cannot be kept. */
+function savedText({ runner, rules: { maxStateBytes } }: ChainState): string {
+  let text: string;
+  try {
+    text = JSON.stringify(runner.machine.save());
+  } catch (error) {
+    throw new Error(runner.unsavable(error));
+  }
+  const bytes = utf8Bytes(text);
+  if (bytes > maxStateBytes) throw new Error(REFUSALS.valuesFull.text(bytes, maxStateBytes));
+  return text;
+}
+
+/** Runs the migration to the machine's next version. Call `runner.revert` afterwards. */
+export function rehearseUpgrade(state: ChainState, place: Omit<CommandPlace, "position">): Output {
+  const { runner, rules } = state;
+  runner.begin(rules);
+  try {
+    const program = runner.programOf(runner.version + 1);
+    if (program === null) {
+      runner.migrateObject();
+      return { patch: [savedText(state)] };
+    }
+    const [rows, old] = runner.program === null ? [new Contents().rows, runner.save(rules)] : [state.store!.rows];
+    return withinLimit(runUpgrade(program, rows, old, place));
+  } catch (error) {
+    return { refusal: describeBuiltInError(error) ?? refusalOf(error) };
+  }
+}
