@@ -39,6 +39,7 @@ import { DUE, Versions } from "./versions.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
+export { type StandardSchema, withSchema } from "./schema.ts";
 export type { Applied, Command, StateMachine } from "../state/state_machine.ts";
 
 /** Gives a name and versions to a custom `StateMachine` class. */

@@ -1,0 +1,68 @@
+// Validates arguments with any library that implements Standard Schema v1 (https://standardschema.dev).
+
+/** The part of a Standard Schema that `withSchema` uses. Zod, Valibot and ArkType implement it. */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  /** The properties that the standard defines. */
+  readonly "~standard": {
+    readonly version: 1;
+    readonly validate: (value: unknown) => unknown;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+interface Issue {
+  readonly message: string;
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[];
+}
+
+type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[] };
+
+/** Leaves room for the issue's message in a refusal, however long the client's keys are. */
+const MAX_PATH = 150;
+
+/**
+ * Returns a command or query that refuses an argument unless it matches the schema. Callers pass the schema's input, and `run` gets its
+ * output. The schema must be synchronous and deterministic, and so must its messages, because refusals are replicated.
+ */
+export function withSchema<Input, Output, State, Rest extends unknown[], Result>(
+  schema: StandardSchema<Input, Output>,
+  run: (state: State, argument: Output, ...rest: Rest) => Result,
+): (state: State, argument: Input, ...rest: Rest) => Result {
+  const standard = schema?.["~standard"];
+  if (standard?.version !== 1 || typeof standard.validate !== "function" || typeof run !== "function") {
+    throw new Error("withSchema needs a Standard Schema of version 1, such as one of Zod or Valibot, and a function");
+  }
+  function validated(this: unknown, state: State, argument: Input, ...rest: Rest): Result {
+    return run.call(this, state, parse(schema, argument) as Output, ...rest);
+  }
+  // Nodes compare the source text of their commands.
+  return Object.assign(validated, { toString: () => `withSchema(${run})` });
+}
+
+function parse(schema: StandardSchema, argument: unknown): unknown {
+  const { value, issues } = validate(schema, argument);
+  if (!issues) return value;
+  // An argument of `undefined` arrives as `null`.
+  const omitted = argument === null ? validate(schema, undefined) : null;
+  if (omitted !== null && !omitted.issues) return omitted.value;
+  const { message = "the schema gave no reason", path = [] } = issues[0] ?? {};
+  throw new Error(`invalid argument${path.length === 0 ? "" : ` at ${formatPath(path)}`}: ${message}`);
+}
+
+function validate(schema: StandardSchema, argument: unknown): Validation {
+  const result = schema["~standard"].validate(argument);
+  if (!(result instanceof Promise)) return result as Validation;
+  result.catch(() => {});
+  // Zod also returns a promise if a refinement throws.
+  throw new Error("the argument's schema returned a promise: its checks must neither be async nor throw");
+}
+
+/** Formats a path as in `guests[1].name`. */
+function formatPath(path: NonNullable<Issue["path"]>): string {
+  const text = Array.from(path, (segment) => {
+    const key = typeof segment === "object" ? segment.key : segment;
+    if (typeof key !== "string") return `[${String(key)}]`;
+    return /^[a-z_$][\w$]*$/i.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+  }).join("").replace(/^\./, "");
+  return text.length <= MAX_PATH ? text : `${text.slice(0, MAX_PATH / 2)}...${text.slice(-MAX_PATH / 2)}`;
+}
