@@ -5,6 +5,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { formatPlace, userFrame, withPlaceFirst } from "../user_code/user_sources.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
+import { findingLostChanges, type LostChange, lostChangeWarning } from "./lost_changes.ts";
 import { tallyLines } from "./tallies.ts";
 
 const NO_SAMPLE =
@@ -17,7 +18,11 @@ export function reportDryRun(
   terminal: Terminal,
   { json, seed }: { readonly json: boolean; readonly seed?: string | undefined },
 ): Failure | null {
-  const { mistake, isGuessed, tallies } = withStubbedTimers(() => dryRun(createMachine));
+  const lostChanges = new Map<string, LostChange>();
+  const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
+    dryRun(findingLostChanges(createMachine, lostChanges))
+  );
+  for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));
   const definition = definitionOf(createMachine());
   if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
   const lines = mistake === null ? [] : failureLines(withPlace(mistake, path)).map(escapeForTerminal);

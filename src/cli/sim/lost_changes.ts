@@ -1,0 +1,104 @@
+// Finds commands that change a value of a collection and do not store it afterwards.
+import { type Collection, defineMachine, type Key } from "../../machine/machine.ts";
+import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
+import type { StateMachine } from "../../state/state_machine.ts";
+import { formatPlace, userFrame } from "../user_code/user_sources.ts";
+
+type Items = Collection<Key, unknown>;
+
+export interface LostChange {
+  readonly command: string;
+  readonly collection: string;
+  /** The key, as JSON. */
+  readonly key: string;
+  /** An error whose stack leads to the call that first read or stored the value. */
+  readonly origin: Error;
+}
+
+/** Returns an equivalent factory whose machines add to `found` the first lost change of each command and collection. */
+export function findingLostChanges(
+  createMachine: () => StateMachine,
+  found: Map<string, LostChange>,
+): () => StateMachine {
+  const { definition } = createMachine() as { readonly definition?: KeyedFunctions };
+  if (!definition?.collections || !definition.commands || "initial" in definition) return createMachine;
+  const commands = Object.entries(definition.commands).map(([command, run]) => [
+    command,
+    (collections: Readonly<Record<string, Items>>, ...rest: unknown[]): unknown => {
+      const snapshots = new Map<object, unknown[]>();
+      const watched = Object.entries(collections).map(([name, items]) => [name, watch(items, snapshots)] as const);
+      const result = run.call(definition.commands, collections, ...rest);
+      for (const [collection, findChange] of watched) {
+        const id = `${collection}/${command}`;
+        const change = found.has(id) ? null : findChange();
+        if (change !== null) found.set(id, { command, collection, ...change });
+      }
+      return result;
+    },
+  ]);
+  const Machine = defineMachine({
+    ...definition,
+    commands: Object.fromEntries(commands),
+    queries: { ...definition.queries },
+  });
+  return () => new Machine();
+}
+
+export function lostChangeWarning({ command, collection, key, origin }: LostChange, path: string): string {
+  const place = userFrame(origin, path);
+  return `warning: ${place === null ? path : formatPlace(place, path)}: the command ${command} changes the value of ` +
+    `${key} in ${collection} and does not set it afterwards, so the change is lost. ` +
+    `Call ${collection}.set after the last change, or change a copy if it is not meant to be stored.`;
+}
+
+/**
+ * Takes a shallow snapshot of every object and array that enters or leaves the collection. Returns a function that finds one that has
+ * changed since. Proxies would reveal the line of the change, but `structuredClone` refuses them.
+ */
+function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<LostChange, "key" | "origin"> | null {
+  /** A part belongs to the first key that it was seen under. Storing it elsewhere only renews its snapshot. */
+  const partsByKey = new Map<string, Map<object, Error>>();
+  const partsOf = (key: Key) => partsByKey.getOrInsertComputed(JSON.stringify(key), () => new Map());
+  const remember = (key: Key, part: unknown, origin: Error): void => {
+    if (typeof part !== "object" || part === null) return;
+    if (!snapshots.has(part)) partsOf(key).set(part, origin);
+    snapshots.set(part, snapshotOf(part));
+    for (const child of Object.values(part)) remember(key, child, origin);
+  };
+  // Each call of the machine gets new collections, so nothing needs to be restored.
+  const real: Items = Object.getPrototypeOf(items);
+  items.get = function (key) {
+    const value = real.get.call(this, key);
+    remember(key, value, new Error());
+    return value;
+  };
+  items.scan = function (range) {
+    const [pairs, origin] = [real.scan.call(this, range), new Error()];
+    for (const [key, value] of pairs) remember(key, value, origin);
+    return pairs;
+  };
+  items.set = function (key, value) {
+    real.set.call(this, key, value);
+    for (const part of partsOf(key).keys()) snapshots.set(part, snapshotOf(part));
+    remember(key, value, new Error());
+  };
+  items.delete = function (key) {
+    const existed = real.delete.call(this, key);
+    for (const part of partsOf(key).keys()) snapshots.delete(part);
+    partsOf(key).clear();
+    return existed;
+  };
+  return () => {
+    for (const [key, parts] of partsByKey) {
+      for (const [part, origin] of parts) {
+        const [before, now] = [snapshots.get(part)!, snapshotOf(part)];
+        if (before.length !== now.length || before.some((entry, i) => entry !== now[i])) return { key, origin };
+      }
+    }
+    return null;
+  };
+}
+
+function snapshotOf(part: object): unknown[] {
+  return [...Object.keys(part), ...Object.values(part)];
+}

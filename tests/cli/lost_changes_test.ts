@@ -1,0 +1,83 @@
+// `paxos sim` warns of a value that a command changes and does not store.
+import { fromFileUrl } from "@std/path";
+import type { Terminal } from "../../src/cli/shared/terminal.ts";
+import { reportDryRun } from "../../src/cli/sim/dry_run_report.ts";
+import { findingLostChanges, type LostChange } from "../../src/cli/sim/lost_changes.ts";
+import { type Collection, collection, defineMachine } from "../../src/machine/machine.ts";
+import { assertEquals, assertMatch, assertThrows } from "../assert.ts";
+
+type Cart = { items: string[]; owner?: { name?: string } };
+type Carts = Collection<string, Cart>;
+type Change = (cart: Cart, carts: Carts, other: Collection<string, unknown>) => unknown;
+
+function shop(change: Change) {
+  return defineMachine({
+    name: "shop",
+    collections: { carts: collection<string, Cart>(), other: collection<string, unknown>() },
+    commands: {
+      open: ({ carts }) => carts.set("ann", { items: ["b", "a"], owner: { name: "Ann" } }),
+      change: ({ carts, other }) => change(carts.get("ann") ?? { items: [] }, carts, other),
+    },
+    sample: (random) => [random() < 0.5 ? "open" : "change"],
+  });
+}
+
+function lostBy(change: Change, found = new Map<string, LostChange>()): string[] {
+  const Shop = shop(change);
+  findingLostChanges(() => new Shop(), found)().apply({ value: '[["open"],["change"]]' }, 1);
+  return [...found.values()].map(({ command, collection, key }) => `${command} ${collection} ${key}`);
+}
+
+Deno.test("a change is lost if no set follows it, at any depth", () => {
+  const changes: Change[] = [
+    (cart) => cart.items.push("c"),
+    (cart) => cart.items.sort(),
+    (cart) => cart.items = [],
+    (cart) => delete cart.owner!.name,
+    (_, carts) => carts.scan()[0]![1].items.pop(),
+    (cart, carts) => [carts.set("ann", cart), cart.items.pop()],
+    (cart, carts) => [carts.set("ann", structuredClone(cart)), cart.items.pop()],
+    (cart, carts) => [cart.items.pop(), carts.set("bob", { items: [] }), carts.delete("bob")],
+    (cart, _, other) => [cart.items.pop(), other.set("ann", cart.owner)],
+    (cart, _, other) => [other.set("ann", cart), cart.items.pop()],
+  ];
+  for (const change of changes) assertEquals(lostBy(change), ['change carts "ann"'], String(change));
+});
+
+Deno.test("a change to a new value is lost if it follows the set", () => {
+  const list: number[] = [];
+  assertEquals(lostBy((_cart, _carts, other) => [other.set("new", list), list.push(1)]), ['change other "new"']);
+});
+
+Deno.test("a change is not lost if it is stored or undone, or if its item is replaced or deleted", () => {
+  const changes: Change[] = [
+    (cart, carts) => [cart.items.pop(), carts.set("ann", cart)],
+    (cart, carts) => [cart.items.pop(), carts.set("ann", { items: [] })],
+    (cart, carts) => [cart.items.pop(), carts.delete("ann")],
+    (cart, carts) => [carts.delete("ann"), cart.items.pop()],
+    (cart, carts) => [cart.items.pop(), carts.set("bob", cart), cart.items.pop(), carts.set("eve", cart)],
+    (cart, _, other) => [cart.items.pop(), other.set("items", { sold: cart.items })],
+    (cart, carts, other) => [other.set("old", cart), cart.items = [], carts.set("ann", { ...cart })],
+    (cart) => [cart.items.push("c"), cart.items.pop()],
+    (cart, carts) => [cart.items.toSorted(), carts.scan().pop()],
+  ];
+  for (const change of changes) assertEquals(lostBy(change), [], String(change));
+});
+
+Deno.test("a command that throws loses no change", () => {
+  const found = new Map<string, LostChange>();
+  const refuse: Change = (cart) => {
+    throw new Error(`no ${cart.items.pop()}`);
+  };
+  assertThrows(() => lostBy(refuse, found), Error, "no a");
+  assertEquals(found.size, 0);
+});
+
+Deno.test("the dry run passes, and warns once of a lost change with its file and line", () => {
+  const notes: string[] = [];
+  const terminal = { note: (text: string) => void notes.push(text) } as Terminal;
+  const Shop = shop((cart) => cart.items.push("c"));
+  assertEquals(reportDryRun(() => new Shop(), fromFileUrl(import.meta.url), terminal, { json: true }), null);
+  assertEquals(notes.length, 1);
+  assertMatch(notes[0]!, /^warning: .*lost_changes_test\.ts:\d+: the command change .* "ann" in carts .*carts\.set/);
+});
