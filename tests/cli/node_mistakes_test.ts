@@ -91,12 +91,16 @@ longTest("Ctrl+C stops shrinking, and sim still reports the seed", async () => {
 });
 
 /** Runs one of two nodes on the file. */
-async function withServer(source: string, run: (server: PaxosProcess) => Promise<void>): Promise<void> {
+async function withServer(
+  source: string,
+  run: (server: PaxosProcess) => Promise<void>,
+  more: readonly string[] = [],
+): Promise<void> {
   const [A, B] = freePorts(2).map((port) => ({ host: "127.0.0.1", port }));
   const configuration = { cluster: "mistakes", nodes: { A, B } };
   await withFiles({ "m.ts": source, "paxos.json": JSON.stringify(configuration) }, async (dir) => {
     const options = ["--config", `${dir}/paxos.json`, "--state-dir", `${dir}/state`, "--node", `${dir}/m.ts`];
-    const server = new PaxosProcess(["serve", "A", ...options]);
+    const server = new PaxosProcess(["serve", "A", ...options, ...more]);
     const limit = setTimeout(() => server.kill(), 30_000);
     await run(server).finally(() => server.kill()).finally(() => clearTimeout(limit));
   });
@@ -108,6 +112,63 @@ longTest("serve names the line that threw, and exits with the code of a crash", 
       assertEquals(await server.exited, 3, server.tail);
       assertMatch(server.tail, /^error: .*m\.ts:3: mine/m);
       assert(!server.tail.includes("    at "), server.tail);
+    });
+  }
+});
+
+/** A state machine class that runs `code`, on line 2, when the node creates it. It prints "alive" a little later. */
+function straying(code: string): string {
+  return `let made = 0; export default class { apply() {} read() {} save() { return 0; } restore() {}
+    constructor() { if (++made !== 2) return; ${code};
+    setTimeout(() => console.log("alive"), 500); } }`;
+}
+
+systemTest("serve logs a state machine's uncaught errors as trouble, and goes on", async () => {
+  const strays: readonly (readonly [code: string, expected: RegExp])[] = [
+    ['Promise.reject(new Error("rejected"))', /m\.ts:2: rejected/],
+    ["Promise.reject(42)", /m\.ts: 42 was thrown/],
+    ["Promise.reject()", /m\.ts: undefined was thrown/],
+    ['fetch("file:///absent/file")', /m\.ts(:2)?: .*fetch/i],
+    ['import("node:fs/promises").then((fs) => fs.writeFile("/absent/file", ""))', /m\.ts(:2)?: ENOENT/],
+    ['setTimeout(() => { throw new Error("timer"); })', /m\.ts:2: timer/],
+    ["queueMicrotask(() => { throw null; })", /m\.ts: null was thrown/],
+  ];
+  const source = `${
+    straying(strays.map(([code]) => code).join("; "))
+  }\nPromise.reject(new Error("top")); await new Promise((r) => setTimeout(r, 9));`;
+  for (const [format, mark] of [["text", /trouble: /], ["json", /"event":"trouble"/]] as const) {
+    await withServer(source, async (server) => {
+      const patterns = [...strays.map(([, expected]) => expected), /m\.ts:4: top/];
+      const [, ...lines] = await Promise.all([/^alive$/, ...patterns].map((pattern) => server.line(pattern)));
+      for (const line of lines) assertMatch(line, mark);
+      assertEquals(await server.kill("SIGTERM"), 0, server.tail);
+    }, ["--log", format]);
+  }
+});
+
+systemTest("serve logs only the first of a state machine's many uncaught errors", async () => {
+  await withServer(straying("setInterval(() => Promise.reject(new Error(`${Math.random()}`)), 1)"), async (server) => {
+    await server.line(/^alive$/);
+    assertEquals(await server.kill("SIGTERM"), 0, server.tail);
+    assertEquals(server.tail.match(/trouble: .*m\.ts:2/g)?.length, 10, server.tail);
+  }, ["--quiet"]);
+});
+
+systemTest("serve ends on an uncaught error of a node class, or of its own code beside a state machine", async () => {
+  const ours = `import { defineMachine } from "${import.meta.resolve("../../src/machine/machine.ts")}";`;
+  for (
+    const source of [
+      onStart('Promise.reject(new Error("mine"));'),
+      onStart('setTimeout(() => { throw new Error("mine"); });'),
+      `${node("")} Promise.reject(new Error("mine")); await new Promise((r) => setTimeout(r, 9));`,
+      // The stack of these errors has no frame in the user's file.
+      ours + straying("setTimeout(defineMachine)"),
+      ours + straying("Promise.resolve().then(defineMachine)"),
+    ]
+  ) {
+    await withServer(source, async (server) => {
+      assertEquals(await server.exited, 1, server.tail);
+      assertMatch(server.tail, /Uncaught/);
     });
   }
 });

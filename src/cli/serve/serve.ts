@@ -2,7 +2,7 @@ import { type ClusterConfiguration, loadConfiguration } from "../../config/confi
 import { forNode, textOf } from "../../config/environment.ts";
 import { ReportedError, UsageError } from "../../platform/errors.ts";
 import { logLine } from "../../http/event_json.ts";
-import { blameNodeFile, loadComposition } from "../user_code/node_file.ts";
+import { blameNodeFile } from "../user_code/node_file.ts";
 import { Server } from "../../server/server.ts";
 import { temporaryDirectory } from "../../storage/temporary_directory.ts";
 import type { Given } from "../shared/arguments.ts";
@@ -14,6 +14,7 @@ import { HTTP_OPTIONS } from "./http_options.ts";
 import { prepareHttp } from "./http_setup.ts";
 import { LogWriter } from "./log_writer.ts";
 import { nodeLog } from "./node_log.ts";
+import { loadGuarded } from "./stray_errors.ts";
 import { nameVariables, withVariables } from "./variables.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { ClusterLog } from "./cluster_log.ts";
@@ -139,6 +140,8 @@ async function runNode(
   const nodeFile = given.node ?? configuration.node;
   // Supervisors restart a crashed node, but not one with a configuration error, so the exit code stays that of a crash.
   const crash = async (error: unknown) => Promise.reject(await blameNodeFile(error, nodeFile, EXIT.unknown));
+  using cleanup = new DisposableStack();
+  const trouble = (text: string) => log.event({ kind: "trouble", text });
   const server = await Server.start({
     name,
     configuration,
@@ -149,7 +152,7 @@ async function runNode(
     withoutTcp: http?.port === configuration.nodes.get(name)?.port,
     insecure: given.insecure,
     credentials: http?.credentials,
-    composition: await loadComposition(nodeFile, given.master),
+    composition: await loadGuarded(nodeFile, given.master, trouble, cleanup),
     log: http?.log ?? log,
   }).catch(crash);
   // Drain in-flight HTTP requests first. A second signal skips the wait.
@@ -162,7 +165,7 @@ async function runNode(
     await server.finished;
     throw error;
   }
-  for (const text of secretWarnings(configuration.secretFile)) log.event({ kind: "trouble", text });
+  for (const text of secretWarnings(configuration.secretFile)) trouble(text);
   const clusterLog = new ClusterLog(
     server.node,
     (change, text) => print(format === "json" ? logLine(name, "cluster", { change, text }) : escapeForTerminal(text)),

@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url";
 import { ConfigurationError, isNamed, osReason, ReportedError } from "../../platform/errors.ts";
 import { readLoadMessage } from "./load_messages.ts";
 import { TIMERS, withStubbedGlobals, withStubbedTimers } from "./stubbed_globals.ts";
-import { findInSources, formatPlace, type Place, sourceLine, userFrame } from "./user_sources.ts";
+import { findInSources, formatPlace, hasOurFrame, type Place, sourceLine, userFrame } from "./user_sources.ts";
 
 /** A mistake in a user's file. A second line of the message, if any, quotes the source. */
 export class UserFileError extends ConfigurationError {
@@ -51,6 +51,11 @@ export function blameUserFile(error: unknown, path: string, exitCode?: number): 
   const isUsers = placeOf(error, path) !== null || !(causesOf(error).at(-1) instanceof Error);
   if (error instanceof ReportedError || !isUsers) return error;
   return new UserFileError(userFileError(error, path).message, { cause: error }, exitCode);
+}
+
+/** Returns whether the stacks of the error and its causes show our code, and none of the user's. */
+export function isOurFault(error: unknown, path: string): boolean {
+  return placeOf(error, path) === null && causesOf(error).some((cause) => cause instanceof Error && hasOurFrame(cause));
 }
 
 /** What `withoutRealTime` forbids besides timers. */
