@@ -66,7 +66,7 @@ export const status: Command = command({
     for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
     // `doctor` has nothing to add to these findings.
-    const next = findings.find(({ kind }) => kind === "majority_lost" || kind === "separate_clusters")?.next ??
+    const next = findings.find(({ kind }) => ["majority_lost", "separate_clusters", "diverged"].includes(kind))?.next ??
       commandLine("doctor", { config: given.config });
     if (!isHealthy) print(`what to do: ${configuration.http ? "run paxos doctor on the host of a node" : next}`);
     return isHealthy ? EXIT.done : EXIT.no;

@@ -1,7 +1,7 @@
 // Health checks for operators, load balancers and service managers.
 import type { PaxosClient } from "../client/client.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { isStall } from "../protocol/diagnostic.ts";
+import { isDivergence, isStall } from "../protocol/diagnostic.ts";
 import { text, TRY_AGAIN } from "./responses.ts";
 import { publicStatus } from "./access/redaction.ts";
 
@@ -46,7 +46,9 @@ export class Health {
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
-    if (status.outvoted || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
+    // While a majority is merely unknown, this node may be right, and failing would take every node out of service.
+    const isWrong = status.outvoted || status.troubles.some(isDivergence);
+    if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }

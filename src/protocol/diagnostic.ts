@@ -24,7 +24,14 @@ export interface Diagnostic {
   /** Its kind. */
   readonly kind: DiagnosticKind;
   /** Names a problem whose repair its kind does not determine. Nodes before 0.5 omit it, and later releases may add codes. */
-  readonly code?: "outdated_release" | "outvoted" | "restoring" | "separate_clusters" | "stalled";
+  readonly code?:
+    | "diverged"
+    | "majority_unknown"
+    | "outdated_release"
+    | "outvoted"
+    | "restoring"
+    | "separate_clusters"
+    | "stalled";
   /** The node to repair; `null` if it is unknown. */
   readonly about: string | null;
   /** A description, without a full stop. Any advice follows its first colon. */
@@ -33,6 +40,11 @@ export interface Diagnostic {
 
 /** How long a foreign or incompatible peer counts as such after its last message, in units of `syncIntervalMs`. */
 export const DIAGNOSTIC_INTERVALS = 8;
+
+/** Returns whether the problem is that no majority of the members shares a state. */
+export function isDivergence({ code }: Diagnostic): boolean {
+  return code === "diverged";
+}
 
 /** Returns whether the problem is that a node's updates are not being decided. */
 export function isStall({ code }: Diagnostic): boolean {

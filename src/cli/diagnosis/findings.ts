@@ -4,6 +4,7 @@ import { type Diagnostic, type DiagnosticKind, isStall } from "../../protocol/di
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { credentialNotices } from "./credentials.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
+import { withDivergence } from "./divergence.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "../shared/self.ts";
 import { nearLimits, shortages } from "./usage.ts";
@@ -23,6 +24,7 @@ export interface Finding {
     | "unwritable_directory"
     | "damaged_state"
     | "agreement_broken"
+    | "diverged"
     | "majority_lost"
     | "separate_clusters"
     | "stalled"
@@ -88,7 +90,7 @@ export function findingsOf(
   });
   const isDistinct = ({ kind, node }: Finding) =>
     kind !== "wrong_secret" || !unresponsive.some((one) => one.kind === kind && one.node === node);
-  return [
+  return withDivergence(reports, [
     ...disagreements(answersOf(reports).filter(({ outvoted }) => !outvoted)),
     ...lost,
     ...outdated,
@@ -102,7 +104,7 @@ export function findingsOf(
     ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
     ...lowCapacity(reports, true),
     ...nearLimits(answersOf(reports)).map((problem): Finding => ({ kind: "full_store", node: null, ...problem })),
-  ];
+  ]);
 }
 
 /** Returns the unresponsive members, or all unresponsive nodes if the membership is unknown. */

@@ -1,4 +1,4 @@
-import { isStall } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, isDivergence, isStall } from "../../protocol/diagnostic.ts";
 import type { ReplicatedValue } from "../../service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
@@ -24,6 +24,7 @@ export class ClusterLog {
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
   #isStalled = false;
+  #differenceCode: Diagnostic["code"];
   readonly #reasonsToWait = new Set<string>();
   #troubles: readonly string[] = [];
   /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
@@ -39,6 +40,10 @@ export class ClusterLog {
     const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
     this.#checkMembers(uptimeMs);
     this.#checkTroubles();
+    // The text changes with every checksum, so only a new code is logged.
+    const difference = troubles.find((trouble) => isDivergence(trouble) || trouble.code === "majority_unknown");
+    if (difference !== undefined && difference.code !== this.#differenceCode) this.log("trouble", difference.text);
+    this.#differenceCode = difference?.code;
     if (!votes && transfer === undefined && uptimeMs > ADMISSION_MS) this.#explainWait();
     const stall = troubles.find(isStall);
     // Losing the quorum or beginning a transfer also ends the diagnostic, but is no recovery.

@@ -20,6 +20,9 @@ const VERDICT_INTERVALS = 6;
 
 const MACHINE_ADVICE =
   "If the state machine is your own, compare its files, and test it with `paxos sim --node FILE.ts`";
+const RECOVERY_ADVICE = "choose the node whose state to keep; stop all nodes; " +
+  'set "join": true in every configuration (or PAXOS_JOIN=true); on the host of that node, run ' +
+  "`paxos recover NODE --from STATE_FILE` with its own state file, and start it; move the other nodes' state files away and start them";
 
 /** A peer's state differs from this node's. */
 interface Difference {
@@ -192,15 +195,32 @@ export class StateChecksums {
   }
 
   /** Returns a member's checksums by instance. Another storage ID under its name may follow another cluster. */
-  #sumsOf(name: string): ReadonlyMap<number, number> {
-    const hello = this.#helloOf(name);
+  #sumsOf(name: string, hello: Hello | null = this.#helloOf(name)): ReadonlyMap<number, number> {
     if (hello?.checksum === undefined || hello.outvotedAt !== undefined) return new Map();
     return new Map(hello.earlierChecksums).set(hello.checksum.instanceNumber, hello.checksum.sum);
   }
 
-  #helloOf(name: string): Hello | null {
-    const hello = this.heartbeats.of(name);
+  #helloOf(name: string, hello: Hello | null = this.heartbeats.of(name)): Hello | null {
     return hello?.memory === this.node.state.members.find(name)?.memory ? hello : null;
+  }
+
+  /** Returns the latest instance after which no state can have a majority, unless a later one has a majority. */
+  #divergedAt(): number | undefined {
+    const { name: self, peers, state: { members } } = this.node;
+    if (!peers.some((name) => this.#differences.has(name))) return undefined;
+    // Expired heartbeats count, because stopping a node does not repair the others.
+    const hellos = new Map(peers.map((name) => [name, this.#helloOf(name, this.heartbeats.last(name))]));
+    const sums = new Map(peers.map((name) => [name, this.#sumsOf(name, hellos.get(name))]));
+    for (const { instanceNumber, sum: own } of this.#kept.toReversed()) {
+      const sumOf = (name: string) => name === self ? own : sums.get(name)?.get(instanceNumber);
+      if (this.majoritySum(sumOf) !== undefined) return undefined;
+      const mayHave = (name: string, sum: number | undefined) =>
+        hellos.get(name)?.outvotedAt === undefined && (sumOf(name) ?? sum) === sum;
+      if (!members.names.map(sumOf).some((sum) => members.hasQuorum((name) => mayHave(name, sum)))) {
+        return instanceNumber;
+      }
+    }
+    return undefined;
   }
 
   #awaitsVerdict({ sinceMs, isOutvoted }: Difference): boolean {
@@ -213,11 +233,18 @@ export class StateChecksums {
     return this.#outvotedAt === undefined ? null : describeOutvoted(this.node.name, this.#outvotedAt, true);
   }
 
-  /** This node's verdict, or one diagnostic for each running peer whose state differs. */
+  /** This node's verdict, the lack of a majority, or one diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
     const { node: { name: self, peers }, verdict } = this;
     const outvoted = (about: string, text: string): Diagnostic[] => [{ kind: "other", code: "outvoted", about, text }];
     if (verdict !== null) return outvoted(self, verdict);
+    const divergedAt = this.#divergedAt();
+    if (divergedAt !== undefined) {
+      const text =
+        `the replicas have diverged, and no majority of the members shares a state after instance ${divergedAt}: ` +
+        `${RECOVERY_ADVICE}. ${MACHINE_ADVICE} first, or they may diverge again`;
+      return [{ kind: "other", code: "diverged", about: null, text }];
+    }
     return peers.flatMap((name): Diagnostic[] => {
       const [hello, difference] = [this.#helloOf(name), this.#differences.get(name)];
       if (hello?.outvotedAt !== undefined) {
@@ -227,9 +254,10 @@ export class StateChecksums {
       const { instanceNumber, isOutvoted } = difference;
       // A node of 0.2 or 0.3 never withdraws by itself.
       if (isOutvoted) return outvoted(name, describeOutvoted(name, instanceNumber, false));
-      const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}: ` +
-        `stop the node that differs from the majority, and move its state file away. ${MACHINE_ADVICE}`;
-      return [{ kind: "other", about: null, text }];
+      const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}, ` +
+        "and it is not known whether a majority shares either: keep all state files, start or reconnect any missing member, " +
+        `make one write, and look again. If a member is lost for good, keep one node's state with \`paxos recover\`. ${MACHINE_ADVICE}`;
+      return [{ kind: "other", code: "majority_unknown", about: null, text }];
     });
   }
 

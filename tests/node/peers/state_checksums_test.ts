@@ -4,6 +4,9 @@ import { checksumText, fnv1a } from "../../../src/node/peers/checksum.ts";
 import type { Snapshot } from "../../../src/state/chain_state.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/state/rules.ts";
 import { findingsOf, recoverySteps } from "../../../src/cli/diagnosis/findings.ts";
+import { ClusterLog } from "../../../src/cli/serve/cluster_log.ts";
+import { Health } from "../../../src/http/health.ts";
+import type { PaxosClient } from "../../../src/client/client.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -146,9 +149,85 @@ Deno.test("without a matching majority, replicas report their difference, name n
     const cluster = running({ nodes });
     for (const name of nodes.slice(1)) corrupt(cluster, name, withValue(name));
     cluster.run(15_000);
-    assertEquals(blamed(cluster), nodes.map(() => nodes.slice(1).map(() => null)));
+    assertEquals(blamed(cluster), nodes.map(() => [null]));
     assert(cluster.nodes.every(({ voter }) => voter.hasVote));
   }
+});
+
+const codes = ({ nodes }: VirtualCluster) =>
+  nodes.map(({ health }) => health.status(null).troubles.map(({ code }) => code));
+
+const findings = ({ nodes }: VirtualCluster) =>
+  findingsOf(nodes.map(({ name, health }) => ({ name, status: health.status(null) })), {});
+
+/** Returns the status codes of `/healthz` and `/readyz` at node A, if all running nodes answer its poll. */
+async function probes(cluster: VirtualCluster): Promise<number[]> {
+  const status = { ...cluster.node("A").health.status(null), voters: cluster.nodes.map(({ name }) => name) };
+  const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
+  return [(await health.healthz()).status, (await health.readyz(false)).status];
+}
+
+/** Returns a cluster whose nodes have the states that the letters stand for. The nodes with a dash are down. */
+function split(states: string): VirtualCluster {
+  const nodes = [..."ABCDE"].slice(0, states.length);
+  const cluster = running({ nodes });
+  for (const [index, name] of nodes.entries()) {
+    if (states[index] === "-") cluster.crash(name);
+    else cluster.node(name).state.restore(withValue(states[index]!)(cluster.node(name).state.save()));
+  }
+  cluster.propose("A", "1", { key: "other" });
+  cluster.run(15_000);
+  return cluster;
+}
+
+Deno.test("if no state can have a majority, all nodes report the divergence, and both probes fail", async () => {
+  for (const states of ["xy", "xyz", "xxyy", "xxyyz", "wxyz-"]) {
+    const cluster = split(states);
+    assertEquals(codes(cluster), cluster.nodes.map(() => ["diverged"]), states);
+    assertEquals(await probes(cluster), [503, 503]);
+    const found = findings(cluster);
+    assertEquals(found.map(({ kind }) => kind).filter((kind) => kind !== "agreement_broken"), ["diverged"]);
+    for (const { next } of found) assertStringIncludes(next, "paxos recover NODE --from");
+  }
+});
+
+Deno.test("if a member that is down could complete a majority, the nodes say so and stay ready", async () => {
+  for (const states of ["xy-", "xxyy-", "xxy--"]) {
+    const cluster = split(states);
+    assertEquals([...new Set(codes(cluster).flat())], ["majority_unknown"], states);
+    assertEquals(await probes(cluster), [503, 200]);
+    for (const { next } of findings(cluster)) assertStringIncludes(next, "start or reconnect");
+  }
+});
+
+Deno.test("a divergence outlasts a stopped node, and ends when the states are equal again", async () => {
+  const cluster = split("xyz");
+  cluster.crash("C");
+  cluster.run(30_000);
+  assertEquals(codes(cluster), [["diverged"], ["diverged"]]);
+  choose(cluster, "same");
+  cluster.run(15_000);
+  assertEquals([codes(cluster), await probes(cluster)], [[[], []], [200, 200]]);
+});
+
+Deno.test("an outvoted replica completes no majority for two others that differ", () => {
+  const cluster = withOutvotedC();
+  corrupt(cluster, "B", withValue("other"));
+  cluster.run(15_000);
+  assertEquals(codes(cluster), [["diverged"], ["diverged"], ["outvoted"]]);
+  assert(findings(cluster).every(({ next }) => next.includes("paxos recover")));
+});
+
+Deno.test("the log reports a divergence once, although writes go on", () => {
+  const cluster = split("xyz");
+  const lines: string[] = [];
+  const log = new ClusterLog(cluster.node("A"), (change, text) => change === "trouble" && lines.push(text));
+  for (let count = 0; count < 20; count++) {
+    cluster.propose("A", `${count}`, { key: "other" });
+    cluster.run(700);
+    log.check();
+  }
+  assertEquals(lines.map((line) => line.split(",")[0]), ["the replicas have diverged"]);
 });
 
 Deno.test("the findings name only the outvoted replica, and do not recover from it", () => {
