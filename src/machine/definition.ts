@@ -48,7 +48,7 @@ export type Queries<State> = Readonly<
 export type Arguments<Call> = Call extends (...all: infer All) => unknown
   ? All extends readonly [unknown] | readonly [] ? []
   : All extends readonly [unknown, (infer Argument)?, ...unknown[]]
-    ? undefined extends Argument ? [argument?: Argument] : [argument: Argument]
+    ? undefined extends All[1] ? [argument?: Argument] : [argument: Argument]
   : []
   : never;
 

@@ -28,6 +28,19 @@
  *
  * `paxos serve A --node stock.ts` runs the machine that `stock.ts` exports by default, and `paxos sim --node stock.ts` tests it.
  *
+ * `withSchema` validates an argument. The schema usually comes from a library such as Zod or Valibot:
+ *
+ * ```ts
+ * import { defineMachine, type StandardSchema, withSchema } from "@paxos/paxos/machine";
+ *
+ * const counter = (step: StandardSchema<number>) =>
+ *   defineMachine({
+ *     name: "counter",
+ *     initial: { count: 0 },
+ *     commands: { add: withSchema(step, (state, amount) => state.count += amount) },
+ *   });
+ * ```
+ *
  * @module
  */
 import { type CommandPlace, PLACE, type StateMachine } from "../state/state_machine.ts";

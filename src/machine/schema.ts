@@ -22,7 +22,7 @@ const MAX_PATH = 150;
 
 /**
  * Returns a command or query that refuses an argument unless it matches the schema. Callers pass the schema's input, and `run` gets its
- * output. The schema must be synchronous and deterministic, and so must its messages, because refusals are replicated.
+ * output. The schema must be synchronous.
  */
 export function withSchema<Input, Output, State, Rest extends unknown[], Result>(
   schema: StandardSchema<Input, Output>,

@@ -8,6 +8,8 @@ import { dryRun, type Failure, failureLines } from "./dry_run.ts";
 import { findingLostChanges, type LostChange, lostChangeWarning } from "./lost_changes.ts";
 import { tallyLines } from "./tallies.ts";
 
+const VARIES = "gave another result when it ran again on the same state. That is fine for random values, " +
+  "but a variable outside the state differs between nodes, and is lost in a restart";
 const NO_SAMPLE =
   "note: the state machine has no sample(random, state) to generate commands, so their arguments are guessed";
 
@@ -23,6 +25,7 @@ export function reportDryRun(
     dryRun(findingLostChanges(createMachine, lostChanges))
   );
   for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));
+  for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));
   const definition = definitionOf(createMachine());
   if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
   const lines = mistake === null ? [] : failureLines(withPlace(mistake, path)).map(escapeForTerminal);
