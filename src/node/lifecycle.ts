@@ -2,6 +2,8 @@
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { DUE_TIMERS, TIMER_DUE } from "./commands/due_timers.ts";
+import { EXECUTION } from "./commands/execution.ts";
+import { MASTER_OVERDUE } from "./commands/silent_master.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import { ROOM, ROOM_CHANGED } from "./room/room.ts";
@@ -40,6 +42,7 @@ export function dispatchTimer(node: Parts, name: string): void {
     node.expectReplies(node.proposals[LINKS]?.silentPeers ?? []);
     node.offerSoon();
   }
+  if (name === MASTER_OVERDUE) node[EXECUTION].silentMaster.end();
   if (name === TIMER_DUE || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;

@@ -52,6 +52,8 @@ export const MAX_WAITING_BYTES = 32_000_000;
 
 /** @internal */
 export const DEFER: unique symbol = Symbol("defer");
+/** @internal */
+export const HOLDS: unique symbol = Symbol("holds");
 
 /**
  * The updates and changes of members that wait to be chosen.
@@ -78,6 +80,12 @@ export class PendingUpdates {
    * @internal
    */
   [LINKS]: Links | null = null;
+  /**
+   * While it is set, the updates that pass this test are not proposed.
+   *
+   * @internal
+   */
+  [HOLDS]: ((update: Update) => boolean) | null = null;
 
   /** `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need not ensure. */
   constructor(private readonly hasIndependentKeys: boolean = false) {}
@@ -233,7 +241,7 @@ export class PendingUpdates {
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
-      if (this[LINKS]?.mayPropose(update, bytes) === false) continue;
+      if (this[LINKS]?.mayPropose(update, bytes) === false || this[HOLDS]?.(update)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));

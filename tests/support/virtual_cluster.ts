@@ -82,6 +82,7 @@ export class VirtualCluster {
   /** Zombies: hosts that keep running after their node has moved to another host. */
   #zombies = new Map<string, { readonly node: ReplicatedValue; readonly loop: EffectLoop }>();
   #cuts = new Set<string>();
+  #busyUntilMs = new Map<string, number>();
   #answers = new Map<string, Answers>();
   #count = 0;
   #seed: number;
@@ -149,18 +150,19 @@ export class VirtualCluster {
     else this.disks.set(name, encodeState(node.save(), owner));
     const outside: Outside = {
       send: (to, message) => {
-        this.#transmit(name, to, message);
+        this.#whenIdle(name, () => this.#transmit(name, to, message));
         if (isFetch(message)) changeLog?.advance();
       },
-      respond: (_to, response) => this.#respond(response),
+      respond: (_to, response) => this.#whenIdle(name, () => this.#respond(response)),
       setTimer: (timer, delayMs, fire) => {
         const ticket = {};
         timers.set(timer, ticket);
-        this.schedule(delayMs, () => {
+        const wake = () => {
           if (timers.get(timer) !== ticket) return;
           this.#record(`${name} wakes up to ${timer}`);
           fire();
-        });
+        };
+        this.schedule(delayMs, () => this.#whenIdle(name, wake));
       },
       cancelTimer: (timer) => timers.delete(timer),
       announce: (event) => this.#announce(name, event),
@@ -183,6 +185,17 @@ export class VirtualCluster {
   #segmentsOf(name: string): SimSegments {
     if (!this.segments.has(name)) this.segments.set(name, new SimSegments(() => this.segments.get(name)!.complete()));
     return this.segments.get(name)!;
+  }
+
+  /** Call this in a node's step, to make that take virtual time. Its effects and the next inputs wait meanwhile. */
+  block(name: string, ms: number): void {
+    this.#busyUntilMs.set(name, Math.max(this.nowMs, this.#busyUntilMs.get(name) ?? 0) + ms);
+  }
+
+  #whenIdle(name: string, run: () => void): void {
+    const waitMs = (this.#busyUntilMs.get(name) ?? 0) - this.nowMs;
+    if (waitMs > 1e-6) this.schedule(waitMs, () => this.#whenIdle(name, run));
+    else run();
   }
 
   /** Stops a node immediately, keeping its disk. */
@@ -276,7 +289,7 @@ export class VirtualCluster {
       const datagram = decodeDatagram(text);
       if (datagram.kind !== "requests") throw new Error(`the codec refuses ${text}: ${JSON.stringify(datagram)}`);
       const inputs = datagram.requests.map((request) => ({ kind: "request", from: "client", request }) as const);
-      this.#hosts.get(name)?.loop.push(...inputs);
+      this.#whenIdle(name, () => this.#hosts.get(name)?.loop.push(...inputs));
     }
     return answers;
   }
@@ -355,7 +368,7 @@ export class VirtualCluster {
     if (isLost) return;
     this.schedule(this.delayMs(from, to, text.length), () => {
       for (const hosts of [this.#hosts, this.#zombies]) {
-        hosts.get(to)?.loop.push({ kind: "message", from, message: datagram.message });
+        this.#whenIdle(to, () => hosts.get(to)?.loop.push({ kind: "message", from, message: datagram.message }));
       }
     });
   }

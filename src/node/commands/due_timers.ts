@@ -6,6 +6,7 @@ import { updateBytes } from "../../state/sizes.ts";
 import type { ClusterTime } from "../cluster_time.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
+import { HOLDS } from "../pending_updates.ts";
 import { nameOf } from "./time_limit.ts";
 
 /** The key of a node's `DueTimers`, and the name of the timer that wakes it. */
@@ -47,7 +48,7 @@ export class DueTimers {
     const { env, out, settings } = this.node;
     const [next] = this.#timers();
     this.#nextAt = next?.[0] ?? Infinity;
-    const waitMs = this.#waitMs(false);
+    const waitMs = this.#waitMs();
     if (waitMs <= 0) return this.node.offerSoon();
     if (waitMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, waitMs + 1);
     if (this.#blocked === undefined || env.now() < this.#blocked.atMs + RETRY_MS) return;
@@ -55,21 +56,21 @@ export class DueTimers {
     this.review();
   }
 
-  #waitMs(hasUpdates: boolean): number {
-    if (this.#nextAt === Infinity) return Infinity;
+  #waitMs(): number {
+    if (this.#nextAt === Infinity || this.node.proposals[HOLDS]) return Infinity;
     const { name, promisedEarlier, state: { members } } = this.node;
-    const turn = hasUpdates || promisedEarlier ? 0 : Math.max(members.names.indexOf(name), 0);
+    const turn = promisedEarlier ? 0 : Math.max(members.names.indexOf(name), 0);
     return this.#nextAt + turn * (TURN_MS + 2 * this.heartbeats.roundTrips.quorumMs) - this.time.forQuery;
   }
 
   /** Asks for an entry with updates while a timer is due. The timers join it in `fill`, so that no follower forwards them. */
   addTo(entry: Entry | null): Entry | null {
-    return entry?.updates === undefined && this.#waitMs(false) <= 0 ? { ...entry, updates: [] } : entry;
+    return entry?.updates === undefined && this.#waitMs() <= 0 ? { ...entry, updates: [] } : entry;
   }
 
   /** Adds the timers that are due. An entry may end after any command, so they take turns with the clients' updates in going first. */
   fill(updates: readonly Update[], now: number, maxBytes: number): readonly Update[] {
-    if (now < this.#nextAt) return updates;
+    if (now < this.#nextAt || this.node.proposals[HOLDS]) return updates;
     const due: Update[] = [];
     let bytes = 0;
     for (const [at, update] of this.#timers()) {

@@ -12,6 +12,7 @@ import type { Context } from "../context.ts";
 import { DEFER } from "../pending_updates.ts";
 import type { Room } from "../room/room.ts";
 import type { DueTimers } from "./due_timers.ts";
+import { SilentMaster } from "./silent_master.ts";
 import { tellPeers, TimeLimit } from "./time_limit.ts";
 
 /** The key of a node's `Execution`. */
@@ -35,12 +36,14 @@ const PRIORITY_MS = 10_000;
  */
 export class Execution {
   readonly timeLimit: TimeLimit;
+  readonly silentMaster: SilentMaster;
   /** This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its instance. */
   #last: Run & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
   #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
 
   constructor(protected readonly node: Context, private readonly room: Room, private readonly timers: DueTimers) {
     this.timeLimit = new TimeLimit(node);
+    this.silentMaster = new SilentMaster(node);
   }
 
   /** Completes an entry that no promise has reported. An adopted one must stay as it is. */
@@ -112,6 +115,7 @@ export class Execution {
   /** Takes a peer's slow run. Of two, the one on the later state is more likely to hold. */
   receive(run: Run): void {
     if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
+    this.silentMaster.end();
     if (run.instanceNumber >= (this.#waiting?.instanceNumber ?? 0)) this.#keep(run, true);
   }
 
@@ -131,7 +135,9 @@ export class Execution {
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
-    const tookMs = this.timeLimit.measure(runner.policyOf()!.timeLimitMs + START_WITHIN_MS, (elapsedMs) => {
+    const { timeLimitMs } = runner.policyOf()!;
+    const limitMs = Math.min(timeLimitMs, this.silentMaster.limitMs);
+    const tookMs = this.timeLimit.measure(limitMs + START_WITHIN_MS, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
       [done, running] = [[], undefined];
       const rehearsal = rehearse(state);
@@ -159,7 +165,11 @@ export class Execution {
       }
     });
     runner.revert(version);
-    if (running !== undefined) {
+    if (running !== undefined && limitMs < timeLimitMs) {
+      // Any command would invalidate the old master's output.
+      done = [];
+      this.silentMaster.hold((update) => this.#isCommand(update));
+    } else if (running !== undefined) {
       done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "") }]);
     }
     if (done.length > 0) done.push(this.#fitted(...done.pop()!));

@@ -1,0 +1,92 @@
+// Three nodes that run a state machine on virtual time.
+import type { StateMachine } from "../../src/machine/machine.ts";
+import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import type { NodeOptions } from "../../src/node/ports.ts";
+import { runWithin } from "../../src/platform/run_within.ts";
+import type { ProposedResult } from "../../src/protocol/requests.ts";
+import type { Update } from "../../src/state/entry.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
+
+export const NAMES = ["A", "B", "C"];
+export const MODES = { "without a master": FollowingNode, "with a master": MasterNode };
+export const START_MS = 1.8e12;
+
+let [spentMs, allowedMs] = [0, Infinity];
+
+/** Lets a command take this much virtual time. Beyond the limit, it really loops until it is interrupted. */
+export function spend(ms: number): void {
+  spentMs += ms;
+  while (spentMs > allowedMs);
+}
+
+export class MachineCluster extends VirtualCluster {
+  /** The node that has run the machine's code last. */
+  running = "";
+  #sessions = 0;
+
+  constructor(public Machine: new () => StateMachine, options: ClusterOptions = {}, more: Partial<NodeOptions> = {}) {
+    super({ founded: false, nodeClass: FollowingNode, wallMs: () => START_MS, ...options });
+    this.restart(NAMES, more);
+  }
+
+  restart(names: readonly string[], more: Partial<NodeOptions> = {}): void {
+    for (const name of names) {
+      const { Machine } = this;
+      const timed: NodeOptions["runWithin"] = (limitMs, run) => {
+        [spentMs, allowedMs, this.running] = [0, limitMs, name];
+        // Only an endless call needs the real timeout, and a crowded host may trigger that by itself.
+        while (runWithin(100, () => run(() => spentMs)) === Infinity && spentMs <= limitMs) spentMs = 0;
+        allowedMs = Infinity;
+        this.block(name, Math.min(spentMs, limitMs));
+        return spentMs > limitMs ? Infinity : spentMs;
+      };
+      this.crash(name);
+      this.start(name, { createMachine: () => new Machine(), runWithin: timed, ...more });
+    }
+    this.run(5000);
+  }
+
+  /** Sends an update as a client does: again and again, to one node after the other, until it has an outcome. */
+  submit(update: Omit<Update, "session">, first = 0): { outcome?: ProposedResult } {
+    const session = [this.nodes[0]!.instanceNumber, `m${++this.#sessions}`, 1] as const;
+    const [call, requestId]: [{ outcome?: ProposedResult }, string] = [{}, `+${session[1]}`];
+    const request = { operation: "propose", requestId, update: { ...update, session }, timeoutMs: 30_000 } as const;
+    const attempt = (count: number) => {
+      const answers = this.request(NAMES[(first + count) % 3]!, request);
+      const check = (waitedMs: number) => {
+        const outcome = answers.find((answer) => answer.result === "proposed" && answer.outcome !== "unknown");
+        if (outcome !== undefined) call.outcome = outcome as ProposedResult;
+        else if (waitedMs >= 100) attempt(count + 1);
+        else this.schedule(5, () => check(waitedMs + 5));
+      };
+      check(0);
+    };
+    attempt(0);
+    return call;
+  }
+
+  /** Returns the outcome of an update. */
+  write(update: Omit<Update, "session">): ProposedResult {
+    const call = this.submit(update);
+    assert(this.runUntil(() => call.outcome !== undefined), "the update has no outcome");
+    return call.outcome!;
+  }
+
+  command(...call: unknown[]): ProposedResult {
+    return this.write({ value: JSON.stringify(call) });
+  }
+
+  /** Returns the answer to a query, which must be the same on all nodes that are up. */
+  everywhere(...call: unknown[]) {
+    this.run(2500);
+    const answers = new Set(this.nodes.map(({ state }) => state.read(JSON.stringify(call))));
+    assertEquals(answers.size, 1, [...answers].join(" and "));
+    return JSON.parse([...answers][0] ?? "null");
+  }
+
+  /** Returns the lines of the trace that contain a text. */
+  logged(text: string): string[] {
+    return this.trace.filter((line) => line.includes(text));
+  }
+}

@@ -1,0 +1,209 @@
+// Safety rule C11: the proposer runs a command, and the replicas apply its output.
+import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { decodeState, encodeState } from "../../src/node/node_state.ts";
+import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
+import { recoveredState } from "../../src/storage/recovery.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+
+let runs = 0;
+
+const Keyed = defineMachine({
+  name: "dice",
+  collections: { items: collection<string, unknown>() },
+  commands: {
+    roll({ items }, key: string) {
+      runs++;
+      items.set(key, Math.random());
+      if (key.startsWith("bad")) throw new Error("no such die");
+      return items.get(key);
+    },
+    count: ({ items }, [key, padding]: [string, number]) =>
+      items.set(key, { before: items.scan().length, padding: "x".repeat(padding) }),
+    fill({ items }, { sizes, resultSize = 0 }: { sizes: number[]; resultSize?: number; padding?: string }) {
+      sizes.forEach((size, index) => items.set(`large${index}`, "x".repeat(size)));
+      return '"'.repeat(resultSize / 2);
+    },
+    churn({ items }, count: number) {
+      for (let index = 0; index < count; index++) {
+        items.set(String(index).padEnd(900, "x"), 1);
+        items.delete(String(index).padEnd(900, "x"));
+      }
+    },
+  },
+  queries: { all: ({ items }) => Object.fromEntries(items.scan()), size: ({ items }) => items.scan().length },
+});
+
+const Single = defineMachine({
+  name: "dice",
+  initial: {} as Record<string, unknown>,
+  commands: {
+    roll(state, key: string) {
+      runs++;
+      state[key] = Math.random();
+      if (key.startsWith("bad")) throw new Error("no such die");
+      return state[key];
+    },
+    pad: (state, size: number) => void (state.padding = "x".repeat(size)),
+  },
+  queries: { all: (state) => state },
+});
+
+for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Single })) {
+  for (const [mode, nodeClass] of Object.entries(MODES)) {
+    Deno.test(`a ${form} machine's random commands run once, and all nodes store what was answered, ${mode}`, () => {
+      const cluster = new MachineCluster(Machine, { nodeClass });
+      const keys = Array.from({ length: 30 }, (_, index) => `${index % 4 === 1 ? "bad" : "die"}${index}`);
+      runs = 0;
+      const calls = keys.map((key) => cluster.submit({ value: JSON.stringify(["roll", key]) }));
+      cluster.runUntil(() => calls.every(({ outcome }) => outcome));
+      const told = calls.flatMap(({ outcome }, index) =>
+        outcome!.outcome === "chosen" ? [[keys[index], Number(outcome!.text)]] : []
+      );
+      assertEquals([told.length, runs], [22, 30]);
+      assert([...cluster.chain.values()].some(({ outputs }) => outputs && outputs.length > 10), "nothing was batched");
+      cluster.restart(NAMES);
+      assertEquals([cluster.everywhere("all"), runs], [Object.fromEntries(told), 30]);
+    });
+  }
+
+  Deno.test(`a ${form} machine with everyNode runs its commands on every node`, () => {
+    const Everywhere = defineMachine({ ...Machine.definition, everyNode: true } as typeof Keyed.definition);
+    const cluster = new MachineCluster(Everywhere);
+    runs = 0;
+    assertEquals(cluster.command("roll", "bad").text, "no such die");
+    assertEquals([cluster.everywhere("all"), runs], [{}, 3]);
+  });
+
+  Deno.test(`a ${form} machine switches over when the last member has protocol version 5`, () => {
+    const cluster = new MachineCluster(Machine, {}, { newestVersion: 4 });
+    const runsOfOne = () => (runs = 0, cluster.command("roll", "bad"), cluster.run(2000), runs);
+    cluster.restart(["A", "B"]);
+    assertEquals(runsOfOne(), 3);
+    cluster.restart(["C"]);
+    assertEquals(runsOfOne(), 1);
+  });
+
+  Deno.test(`a ${form} machine's vote keeps its output through a takeover and through a recovery`, () => {
+    const cluster = new MachineCluster(Machine);
+    cluster.isLost = (_from, to, { type }) => type === "accepted" || (type === "accept" && to === "C");
+    runs = 0;
+    cluster.propose("A", '["roll","a"]');
+    cluster.run(10);
+    cluster.crash("A");
+    cluster.heal();
+    const [node, owner] = [cluster.node("B"), { name: "B", cluster: "test" }];
+    const survivor = decodeState(encodeState({ ...node.save(), snapshot: node.state.save() }, owner), owner);
+    const { instanceNumber, acceptor } = recoveredState(survivor, { name: "B", address: "B", nowMs: 1.8e12 });
+    const { state } = new MachineCluster(Machine).node("A");
+    const [recovered] = state.apply(acceptor.acceptedValue!, instanceNumber);
+    cluster.run(5000);
+    assertEquals([cluster.everywhere("all"), runs], [{ a: Number(recovered!.result) }, 1]);
+  });
+}
+
+Deno.test("a subclass that overrides apply sees every command on every node", () => {
+  let seen = 0;
+  const cluster = new MachineCluster(
+    class extends Single {
+      override apply(...call: Parameters<InstanceType<typeof Single>["apply"]>) {
+        seen++;
+        return super.apply(...call);
+      }
+    },
+  );
+  cluster.command("pad", 1);
+  cluster.run(2000);
+  assertEquals(seen, 3);
+});
+
+Deno.test("nodes agree although initial differs between them", () => {
+  const Machine = function () {
+    return new (defineMachine({ ...Single.definition, initial: { seed: String(Math.random()).repeat(9) } }))();
+  };
+  const cluster = new MachineCluster(Machine as never);
+  cluster.command("roll", "a");
+  assertEquals(Object.keys(cluster.everywhere("all")), ["seed", "a"]);
+});
+
+Deno.test("a small change to a large object makes a small entry, and too large a state is refused", () => {
+  const cluster = new MachineCluster(Single);
+  cluster.command("roll", "a");
+  cluster.command("pad", 200_000);
+  const { instanceNumber } = cluster.command("roll", "a");
+  assert(jsonBytes(cluster.chain.get(instanceNumber!)) < 400);
+  assertMatch(cluster.command("pad", 300_000).text!, /^all values together would take 3000\d\d bytes/);
+  assertEquals(cluster.everywhere("all").padding.length, 200_000);
+});
+
+Deno.test("upgrade runs once, from and to either form", () => {
+  const roll = () => (runs++, Math.random());
+  const Second = defineMachine({ ...Single.definition, version: 2, previous: Single, upgrade: () => ({ b: roll() }) });
+  const Third = defineMachine({
+    ...Keyed.definition,
+    version: 3,
+    previous: Second,
+    upgrade: ({ items }, { b }: { b: number }) => items.set("c", [b, roll()]),
+  });
+  const Fourth = defineMachine({
+    ...Keyed.definition,
+    version: 4,
+    previous: Third,
+    upgrade: ({ items }) => items.set("d", roll()),
+  });
+  const cluster = new MachineCluster(Single);
+  for (const [Next, keys] of [[Second, "b"], [Third, "c"], [Fourth, "c,d"]] as const) {
+    [cluster.Machine, runs] = [Next, 0];
+    cluster.restart(NAMES);
+    assertEquals(String(Object.keys(cluster.everywhere("all"))), keys);
+    // All three may propose the upgrade, but only one that has a quorum of promises runs it.
+    assert(runs === 1 || runs === 2, `${runs} runs`);
+  }
+});
+
+Deno.test("commands that have read writes which the store refuses stay pending, and run again", () => {
+  const cluster = new MachineCluster(Keyed);
+  assertEquals(cluster.write({ value: null, steps: [], quota: 2000 }).outcome, "chosen");
+  const calls = [
+    cluster.submit({ key: "ballast", value: "x".repeat(1500) }),
+    cluster.submit({ value: '["count",["a",700]]' }),
+    cluster.submit({ value: '["count",["b",0]]' }),
+  ];
+  cluster.runUntil(() => calls.every(({ outcome }) => outcome));
+  assert([...cluster.chain.values()].some(({ outputs }) => outputs?.length === 3), "they were not in one entry");
+  assertEquals(calls.map(({ outcome }) => outcome!.cause), [undefined, "no_room", undefined]);
+  assertEquals(cluster.everywhere("all"), { b: { before: 0, padding: "" } });
+});
+
+for (const hasFlowControl of [true, false]) {
+  Deno.test(`the largest command of 0.5 is chosen with one node down, with${hasFlowControl ? "" : "out"} flow control`, () => {
+    const cluster = new MachineCluster(Keyed, { hasFlowControl: () => hasFlowControl });
+    cluster.crash("C");
+    const argument = { sizes: [999_800, 999_800], resultSize: 99_996, padding: "x".repeat(MAX_UPDATE_BYTES - 200) };
+    const answers = cluster.propose("A", JSON.stringify(["fill", argument]), {}, 30_000);
+    cluster.runUntil(() => answers.length > 0);
+    const [answer] = answers;
+    assert(answer?.result === "proposed" && answer.outcome === "chosen", JSON.stringify(answer).slice(0, 300));
+    assertEquals(answer.text!.length, 99_998);
+    assert(jsonBytes(cluster.chain.get(answer.instanceNumber!)) < 0.6 * MAX_STREAM_UNITS);
+    assertEquals(cluster.everywhere("size"), 2);
+  });
+}
+
+Deno.test("the proposer refuses oversized writes, but not those that cancel out", () => {
+  const cluster = new MachineCluster(Keyed);
+  const { cause, text, instanceNumber } = cluster.command("fill", { sizes: [1.9e6, 1.9e6, 1.9e6] });
+  assertEquals(cause, "too_large");
+  assertStringIncludes(text!, "changes more than 2200000 bytes");
+  assert(jsonBytes(cluster.chain.get(instanceNumber!)) < 400);
+  assertEquals(cluster.command("churn", 2600).outcome, "chosen");
+});
+
+Deno.test("the proposer refuses writes that no quorum can save", () => {
+  const measureRoom = () => ({ resource: "disk", spareWeight: 1e9, entryBytes: 50_000 });
+  const cluster = new MachineCluster(Keyed, {}, { measureRoom });
+  assertEquals([60_000, 40_000].map((size) => cluster.command("fill", { sizes: [size] }).cause), [
+    "no_room",
+    undefined,
+  ]);
+});

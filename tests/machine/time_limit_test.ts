@@ -1,0 +1,194 @@
+import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { runWithin } from "../../src/platform/run_within.ts";
+import { SortedMap } from "../../src/state/store/sorted_map.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+
+let onRun = () => {};
+
+function work(ms: number | null): void {
+  if (ms !== 0) onRun();
+  spend(ms ?? Infinity);
+}
+
+const Keyed = defineMachine({
+  name: "counter",
+  collections: { counts: collection<"n", number>() },
+  commands: {
+    add({ counts }, ms: number | null) {
+      counts.set("n", (counts.get("n") ?? 0) + 1);
+      work(ms);
+    },
+  },
+  queries: { count: ({ counts }, ms: number | null = 0) => (work(ms), counts.get("n")) },
+});
+
+const Single = defineMachine({
+  name: "counter",
+  initial: { n: 0 },
+  commands: { add: (state, ms: number | null) => (state.n++, work(ms)) },
+  queries: { count: (state, ms: number | null = 0) => (work(ms), state.n) },
+});
+
+/** Returns the nodes that run a slow call from now on. */
+function runners(cluster: MachineCluster): string[] {
+  const names: string[] = [];
+  onRun = () => void names.push(cluster.running);
+  return names;
+}
+
+/** Keeps a client at each node busy. Returns a function that stops them, and returns their number of chosen updates. */
+function load(cluster: MachineCluster, update: { key?: string; value: string }): () => number {
+  let [chosen, open, isStopped] = [0, 0, false];
+  const next = (first: number) => {
+    if (isStopped) return;
+    const call = cluster.submit(update, first);
+    const check = () => call.outcome ? (chosen++, open--, next(first)) : cluster.schedule(10, check);
+    open++;
+    cluster.schedule(10, check);
+  };
+  [0, 1, 2].forEach(next);
+  cluster.run(500);
+  return () => {
+    isStopped = true;
+    assert(cluster.runUntil(() => open === 0));
+    return chosen;
+  };
+}
+
+for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Single })) {
+  for (const [mode, nodeClass] of Object.entries(MODES)) {
+    Deno.test(`a ${form} machine's endless command is refused by name, and no node runs it twice, ${mode}`, () => {
+      const cluster = new MachineCluster(Machine, { nodeClass });
+      const ran = runners(cluster);
+      const calls = [0, 0, null, 0].map((ms) => cluster.submit({ value: JSON.stringify(["add", ms]) }));
+      cluster.runUntil(() => calls.every(({ outcome }) => outcome));
+      assertEquals(calls.map(({ outcome }) => outcome!.outcome), ["chosen", "chosen", "not_chosen", "chosen"]);
+      assertStringIncludes(calls[2]!.outcome!.text!, "the command add was stopped after 5000 ms");
+      assertEquals(cluster.command("add", null).text, calls[2]!.outcome!.text);
+      cluster.run(10_000);
+      assertEquals([cluster.everywhere("count"), ran.length], [3, new Set(ran).size]);
+      assertEquals(cluster.logged("The same call is refused for 60 s").length, 3);
+    });
+  }
+
+  Deno.test(`a ${form} machine's endless query runs on one node, and gets another try ever less often`, () => {
+    const Quick = defineMachine({ ...Machine.definition, timeLimitMs: 300 } as typeof Keyed.definition);
+    const cluster = new MachineCluster(Quick);
+    const ran = runners(cluster);
+    const askAll = () => {
+      for (const name of NAMES) {
+        const answers = cluster.get(name, { key: '["count",null]' });
+        cluster.run(500);
+        assertStringIncludes(JSON.stringify(answers), "the query count was stopped after 300 ms");
+      }
+      cluster.run(61_000);
+      return ran.length;
+    };
+    assertEquals([askAll(), askAll(), askAll(), askAll()], [1, 2, 2, 3]);
+    assertEquals(cluster.command("add", 0).outcome, "chosen");
+  });
+}
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a command of three seconds is answered within five, beside other writes, ${mode}`, () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+      const stop = load(cluster, { key: "other", value: "1" });
+      const startMs = cluster.nowMs;
+      assertEquals(cluster.command("add", 3000).outcome, "chosen");
+      assert(cluster.nowMs - startMs < 5000, `seed ${seed}: ${cluster.nowMs - startMs} ms`);
+      stop();
+      assertEquals(cluster.everywhere("count"), 1);
+    }
+  });
+
+  Deno.test(`slow commands take effect once, although other commands keep changing what they read, ${mode}`, () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+      const [ran, stop] = [runners(cluster), load(cluster, { value: '["add",0]' })];
+      for (const ms of [60, 400, 3000]) assertEquals(cluster.command("add", ms).outcome, "chosen");
+      const chosen = stop();
+      cluster.run(5000);
+      assertEquals(cluster.everywhere("count"), chosen + 3);
+      assert(ran.length <= 12, `seed ${seed}: ${ran}`);
+    }
+  });
+}
+
+Deno.test("while a master runs an endless command, its successor keeps deciding other writes", () => {
+  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const endless = cluster.submit({ value: '["add",null]' }, NAMES.indexOf(cluster.masters[0]!));
+  cluster.run(3500);
+  assertEquals([cluster.write({ key: "other", value: "1" }).outcome, endless.outcome], ["chosen", undefined]);
+});
+
+Deno.test("a slow command runs in the end if the master that had it has crashed", () => {
+  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  cluster.crash(cluster.masters[0]!);
+  assertEquals([cluster.command("add", 1200).outcome, cluster.everywhere("count")], ["chosen", 1]);
+});
+
+Deno.test("a command that is interrupted because the host was paused runs again", () => {
+  let pauses = 1;
+  const cluster = new MachineCluster(Keyed);
+  cluster.restart(NAMES, { runWithin: (_, run) => (run(() => 0), pauses-- > 0 ? null : 0) });
+  assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count"), pauses], ["chosen", 1, -1]);
+});
+
+Deno.test("an endless upgrade fails, and the previous version goes on", () => {
+  const version = { version: 2, timeLimitMs: 300 };
+  const upgrades = [
+    [Keyed, defineMachine({ ...Keyed.definition, ...version, previous: Keyed, upgrade: () => work(null) })],
+    [Single, defineMachine({ ...Single.definition, ...version, previous: Single, upgrade: () => work(null) as never })],
+  ] as const;
+  for (const [First, Second] of upgrades) {
+    const cluster = new MachineCluster(First);
+    cluster.command("add", 0);
+    cluster.Machine = Second;
+    cluster.restart(NAMES);
+    cluster.command("add", 0);
+    assertEquals(cluster.everywhere("count"), 2);
+    for (const { state } of cluster.nodes) assertStringIncludes(state.runner.upgradeFailure!, "stopped after 300 ms");
+  }
+});
+
+Deno.test("a machine with everyNode has a time limit on queries only", () => {
+  const Machine = defineMachine({ ...Keyed.definition, everyNode: true });
+  const cluster = new MachineCluster(Machine);
+  const limits: number[] = [];
+  cluster.restart(NAMES, { runWithin: (limitMs, run) => (limits.push(limitMs), run(() => 0), 0) });
+  cluster.command("add", 0);
+  assertEquals(limits, []);
+  cluster.get("A", { key: '["count"]', local: true });
+  assertEquals(limits, [5000]);
+});
+
+Deno.test("an invalid time limit or everyNode is refused when the machine is created", () => {
+  for (const wrong of [{ timeLimitMs: 0 }, { timeLimitMs: "1s" }, { timeLimitMs: Infinity }, { everyNode: "yes" }]) {
+    const Machine = defineMachine({ ...Keyed.definition, ...wrong as object });
+    assertThrows(() => new Machine(), Error, `${Object.keys(wrong)} of counter is`);
+  }
+});
+
+Deno.test("runWithin passes errors on, and tells a loop from a sleep", () => {
+  assertThrows(() => runWithin(1000, () => JSON.parse("{")), SyntaxError);
+  assert(runWithin(10_000, () => {})! < 10_000);
+  assertEquals(runWithin(50, () => spend(Infinity)), Infinity);
+  const sleep = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  // The garbage collector's threads may use the processor during one sleep.
+  assert([1, 2, 3, 4, 5].some(() => runWithin(200, sleep) === null));
+});
+
+Deno.test("a sorted map stays correct when a search is interrupted", () => {
+  const map = new SortedMap<number>(() => 0);
+  const keyOf = (index: number) => String(index).padStart(5, "0");
+  for (let index = 0; index < 5000; index++) map.set(keyOf(index), index);
+  for (let round = 0; round < 200; round++) {
+    runWithin(1, () => {
+      for (;;) for (const index of [10, 4000]) map.get(keyOf(index));
+    });
+    const index = round % 2 === 0 ? 10 : 4000;
+    assertEquals(map.get(keyOf(index)), index);
+  }
+});

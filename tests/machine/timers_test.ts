@@ -1,0 +1,218 @@
+import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
+import { collection, defineMachine, setTime, type Timers } from "../../src/machine/machine.ts";
+import { clientRequest } from "../../src/wire/client_shapes.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
+import Seats from "./examples/seats.ts";
+import { MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
+
+const Alarms = defineMachine({
+  name: "alarms",
+  timeLimitMs: 300,
+  collections: { rung: collection<[number, string], string>() },
+  commands: {
+    set: (_, [inMs, name, argument]: [number, string, unknown?], { now }, timers) =>
+      timers.schedule(now + inMs, name, argument),
+    cancel: (_, id: string, __, timers) => timers.cancel(id),
+    ring: ({ rung }, label: string, { now, id }) => rung.set([now, id], label),
+    grow: ({ rung }, size: number, { now, id }) => rung.set([now, id], "x".repeat(size)),
+    again: (_, __, { now }, timers) => timers.schedule(now, "again"),
+    fail(_, __, { now }, timers) {
+      timers.schedule(now + 1, "ring", "from a failed command");
+      throw new Error("out of order");
+    },
+    loop: () => spend(Infinity),
+    now: (_, __, { now }) => now,
+  },
+  queries: {
+    labels: ({ rung }) => rung.scan().map(([, label]) => label.slice(0, 30)),
+    times: ({ rung }) => rung.scan().map(([[now]]) => now),
+  },
+});
+
+const timersOf = (cluster: MachineCluster) => [...cluster.nodes[0]!.state.store!.keys("_machine/.timers/")].length;
+
+Deno.test("setTime runs the timers that are due, in order, unless they were cancelled", () => {
+  const alarms = new Alarms();
+  const ids = [[20, "c"], [10, "a"], [10, "b"], [15, "never"], [21, "d"]]
+    .map(([inMs, label]) => alarms.do("set", [inMs as number, "ring", label]));
+  assertEquals([alarms.do("cancel", ids[3]!), alarms.do("cancel", ids[3]!)], [true, false]);
+  alarms.do("again", undefined as never);
+  setTime(alarms, 20);
+  assertEquals([alarms.ask("labels"), alarms.do("cancel", ids[0]!)], [["a", "b", "c"], false]);
+});
+
+Deno.test("a hold on a seat expires, and a purchase does not", () => {
+  const seats = new Seats();
+  for (const seat of ["1A", "1B"]) seats.do("hold", { seat, guest: "Ann", forMs: 1000 });
+  seats.do("buy", { seat: "1B", guest: "Ann" });
+  setTime(seats, 1000);
+  assertEquals<unknown>([seats.ask("guest", "1A"), seats.ask("guest", "1B")], [null, "Ann"]);
+});
+
+Deno.test("setTime removes a timer that fails, runs the others, and throws", () => {
+  const alarms = new Alarms();
+  alarms.do("set", [1, "fail"]);
+  alarms.do("set", [2, "ring", "a"]);
+  assertThrows(() => setTime(alarms, 5), Error, 'the timer ["fail"] has failed: out of order');
+  setTime(alarms, 100);
+  assertEquals(alarms.ask("labels"), ["a"]);
+});
+
+Deno.test("an invalid timer refuses the command that schedules it", () => {
+  const schedule = (...call: Parameters<Timers["schedule"]>) => () =>
+    new (defineMachine({
+      ...Alarms.definition,
+      commands: { ...Alarms.definition.commands, run: (_, __: void, ___, timers) => timers.schedule(...call) },
+    }))().do("run");
+  assertThrows(schedule(NaN, "ring"), Error, "the time of a timer is NaN");
+  assertThrows(schedule(1e15, "ring"), Error, "use Unix milliseconds");
+  assertThrows(schedule(1, "wring"), Error, "is no command of this machine");
+  assertThrows(schedule(1, "ring", new Map()), Error, "cannot store a Map");
+  assertThrows(schedule(1, "ring", "x".repeat(10_000)), Error, "more than 10000 bytes");
+  const run = (...given: unknown[]) => (given[3] as Timers).schedule(1, "run");
+  const Single = defineMachine({ name: "single", initial: {}, commands: { run } });
+  assertThrows(() => new Single().do("run"), Error, "move its state into collections");
+});
+
+Deno.test("the dry run runs timers, and reports one that fails", () => {
+  const sampling = (name: string) => {
+    const Machine = defineMachine({
+      ...Alarms.definition,
+      sample: () => ["set", [1000, name, name === "ring" ? "a".repeat(500) : "a"]],
+    });
+    return dryRun(() => new Machine());
+  };
+  assert(sampling("ring").tallies.get("ring")!.changed > 50);
+  assertMatch(failureLines(sampling("fail").mistake!).join(" "), /later\) +the timer fail "a": refused: out of order/);
+});
+
+Deno.test("a client cannot send the update of a timer", () => {
+  const update = { value: "ring", session: [0, "s", 1], timer: "_machine/rung/a" };
+  assertEquals(
+    clientRequest({ operation: "propose", requestId: "r", timeoutMs: 1, update }),
+    ".update.timer is unknown",
+  );
+});
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  for (const everyNode of [false, true]) {
+    Deno.test(`a timer runs once and on time, across a failover and restarts, ${mode}${everyNode ? ", with everyNode" : ""}`, () => {
+      const cluster = new MachineCluster(defineMachine({ ...Alarms.definition, everyNode }), { nodeClass });
+      const ids = [1000, 6000, 20_000].map((inMs) => cluster.command("set", [inMs, "ring", String(inMs)]).text!);
+      cluster.run(1500);
+      const [first = "A"] = cluster.masters;
+      cluster.crash(first);
+      cluster.run(6000);
+      cluster.restart(NAMES);
+      cluster.run(10_000);
+      assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["1000", "6000", "20000"], 0]);
+      const late = cluster.everywhere("times").map((now: number, index: number) =>
+        now - parseInt(JSON.parse(ids[index]!))
+      );
+      assert(late.every((ms: number) => ms >= 0 && ms < 200), String(late));
+    });
+  }
+
+  Deno.test(`a timer that always schedules itself again starves no client, ${mode}`, () => {
+    const cluster = new MachineCluster(Alarms, { nodeClass });
+    cluster.command("again");
+    const startMs = cluster.nowMs;
+    for (let count = 0; count < 10; count++) assertEquals(cluster.command("ring", "a").outcome, "chosen");
+    assert(cluster.nowMs - startMs < 3000, `${cluster.nowMs - startMs} ms`);
+  });
+}
+
+Deno.test("a cluster with a distant timer decides nothing meanwhile", () => {
+  const cluster = new MachineCluster(Alarms);
+  cluster.command("set", [3_600_000, "ring", "a"]);
+  const { size } = cluster.chain;
+  cluster.run(60_000);
+  assertEquals(cluster.chain.size, size);
+});
+
+Deno.test("timers that throw, loop or have lost their command in an upgrade are removed and logged", () => {
+  const cluster = new MachineCluster(Alarms);
+  for (const name of ["fail", "loop", "grow", "ring"]) cluster.command("set", [10_000, name, "a"]);
+  const { grow: _, ...commands } = Alarms.definition.commands;
+  cluster.Machine = defineMachine({ ...Alarms.definition, version: 2, previous: Alarms, commands });
+  cluster.restart(NAMES);
+  cluster.run(6000);
+  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 0]);
+  const log = cluster.logged("has failed, and was removed").join("\n");
+  for (const reason of [/command fail .*out of order/, /command loop .*after 300 ms/, /command grow .*is no command/]) {
+    assertMatch(log, reason);
+  }
+});
+
+Deno.test("a timer that meets a full store blocks nothing else, and runs once there is room", () => {
+  const cluster = new MachineCluster(Alarms);
+  cluster.write({ value: null, steps: [], quota: 100_000 });
+  cluster.write({ key: "ballast", value: "x".repeat(60_000) });
+  cluster.command("set", [100, "grow", 50_000]);
+  cluster.command("set", [200, "ring", "later"]);
+  cluster.run(1000);
+  assertEquals([cluster.command("ring", "client").outcome, timersOf(cluster)], ["chosen", 1]);
+  const { size } = cluster.chain;
+  cluster.run(20_000);
+  assert(cluster.chain.size - size <= 6, `${cluster.chain.size - size} instances`);
+  assertEquals(cluster.logged("the timer of the command grow waits for room").length, 3);
+  cluster.write({ key: "ballast", value: null });
+  cluster.run(6000);
+  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["later", "client", "x".repeat(30)], 0]);
+});
+
+Deno.test("a timer waits while a restore has closed the machine", () => {
+  const cluster = new MachineCluster(Alarms);
+  cluster.command("set", [1000, "ring", "a"]);
+  const header = cluster.node("A").state.read("_machine/")!;
+  const setHeader = (value: string) =>
+    cluster.write({ value: null, restores: true, steps: [{ op: "set", key: "_machine/", value }] });
+  setHeader("comparing");
+  const { size } = cluster.chain;
+  cluster.run(5000);
+  assertEquals([cluster.chain.size, timersOf(cluster)], [size, 1]);
+  setHeader(header);
+  assertEquals(cluster.everywhere("labels"), ["a"]);
+});
+
+Deno.test("timers are refused while a member lacks protocol version 5", () => {
+  const cluster = new MachineCluster(Alarms, {}, { newestVersion: 4 });
+  assertStringIncludes(cluster.command("set", [1, "ring", "a"]).text!, "timers need protocol version 5");
+});
+
+/** Returns how far the cluster time advances in ten seconds of commands. */
+function advance(cluster: MachineCluster): number {
+  const [endMs, first] = [cluster.nowMs + 10_000, Number(cluster.command("now").text)];
+  let last = first;
+  while (cluster.nowMs < endMs) {
+    const now = Number(cluster.command("now").text);
+    assert(now >= last);
+    last = now;
+  }
+  return last - first;
+}
+
+Deno.test("the cluster time advances after a majority's clocks were ahead, until the clocks have caught up", () => {
+  let aheadMs = 0;
+  const cluster = new MachineCluster(Alarms, { wallMs: (name) => START_MS + (name === "C" ? 0 : aheadMs) });
+  aheadMs = 70_000;
+  cluster.run(4000);
+  cluster.command("set", [20_000, "ring", "a"]);
+  aheadMs = 0;
+  cluster.run(4000);
+  assertEquals(Math.round(advance(cluster) / 500), 19);
+  assertEquals(cluster.logged("ahead of the members' clocks").length, 3);
+  cluster.restart(NAMES);
+  cluster.run(25_000);
+  assertEquals(cluster.everywhere("labels"), ["a"]);
+  cluster.run(1_500_000);
+  assert(Math.abs(Number(cluster.command("now").text) - START_MS - cluster.nowMs) < 50);
+});
+
+Deno.test("the cluster time advances with one slow clock while a node is down", () => {
+  const cluster = new MachineCluster(Alarms, { wallMs: (name) => START_MS - (name === "B" ? 3_600_000 : 0) });
+  cluster.command("now");
+  cluster.crash("C");
+  cluster.run(10_000);
+  assertEquals(Math.round(advance(cluster) / 500), 19);
+});
