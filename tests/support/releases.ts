@@ -7,6 +7,7 @@ export const RELEASES: Readonly<Record<string, string>> = {
   "0.2": "cc7f528",
   "0.3": "e2bfcbf",
   "0.4": "2c51f14",
+  "0.5": "3cee87ed",
 };
 
 /** The version of the newest release. */
