@@ -9,6 +9,7 @@ import { REACH_MS } from "../../src/service/health.ts";
 import type { VersionReport } from "../../src/protocol/requests.ts";
 import { MasterNode } from "../../src/mod.ts";
 import { builtInConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
+import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -245,7 +246,7 @@ function withLateOldNode(): NodeReport[] {
 Deno.test("an older node that arrives late is the only finding, even if it alone was asked", () => {
   const reports = withLateOldNode();
   assertEquals(findingsOf(reports, {}).map(({ text }) => text), [
-    "node C needs an upgrade: the cluster uses protocol version 4",
+    `node C needs an upgrade: the cluster uses protocol version ${NEWEST_VERSION}`,
   ]);
   assertEquals(findingsOf(reports.slice(2), {}).map(({ text }) => text), [
     "node C needs an upgrade: the cluster uses a later protocol version",

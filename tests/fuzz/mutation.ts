@@ -27,7 +27,7 @@ const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"
 export function exampleDatagrams(cluster = "test", isOld = false): Uint8Array[] {
   const { text: current } = read("tests/wire/conversation.txt");
   const text = isOld
-    ? current.replace(/,"(clusterId":"\w+"|version":4(?=,"clusterId)|quota":\d+|digest":\{.*?\})/g, "")
+    ? current.replace(/,"(clusterId":"\w+"|version":\d+(?=,"clusterId)|quota":\d+|digest":\{.*?\})/g, "")
     : current;
   return [...text.matchAll(/^\w+ → \w+: (\{.*\})$/gm)].map(([, datagram]) =>
     encoder.encode(datagram!.replace('"cluster":"example"', `"cluster":"${cluster}"`))

@@ -6,6 +6,7 @@ import { Stage } from "../../src/node/transfer/stage.ts";
 import type { Cursor } from "../../src/state/store/changes.ts";
 import type { Row } from "../../src/state/store/steps.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
+import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -313,7 +314,7 @@ Deno.test("a new cluster gets a quota only if every member keeps a change log of
     const cluster = new VirtualCluster({ founded: false, ...all });
     for (const name of ["A", "B", "C"]) cluster.start(name, name === "C" ? onlyC : {});
     cluster.run(5000);
-    assertEquals([write(cluster, "x"), cluster.node("A").state.version], ["chosen", 4]);
+    assertEquals([write(cluster, "x"), cluster.node("A").state.version], ["chosen", NEWEST_VERSION]);
     return cluster.node("A").state.quota;
   };
   assertEquals(quotaWith({}), DEFAULT_QUOTA_BYTES);

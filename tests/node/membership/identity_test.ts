@@ -1,5 +1,6 @@
 // Clusters of the same name.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
+import { NEWEST_VERSION } from "../../../src/state/rules.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -77,7 +78,7 @@ Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
   cluster.run(100);
   cluster.isolate("C");
   choose(cluster, "A", "x");
-  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [4, undefined]);
+  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [NEWEST_VERSION, undefined]);
   cluster.heal();
   assert(cluster.runUntil(() => cluster.node("C").state.clusterId === cluster.node("A").state.clusterId, 3000));
   cluster.crash("B");
@@ -166,7 +167,7 @@ Deno.test("a node that follows a dead cluster counts its own seat towards the li
   const cluster = new VirtualCluster({ founded: false });
   // C is admitted to a cluster without an ID, but does not learn it.
   cluster.isLost = (from, to, { type }) => to === "C" && (type === "accepted" || cluster.node(from).instanceNumber > 0);
-  for (const name of "ABC") cluster.start(name, { newestVersion: name === "C" ? 4 : 2 });
+  for (const name of "ABC") cluster.start(name, { newestVersion: name === "C" ? NEWEST_VERSION : 2 });
   cluster.run(1000);
   const { voter } = cluster.node("C");
   assertEquals(cluster.node("A").state.members.seatOf("C"), voter.storageId);
