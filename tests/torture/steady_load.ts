@@ -15,7 +15,8 @@ export class SteadyLoad {
   readonly #history: RecordedOperation[] = [];
   readonly #workers: readonly Promise<void>[];
 
-  constructor(readonly clients: readonly PaxosClient[]) {
+  /** `target` names the key, if it is not the default one. */
+  constructor(readonly clients: readonly PaxosClient[], readonly target: { readonly key?: string } = {}) {
     this.#workers = clients.map((client, index) => this.#work(client, index));
   }
 
@@ -43,7 +44,7 @@ export class SteadyLoad {
 
   async #write(client: PaxosClient, index: number, value: string): Promise<void> {
     const call = this.#logicalTime++;
-    const result = await client.propose(value);
+    const result = await client.propose(value, this.target);
     const outcome: OperationOutcome = result.outcome === "chosen"
       ? { type: "chosen", instanceNumber: result.instanceNumber }
       : { type: result.outcome };
@@ -62,7 +63,7 @@ export class SteadyLoad {
 
   async #read(client: PaxosClient, index: number): Promise<void> {
     const call = this.#logicalTime++;
-    const result = await client.get();
+    const result = await client.get(this.target);
     const outcome: OperationOutcome = result.outcome === "value"
       ? { type: "ok", value: result.value, instanceNumber: result.instanceNumber }
       : { type: "unknown" };

@@ -2,7 +2,7 @@
  * Starts a rolling upgrade from an earlier release, rolls it back halfway, then completes it, while clients of both
  * versions write, read and watch:
  *
- *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--stored MB] [--grow MB]
+ *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--commands] [--stored MB] [--grow MB]
  *
  * VERSION is 0.1 (the default), a later release, "previous" for the newest release, or a commit.
  *
@@ -10,21 +10,28 @@
  * restarted node must return all of them. If the protocol version stays the same, the complete upgrade is also rolled
  * back and repeated.
  *
+ * With `--commands`, the nodes (0.5 or later) run the state machine in journal.ts, and the clients also send commands.
+ * Each confirmed command must take effect exactly once, and no node may report that replicas or their code differ.
+ *
  * Fails if the client history is not linearizable, if a client or watcher is left behind, if a node does not stop cleanly,
- * or if writes stall for longer than an election takes. The store must then get its quota and grow by MB megabytes (2 by default) under the same
- * load. Finally all nodes are killed and one is wiped, and each must return every old and new key.
+ * or if writes stall for longer than an election takes. The cluster must then reach the newest protocol version, and the
+ * store must get its quota and grow by MB megabytes (2 by default) under the same load. Finally all nodes are killed and
+ * one is wiped, and each must return every old and new key.
  *
  * @module
  */
 import { parseArgs } from "@std/cli/parse-args";
+import { fromFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
 import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
+import type { Program } from "../support/paxos_process.ts";
 import { checkOut } from "../support/releases.ts";
 import { sleep, until } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
+import { CommandLoad } from "./command_load.ts";
 import { SteadyLoad } from "./steady_load.ts";
 
 interface UpgradeReport {
@@ -38,6 +45,7 @@ interface UpgradeReport {
 interface UpgradeOptions {
   readonly master: boolean;
   readonly secret: boolean;
+  readonly commands: boolean;
   /** The size of the store before the upgrade. */
   readonly storedBytes: number;
   /** What is added after the upgrade. */
@@ -60,14 +68,26 @@ const TIMEOUT_MS = 30_000;
 const MAX_FAILED_SHARE = 0.05;
 /** Keys that the old release writes, not in key order. */
 const OLD_KEYS = ["old/z", "old/é", "old/a", "old/\u{1f600}"];
+const JOURNAL = fromFileUrl(new URL("journal.ts", import.meta.url));
+/** Matches what a node logs or reports when its state or its machine's code differs from a peer's. */
+const DIVERGENCE = /different states|has other code|other commands or collections/;
+/** Idle nodes compare checksums every second, and wait up to six seconds for a majority before they report. */
+const VERDICT_MS = 8000;
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
-async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: UpgradeOptions): Promise<UpgradeReport> {
+async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport> {
+  const { master, secret, commands, storedBytes, growthBytes } = options;
   const programs = new Map<string, "old" | "new">();
+  const violations: string[] = [];
   await using cluster = await Cluster.create({
     secret,
-    program: (name) => programs.get(name) === "new" ? undefined : new URL("main.ts", old).href,
-    serveArgs: ["--quiet", ...(master ? ["--master"] : [])],
+    program: (name) => programs.get(name) === "new" ? undefined : oldProgram(old, commands),
+    serveArgs: ["--quiet", ...(master ? ["--master"] : []), ...(commands ? ["--node", JOURNAL] : [])],
+    printed: (name, line) => {
+      const hasWrongLibrary = line.startsWith("library: ") &&
+        line.includes(old.href) === (programs.get(name) === "new");
+      if (hasWrongLibrary || DIVERGENCE.test(line)) violations.push(`node ${name} printed: ${line}`);
+    },
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
   });
   await cluster.start();
@@ -89,13 +109,15 @@ async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: U
   }
   let isUpgraded = false;
   const churn = stored.churn(clients.at(-1)!, () => isUpgraded);
-  const load = new SteadyLoad(clients);
+  // A state machine takes each write to the default key for a command.
+  const target = commands ? { key: "register" } : {};
+  const load = new SteadyLoad(clients, target);
+  const commandLoad = commands ? new CommandLoad(clients) : null;
   const gapsMs: Record<string, number> = {};
-  const violations: string[] = [];
   const watched: (string | null)[] = clients.map(() => null);
   for (const [index, client] of clients.entries()) {
     (async () => {
-      for await (const event of client.watch()) if (event.kind === "update") watched[index] = event.value;
+      for await (const event of client.watch(target)) if (event.kind === "update") watched[index] = event.value;
     })().catch((error) => violations.push(`the watch of client ${index} failed: ${error}`));
   }
   const checkGap = async (step: string) => {
@@ -114,6 +136,7 @@ async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: U
     await cluster.start(name);
     await cluster.until(name, "it votes", ({ votes }) => votes, TIMEOUT_MS);
     await checkGap(step);
+    if (commands) violations.push(...await reportedDivergence(cluster));
     if (storedBytes > 0) violations.push(...await stored.check(cluster.client, name));
   }
   isUpgraded = true;
@@ -122,19 +145,20 @@ async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: U
   for (const name of cluster.names) {
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
   }
+  const confirmedBefore = commandLoad?.confirmed;
   await awaitQuota(cluster);
   const ballast = new Ballast(storedBytes + growthBytes);
   await ballast.store(cluster.client, stored.keys);
   await sleep(STEP_MS);
   await checkGap(`growth by ${growthBytes / 1e6} MB`);
-  const history = await load.end();
+  const [history] = await Promise.all([load.end(), commandLoad?.end()]);
   for (
     const [what, calls] of Map.groupBy(history, ({ client, operation }) => `client ${client}'s ${operation.type}s`)
   ) {
     violations.push(...checkOutcomes(what, calls.map(({ outcome }) => outcome.type)));
   }
   for (const [index, client] of clients.entries()) {
-    const { outcome } = await client.propose(`client ${index} is done`, { timeoutMs: TIMEOUT_MS });
+    const { outcome } = await client.propose(`client ${index} is done`, { ...target, timeoutMs: TIMEOUT_MS });
     if (outcome !== "chosen") violations.push(`the last write of client ${index} ended as ${outcome}`);
   }
   const last = `client ${clients.length - 1} is done`;
@@ -142,12 +166,44 @@ async function upgrade(old: URL, { master, secret, storedBytes, growthBytes }: U
   await until(`the watchers see "${last}"`, () => watched, { holds, timeoutMs: TIMEOUT_MS })
     .catch((error) => violations.push(error.message));
   for (const client of clients) client.close();
+  if (commandLoad !== null) {
+    if (commandLoad.confirmed === confirmedBefore) violations.push("no command was confirmed after the upgrade");
+    for (const [index, outcomes] of commandLoad.outcomes.entries()) {
+      violations.push(...checkOutcomes(`client ${index}'s commands`, outcomes));
+    }
+    // A restart would clear the checksums, and a refill would repair a replica.
+    await sleep(VERDICT_MS);
+    violations.push(...await reportedDivergence(cluster));
+    violations.push(...await commandLoad.check(cluster.client, cluster.names, TIMEOUT_MS));
+  }
   violations.push(...await restartAndCheck(cluster, ballast));
+  violations.push(...await commandLoad?.check(cluster.client, cluster.names, TIMEOUT_MS) ?? []);
   const checked = checkLinearizability(history, 1_000_000);
   if (checked.verdict !== "LINEARIZABLE") violations.push(explainLinearizability(checked));
-  const kinds = Map.groupBy(history, ({ operation, outcome }) => `${operation.type} ${outcome.type}`);
+  const kinds = Map.groupBy([
+    ...history.map(({ operation, outcome }) => `${operation.type} ${outcome.type}`),
+    ...commandLoad?.outcomes.flat().map((outcome) => `command ${outcome}`) ?? [],
+  ], (kind) => kind);
   const operations = Object.fromEntries([...kinds].map(([kind, { length }]) => [kind, length]));
   return { operations, gapsMs, violations };
+}
+
+/** A state machine must get its library from the old release too, which takes that release's import map. */
+function oldProgram(old: URL, hasMachine: boolean): Program {
+  const [main, map] = [new URL("main.ts", old).href, new URL("src/npm_import_map.json", old).href];
+  return hasMachine ? ["run", "-A", "--quiet", "--no-check", "--unstable-net", `--import-map=${map}`, main] : main;
+}
+
+/** Asks each node whether replicas differ. Returns the violations. */
+async function reportedDivergence({ client, names }: Cluster): Promise<string[]> {
+  const violations = await Promise.all(names.map(async (name) => {
+    const status = await client.status(name, { timeoutMs: TIMEOUT_MS });
+    if (status === null) return [`node ${name} did not return its status`];
+    return status.troubles.filter(({ text }) => DIVERGENCE.test(text)).map(({ text }) =>
+      `node ${name} reports: ${text}`
+    );
+  }));
+  return violations.flat();
 }
 
 /** A history of requests that all fail is linearizable, so failures need their own check. Returns the violations. */
@@ -180,14 +236,14 @@ async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<stri
 }
 
 if (import.meta.main) {
-  const { from, stored, grow, master, secret } = parseArgs(Deno.args, {
+  const { from, stored, grow, master, secret, commands } = parseArgs(Deno.args, {
     string: ["from", "stored", "grow"],
-    boolean: ["master", "secret"],
+    boolean: ["master", "secret", "commands"],
     default: { from: "0.1", stored: "0", grow: "2" },
   });
   if (!(Number(grow) > 0)) throw new Error(`--grow takes a number of megabytes, not ${grow}`);
   if (!(Number(stored) >= 0)) throw new Error(`--stored takes a number of megabytes, not ${stored}`);
-  const options = { master, secret, storedBytes: Number(stored) * 1e6, growthBytes: Number(grow) * 1e6 };
+  const options = { master, secret, commands, storedBytes: Number(stored) * 1e6, growthBytes: Number(grow) * 1e6 };
   const directory = await Deno.makeTempDir({ prefix: "paxos-upgrade-" });
   try {
     const report = await upgrade(await checkOut(from, directory), options);
