@@ -134,4 +134,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       reason: "a pipe gets keys and values without quotes, as in 0.3",
     })),
   ],
+  "0.5": [
+    {
+      file: "tests/cli/reports_test.ts",
+      test: "an older node that arrives late is the only finding, even if it alone was asked",
+      reason: "a new cluster has protocol version 5; today's suite has the same test",
+    },
+  ],
 };

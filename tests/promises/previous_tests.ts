@@ -10,7 +10,7 @@
  *
  * @module
  */
-import { cpSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, rmSync } from "node:fs";
 import { parseArgs } from "@std/cli/parse-args";
 import { checkOut, PREVIOUS_RELEASE } from "../support/releases.ts";
 import { runTests, type TestReport } from "../support/test_process.ts";
@@ -19,8 +19,9 @@ import { ACCEPTED, OMITTED, RENAMED, SUITE } from "./previous_suite.ts";
 import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
+const ACCESS = "tests/http/access.ts";
 
-/** Replacements in the set-up code of 0.4's tests. None changes an assertion. */
+/** Replacements in the set-up code of the tests before 0.5. None changes an assertion. */
 const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = [
   // The internal modules that this loads now import the standard library.
   ['"eval", "--no-config", code', `"eval", "--no-config", "${FLAGS[2]}", code`],
@@ -48,6 +49,16 @@ const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = 
   ["const cluster = new HttpCluster();", "$& if (more.token) more.tokens = TestTokens.only(more.token);"],
   [/^(?=.*(fullAccess|TestTokens)).*/s, '$&\nimport { fullAccess, TestTokens } from "../http/access.ts";'],
 ];
+
+/**
+ * The example conversation of 0.4 and 0.5 shows a node whose newest protocol version is 4. Today's node must still play
+ * all of it when limited to that version.
+ */
+const CONVERSATION_PATCH = [
+  "composition: await loadComposition(undefined, master),",
+  "composition: { nodeClass: class extends (await loadComposition(undefined, master)).nodeClass { " +
+  "constructor(options) { super({ ...options, newestVersion: 4 }); } } },",
+] as const;
 
 /** Up to 0.4, this class picks ports at random, even in the ranges that `freePorts` reserves for other processes. */
 const RESERVED_PORTS = `import { freePorts } from "../../src/cli/shared/local_cluster.ts";
@@ -84,15 +95,20 @@ async function assemble(version: string, tree: string): Promise<string[]> {
     renamed: RENAMED,
   };
   const missing = new Set<string>();
+  // From 0.5 on, the tests have their own copy of this helper, and the patches would break them.
+  const needsPatches = !existsSync(`${tree}/${ACCESS}`);
+  const patches = needsPatches ? PATCHES : [];
   for (const path of modulesIn(tree, "tests")) {
     const picksAtRandom = path === "tests/support/ports.ts" && read(path).includes("Math.random");
     const text = picksAtRandom
       ? RESERVED_PORTS
-      : PATCHES.reduce((text, [before, after]) => text.replace(before, after), read(path));
-    Deno.writeTextFileSync(`${tree}/${path}`, relink(text, source, (name) => missing.add(name)));
+      : patches.reduce((text, [before, after]) => text.replace(before, after), read(path));
+    const playsVersion4 = path === "tests/project/protocol_test.ts" &&
+      read("src/docs/internals/storage.md").includes('"version": 4,');
+    const patched = playsVersion4 ? text.replace(...CONVERSATION_PATCH) : text;
+    Deno.writeTextFileSync(`${tree}/${path}`, relink(patched, source, (name) => missing.add(name)));
   }
-  Deno.mkdirSync(`${tree}/tests/http`, { recursive: true });
-  Deno.copyFileSync(new URL("../http/access.ts", import.meta.url), `${tree}/tests/http/access.ts`);
+  if (needsPatches) cpSync(ACCESS, `${tree}/${ACCESS}`);
   return [...missing].sort();
 }
 
