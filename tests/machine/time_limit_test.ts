@@ -174,7 +174,12 @@ Deno.test("an invalid time limit or everyNode is refused when the machine is cre
 Deno.test("runWithin passes errors on, and tells a loop from a sleep", () => {
   assertThrows(() => runWithin(1000, () => JSON.parse("{")), SyntaxError);
   assert(runWithin(10_000, () => {})! < 10_000);
-  assertEquals(runWithin(50, () => spend(Infinity)), Infinity);
+  assertEquals(
+    runWithin(50, () => {
+      while (true);
+    }),
+    Infinity,
+  );
   const sleep = () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
   // The garbage collector's threads may use the processor during one sleep.
   assert([1, 2, 3, 4, 5].some(() => runWithin(200, sleep) === null));
