@@ -53,6 +53,8 @@ export class FlowControl implements Links {
   #lastStream: { readonly content: unknown; readonly text: string } | null = null;
   #reviewedInInstance = -1;
   #activeAtMs = -Infinity;
+  /** When a part of a proposal with large outputs last arrived; `null` unless one is arriving. A prepare would have it sent again. */
+  #outputsAtMs: number | null = null;
   /** Whether `review` has work that should not wait for the timer. */
   needsReview = false;
 
@@ -81,6 +83,7 @@ export class FlowControl implements Links {
   }
 
   mayPropose(update: Update, bytes: number): boolean {
+    if (this.#outputsAtMs !== null) return false;
     if (bytes <= SMALL_BYTES) return true;
     // The window may have grown while the update was queued.
     if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
@@ -230,6 +233,9 @@ export class FlowControl implements Links {
     const { id, kind, length, offset, sentAtMs, tcp } = chunk;
     const { upTo, text } = this.#large.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, this.node.env.now());
     this.host.send(from, this.#wrap({ ack: { id, offset, upTo, sentAtMs, tcp } }));
+    if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.runner.wantsTime) {
+      this.#outputsAtMs = upTo < length ? this.node.env.now() : null;
+    }
     if (text === undefined) return undefined;
     const content = fromStreamText(text) ?? null;
     if (kind !== "update") return content;
@@ -265,7 +271,7 @@ export class FlowControl implements Links {
   /** Whether `review` must be called periodically. */
   get isActive(): boolean {
     for (const link of this.#links.values()) if (link.isActive) return true;
-    return !this.#large.isEmpty;
+    return !this.#large.isEmpty || this.#outputsAtMs !== null;
   }
 
   /** Handles timeouts and the phases of large updates. Returns whether the node should ask again. */
@@ -274,7 +280,9 @@ export class FlowControl implements Links {
     this.#reviewedInInstance = this.node.instanceNumber;
     this.#lastStream = null;
     for (const link of this.#links.values()) link.checkTimeout();
-    return this.#large.review(this.#quorumWindow ?? 0) || this.silentPeers.length > 0;
+    const hasStalled = this.node.env.now() - (this.#outputsAtMs ?? Infinity) > ARRIVING_MS.proposal;
+    if (hasStalled) this.#outputsAtMs = null;
+    return this.#large.review(this.#quorumWindow ?? 0) || hasStalled || this.silentPeers.length > 0;
   }
 
   /** Returns whether this node is receiving such a message, or sending a proposal. */

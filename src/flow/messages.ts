@@ -13,6 +13,7 @@ export function classify(message: PeerMessage): readonly [kind: StreamKind, key:
   // The first page comes with the donor's current instance, so `since` differs when it is repeated.
   if (slice !== undefined) return ["slice", JSON.stringify([slice.page?.cursor ?? slice.since, answers])];
   if (message.type === "snapshot") return ["message", `snapshot ${answers}`];
+  if (message.run !== undefined) return ["message", `run ${message.run.instanceNumber}`];
   return ["message", `sync ${message.updates?.[0]?.session} ${message.updates?.length}`];
 }
 

@@ -14,7 +14,7 @@ export interface Edition {
 }
 
 /** How nodes run the functions of one version of a machine. */
-export interface Limits {
+export interface RunPolicy {
   /** How long a command, a query or `upgrade` may run, in milliseconds. The node does nothing else meanwhile. The default is 5,000. */
   readonly timeLimitMs?: number;
   /** Runs each command on every node, instead of once. Commands must then be deterministic, and have no time limit. */
@@ -61,7 +61,8 @@ export type Answer<Call> = Call extends (...all: never) => infer Result
 export type Names<Calls> = string extends keyof Calls ? never : keyof Calls & string;
 
 /** A state machine definition. State, arguments and results must be JSON-serializable. */
-export interface Definition<State, Calls extends Commands<State>, Asks extends Queries<State>> extends Edition, Limits {
+export interface Definition<State, Calls extends Commands<State>, Asks extends Queries<State>>
+  extends Edition, RunPolicy {
   /** The initial state. */
   readonly initial: State;
   /** The functions that mutate the state. */

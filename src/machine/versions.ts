@@ -12,7 +12,7 @@ import {
   VERSIONS,
 } from "../state/state_machine.ts";
 import { PROGRAM, type Program, programOf } from "../state/keyed/program.ts";
-import type { Edition, Limits } from "./definition.ts";
+import type { Edition, RunPolicy } from "./definition.ts";
 import { FunctionMachine } from "./functions.ts";
 import { KeyedMachine } from "./keyed/keyed_machine.ts";
 
@@ -28,7 +28,7 @@ export class Versions implements VersionedMachine, PlacedMachine {
   readonly #previous: Partial<VersionedMachine & PlacedMachine> & StateMachine | null;
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
 
-  constructor(edition: Edition & Limits, readonly own: StateMachine) {
+  constructor(edition: Edition & RunPolicy, readonly own: StateMachine) {
     const { name, version = 1, previous, upgrade, timeLimitMs = DEFAULT_TIME_LIMIT_MS, everyNode = false } = edition;
     // Peers would reject messages with an invalid name or version as malformed.
     if (typeof name !== "string" || !/^.{1,100}$/.test(name) || name === USUAL_MACHINE.name) {

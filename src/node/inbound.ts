@@ -1,5 +1,6 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
 import { EXECUTION } from "./commands/execution.ts";
+import { TIME_LIMIT } from "./commands/time_limit.ts";
 import type { Parts } from "./parts.ts";
 import { type ChainMessage, isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
@@ -54,8 +55,8 @@ export function route(
     case "sync":
       node.bootstrap.heard(from);
       if (message.hello !== undefined) return node.heartbeats.receive(from, message.hello);
-      if (message.execution !== undefined) return node[EXECUTION].receive(message.execution);
-      if (message.overlong !== undefined) return node[EXECUTION].timeLimit.remember(message.overlong);
+      if (message.run !== undefined) return node[EXECUTION].receive(message.run);
+      if (message.overlong !== undefined) return node[TIME_LIMIT].remember(message.overlong);
       return node.comparePositions(from, message.instanceNumber);
     case "snapshot": {
       if (!node.bootstrap.hear(from, message)) return node.out.drop("snapshot: of another cluster");

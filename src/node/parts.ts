@@ -5,6 +5,7 @@ import { Members } from "../state/members.ts";
 import { ClusterTime } from "./cluster_time.ts";
 import { DUE_TIMERS, DueTimers } from "./commands/due_timers.ts";
 import { EXECUTION, Execution } from "./commands/execution.ts";
+import { TIME_LIMIT, TimeLimit } from "./commands/time_limit.ts";
 import type { Context, Verdict } from "./context.ts";
 import { Decisions } from "./decisions.ts";
 import { IdleSessions } from "./idle_sessions.ts";
@@ -147,12 +148,15 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // The state machine's commands.
 
   /** @internal */
-  readonly [DUE_TIMERS]: DueTimers = new DueTimers(this.#node, this.heartbeats, this.time);
+  readonly [TIME_LIMIT]: TimeLimit = new TimeLimit(this.#node);
+  /** @internal */
+  readonly [DUE_TIMERS]: DueTimers = new DueTimers(this.#node, this.heartbeats, this.time, this[TIME_LIMIT]);
   /** @internal */
   readonly [EXECUTION]: Execution = new (this.#classes.Execution ?? Execution)(
     this.#node,
     this[ROOM],
     this[DUE_TIMERS],
+    this[TIME_LIMIT],
   );
 
   // Versions.

@@ -97,6 +97,12 @@ export interface NodeOptions {
    * @internal
    */
   readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
+  /**
+   * Records the key of the timer that is about to run, or `null`. Returns how many times in a row the process has ended in that timer.
+   *
+   * @internal
+   */
+  readonly markTimer?: (key: string | null) => number;
 }
 
 /** The address of a client. The node does not interpret it. */

@@ -4,8 +4,9 @@ import type { PaxosMessage } from "../paxos/messages.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Cursor, Digest, InstanceChanges, Page } from "../state/store/changes.ts";
-import type { Entry, Holder, Output, Update } from "../state/entry.ts";
+import type { Entry, Holder, Update } from "../state/entry.ts";
 import type { BasePosition, Typed } from "../chain/messages.ts";
+import type { CommandRun, Overlong } from "./calls.ts";
 import type { Flow } from "./chunks.ts";
 import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
 
@@ -37,7 +38,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
    *
    * @internal
    */
-  readonly execution?: Execution;
+  readonly run?: CommandRun;
   /**
    * A call that the sender has stopped at the time limit. Since protocol version 5.
    *
@@ -74,28 +75,6 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly probe?: { readonly padding?: string; readonly asks: boolean };
-}
-
-/**
- * Updates with the outputs that they had in an instance, at a cluster time.
- *
- * @internal
- */
-export interface Execution {
-  readonly instanceNumber: number;
-  readonly now: number;
-  readonly updates: readonly Update[];
-  readonly outputs: readonly (Output | null)[];
-}
-
-/**
- * Identifies a command or query with its argument, and has the reason for its client.
- *
- * @internal
- */
-export interface Overlong {
-  readonly id: string;
-  readonly text: string;
 }
 
 /** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */

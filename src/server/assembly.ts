@@ -23,6 +23,7 @@ import { NONE } from "../security/secret.ts";
 import { SecretFile } from "../security/secret_file.ts";
 import { largeStoreOf } from "../storage/saved_state.ts";
 import { statePath, StateStore } from "../storage/state_store.ts";
+import { TimerMarker } from "../storage/timer_marker.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
@@ -69,6 +70,7 @@ export interface ServerParts extends Pick<ServerOptions, "credentials"> {
   readonly node: ReplicatedValue;
   readonly store: StateStore;
   readonly saver: StateSaver;
+  readonly marker: TimerMarker;
   readonly messenger: Messenger;
   readonly listener: Listener;
   readonly drops: Drops;
@@ -105,6 +107,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const { createMachine } = composition;
   const clocks = new StepClocks();
   const sizes = { ...DEFAULT_SIZES };
+  const marker = new TimerMarker(path);
   const node = new composition.nodeClass({
     name,
     founders,
@@ -118,6 +121,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     logsChanges: true,
     sizes,
     measureRoom: () => gauge.room(),
+    markTimer: (key) => marker.mark(key),
     // Imported lazily, so that a node without a state machine spends no memory on it.
     ...(createMachine && { createMachine, runWithin: (await import("../platform/run_within.ts")).runWithin }),
   });
@@ -189,7 +193,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();
   const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
-  return { owner, node, store, saver, messenger, listener, drops, timers, clocks, ...observers };
+  return { owner, node, store, saver, marker, messenger, listener, drops, timers, clocks, ...observers };
 }
 
 /** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */

@@ -221,6 +221,7 @@ export class Server {
       });
     }
     log.event({ kind: "stopped", name: owner.name });
+    this.#parts.marker.close();
     const released = saver.close();
     // The port is free only once the receive loop has exited.
     Promise.all([this.#receiving, released]).then(() => this.#finish(error));

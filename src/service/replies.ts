@@ -2,7 +2,7 @@ import { OVER_BUDGET } from "../protocol/responses.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { isQuery } from "../state/keyed/program.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
-import { EXECUTION, type Execution } from "../node/commands/execution.ts";
+import { TIME_LIMIT, type TimeLimit } from "../node/commands/time_limit.ts";
 import type { Asker } from "../node/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
@@ -60,7 +60,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     const now = node.time?.forQuery;
     const read = (): string | null => state.read(key, instanceNumber, now);
     // `ChainView` is public, so it cannot name the symbol.
-    const timeLimit = (node as { [EXECUTION]?: Execution })[EXECUTION]?.timeLimit;
+    const timeLimit = (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
     const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
     value = runsCode && timeLimit ? timeLimit.query(key, read) : read();
     decidedBy = state.machine.decidedBy?.(key) ?? null;

@@ -52,6 +52,8 @@ const CROWDED_RATE = 0.2;
 const LOG_RATE = 0.4;
 
 const CLIENTS = 4;
+/** The mean duration of a slow command. */
+const SLOW_COMMAND_MS = 300;
 const RETRY_MS = 400;
 const CLIENT_TIMEOUT_MS = 6000;
 
@@ -248,6 +250,11 @@ export class Storm implements Scheduler {
       this.#dispatch(this.#queue.take()!, next);
       if (world.violation !== null) return;
       for (const fault of this.#targeting?.faults(this.#random, world.hosts) ?? []) this.#injector.inject(fault, next);
+      for (const { name, isBusy } of this.subject.createMachine ? world.hosts.values() : []) {
+        if (isBusy) {
+          this.#injector.inject({ kind: "pause", names: [name], forMs: this.#random.wait(SLOW_COMMAND_MS) }, next);
+        }
+      }
       const fork = forks[0];
       if (fork !== undefined && world.events >= fork.atEvent) {
         this.#fork(fork.seed);

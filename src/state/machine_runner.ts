@@ -66,7 +66,7 @@ export class MachineRunner extends ActiveVersion {
     this.versions!.upgrade();
   }
 
-  /** Undoes what a rehearsal has done to a machine with `initial`, whose version this was. */
+  /** Undoes what a speculation has done to a machine with `initial`, whose version this was. */
   revert(version: number): void {
     this.select(version);
     if (this.hasOwnState) this.drop();

@@ -79,6 +79,10 @@ export const REFUSALS = {
     text: (call: string, limitMs: number) =>
       `${call} was stopped after ${limitMs} ms: check it for an endless loop, or raise the machine's timeLimitMs`,
   },
+  fatal: {
+    cause: "refused",
+    text: () => "a node has crashed twice while it ran: check it for unbounded use of memory",
+  },
   noTimers: { cause: "refused", text: () => "timers need protocol version 5: upgrade all nodes, and see paxos status" },
   machineKey: {
     cause: "refused",

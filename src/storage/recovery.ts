@@ -59,8 +59,13 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   const members = { members: [{ name, address, memory: storageId, since: instanceNumber - 1 }], removed: [] };
   const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
   // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new cluster.
-  const { updates, outputs, now, shortage } = accepted ?? {};
-  const lastVote = { ...(outputs && { outputs }), ...(now !== undefined && { now }), ...(shortage && { shortage }) };
+  const { initial, updates, outputs, now, shortage } = accepted ?? {};
+  const lastVote = {
+    ...(initial && { initial }),
+    ...(outputs && { outputs }),
+    ...(now !== undefined && { now }),
+    ...(shortage && { shortage }),
+  };
   return {
     ...{ memory: storageId, wasMember: true, leaseWindowMs: 0, instanceNumber },
     snapshot: { ...snapshot, members, ...identity },

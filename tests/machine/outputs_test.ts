@@ -1,7 +1,8 @@
-// Safety rule C11: the proposer runs a command, and the replicas apply its output.
+// The proposer runs a command, and the replicas apply its output.
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
 import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
+import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
 import { recoveredState } from "../../src/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
@@ -161,7 +162,7 @@ Deno.test("upgrade runs once, from and to either form", () => {
   }
 });
 
-Deno.test("commands that have read writes which the store refuses stay pending, and run again", () => {
+Deno.test("commands that have read writes which the store refuses stay pending, and run again (C11)", () => {
   const cluster = new MachineCluster(Keyed);
   assertEquals(cluster.write({ value: null, steps: [], quota: 2000 }).outcome, "chosen");
   const calls = [
@@ -199,6 +200,40 @@ Deno.test("the proposer refuses oversized writes, but not those that cancel out"
   assertEquals(cluster.command("churn", 2600).outcome, "chosen");
 });
 
+Deno.test("a command sees a restore that was queued before it (C11)", () => {
+  const cluster = new MachineCluster(Keyed);
+  const steps = [{ op: "set", key: "_machine/items/a", value: "1" }] as const;
+  cluster.propose("A", null, { steps, restores: true });
+  cluster.propose("A", '["count",["b",0]]');
+  assertEquals(cluster.everywhere("all").b.before, 1);
+});
+
+Deno.test("on a slow link, the writes of a command are sent once although another node keeps writing", () => {
+  const cluster = new MachineCluster(Keyed, { hasFlowControl: () => true });
+  const links = new Bandwidth(1250);
+  let queuedMs: number | null = null;
+  cluster.isLost = (from, to, message) => (queuedMs = links.delayMs(from, to, message, cluster.nowMs)) === null;
+  cluster.delayMs = () => queuedMs! + 1;
+  const tick = () => (cluster.propose("B", "1", { key: "k" }), cluster.schedule(200, tick));
+  tick();
+  cluster.run(5050);
+  const answers = cluster.propose("A", '["fill",{"sizes":[300000]}]');
+  assert(cluster.runUntil(() => answers.length > 0, 1500));
+  assert(Math.max(...links.sent.values()) < 450_000);
+});
+
+Deno.test("a node writes again if a large accept stops arriving", () => {
+  const cluster = new MachineCluster(Keyed, { hasFlowControl: () => true, latencyMs: 5 });
+  cluster.propose("A", '["fill",{"sizes":[1000000]}]');
+  cluster.run(18);
+  cluster.crash("A");
+  const answers = cluster.propose("B", "1", { key: "k" });
+  assertEquals([cluster.runUntil(() => answers.length > 0, 200), cluster.runUntil(() => answers.length > 0, 500)], [
+    false,
+    true,
+  ]);
+});
+
 Deno.test("the proposer refuses writes that no quorum can save", () => {
   const measureRoom = () => ({ resource: "disk", spareWeight: 1e9, entryBytes: 50_000 });
   const cluster = new MachineCluster(Keyed, {}, { measureRoom });
@@ -206,4 +241,8 @@ Deno.test("the proposer refuses writes that no quorum can save", () => {
     "no_room",
     undefined,
   ]);
+  const upgrade = (collections: never) => void Keyed.definition.commands.fill(collections, { sizes: [60_000] });
+  cluster.Machine = defineMachine({ ...Keyed.definition, version: 2, previous: Keyed, upgrade: upgrade as never });
+  cluster.restart(NAMES, { measureRoom });
+  assertStringIncludes(cluster.node("A").state.runner.upgradeFailure!, "no majority has room");
 });

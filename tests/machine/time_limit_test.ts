@@ -1,5 +1,6 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { runWithin } from "../../src/platform/run_within.ts";
+import type { Update } from "../../src/state/entry.ts";
 import { SortedMap } from "../../src/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
@@ -123,10 +124,58 @@ Deno.test("while a master runs an endless command, its successor keeps deciding 
   assertEquals([cluster.write({ key: "other", value: "1" }).outcome, endless.outcome], ["chosen", undefined]);
 });
 
-Deno.test("a slow command runs in the end if the master that had it has crashed", () => {
-  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+Deno.test("a slow command soon runs if the master that had it has crashed, however high the limit is", () => {
+  const Patient = defineMachine({ ...Keyed.definition, timeLimitMs: 120_000 });
+  const cluster = new MachineCluster(Patient, { nodeClass: MODES["with a master"] });
+  const startMs = cluster.nowMs;
   cluster.crash(cluster.masters[0]!);
-  assertEquals([cluster.command("add", 1200).outcome, cluster.everywhere("count")], ["chosen", 1]);
+  assertEquals([cluster.command("add", 1200).outcome, cluster.nowMs - startMs < 8000], ["chosen", true]);
+});
+
+Deno.test("a command that is overlong with argument after argument is suspended for a while", () => {
+  const cluster = new MachineCluster(defineMachine({ ...Keyed.definition, timeLimitMs: 300 }));
+  const texts = [1001, 1002, 0, 1003, 1004, 0].map((ms) => cluster.command("add", ms).text?.split(" ")[3]);
+  assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
+  cluster.run(3500);
+  assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count")], ["chosen", 2]);
+});
+
+Deno.test("a slow command that no session records holds up no other", () => {
+  const cluster = new MachineCluster(Keyed);
+  const ran = runners(cluster);
+  cluster.propose("A", '["add",100]', { session: [1e9, "future", 1] });
+  cluster.run(1000);
+  assertEquals([cluster.command("add", 0).outcome, ran], ["chosen", ["A"]]);
+});
+
+/** A runs a slow command while it is cut off. The others decide `meanwhile`, and A learns of that from a snapshot. */
+function countAfter(meanwhile: Omit<Update, "session">): [count: number, runs: number] {
+  const cluster = new MachineCluster(Keyed);
+  cluster.command("add", 0);
+  let runs = 0;
+  onRun = () => void (runs++ === 0 && cluster.isolate("A"));
+  const answers = cluster.propose("A", '["add",100]', {}, 30_000);
+  cluster.run(500);
+  cluster.propose("B", meanwhile.value, meanwhile);
+  cluster.run(500);
+  cluster.heal();
+  cluster.runUntil(() => answers.length > 0);
+  return [cluster.everywhere("count"), runs];
+}
+
+Deno.test("a slow command's output outlives other writes, but not a command or a restore (C11)", () => {
+  assertEquals(countAfter({ key: "other", value: "1" }), [2, 1]);
+  assertEquals(countAfter({ value: '["add",0]' }), [3, 2]);
+  const steps = [{ op: "set", key: "_machine/counts/n", value: "10" }] as const;
+  assertEquals(countAfter({ value: null, restores: true, steps }), [11, 2]);
+});
+
+Deno.test("a queue of heavy commands does not hold up other writes", () => {
+  const cluster = new MachineCluster(Keyed);
+  for (let count = 0; count < 50; count++) cluster.propose("A", '["add",25]');
+  const answers = cluster.propose("A", "1", { key: "other" });
+  cluster.runUntil(() => answers.length > 0);
+  assert(Number(cluster.node("A").state.read('["count"]')) < 5);
 });
 
 Deno.test("a command that is interrupted because the host was paused runs again", () => {

@@ -21,6 +21,8 @@ const Alarms = defineMachine({
       throw new Error("out of order");
     },
     loop: () => spend(Infinity),
+    dawdle: () => spend(20),
+    sweep: ({ rung }) => spend(rung.scan().length === 0 ? Infinity : 0),
     now: (_, __, { now }) => now,
   },
   queries: {
@@ -113,6 +115,21 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     });
   }
 
+  Deno.test(`a timer runs on a distant link, ${mode}`, () => {
+    const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: 100 });
+    cluster.command("set", [1000, "ring", "a"]);
+    cluster.run(3000);
+    assertEquals(cluster.everywhere("labels"), ["a"]);
+  });
+
+  Deno.test(`timers that fill every entry starve no client, ${mode}`, () => {
+    const cluster = new MachineCluster(Alarms, { nodeClass });
+    cluster.write({ value: JSON.stringify(new Array(400).fill(["set", [500, "dawdle"]])) });
+    cluster.run(600);
+    assertEquals(cluster.command("ring", "a").outcome, "chosen");
+    assert(timersOf(cluster) > 300, `${timersOf(cluster)} timers are left`);
+  });
+
   Deno.test(`a timer that always schedules itself again starves no client, ${mode}`, () => {
     const cluster = new MachineCluster(Alarms, { nodeClass });
     cluster.command("again");
@@ -161,6 +178,47 @@ Deno.test("a timer that meets a full store blocks nothing else, and runs once th
   assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["later", "client", "x".repeat(30)], 0]);
 });
 
+Deno.test("many timers without room cost one instance per retry, and run beside a periodic one once there is room", () => {
+  const cluster = new MachineCluster(Alarms);
+  cluster.write({ value: null, steps: [], quota: 3_000_000 });
+  cluster.write({ value: JSON.stringify(new Array(50).fill(["set", [2000, "grow", 30_000]])) });
+  for (const key of ["a", "b"]) cluster.write({ key, value: "x".repeat(1_490_000) });
+  cluster.run(4000);
+  const { size } = cluster.chain;
+  cluster.run(30_000);
+  assertEquals([timersOf(cluster), cluster.chain.size - size <= 7], [50, true]);
+  cluster.command("again");
+  for (const key of ["a", "b"]) cluster.write({ key, value: null });
+  assert(cluster.runUntil(() => timersOf(cluster) === 1, 7000));
+});
+
+Deno.test("a timer gets its own try although a client's identical command was overlong", () => {
+  const cluster = new MachineCluster(Alarms);
+  assertEquals(cluster.command("sweep").outcome, "not_chosen");
+  cluster.command("ring", "a");
+  cluster.command("set", [10, "sweep"]);
+  cluster.run(1000);
+  assertEquals([timersOf(cluster), cluster.logged("was removed")], [0, []]);
+});
+
+Deno.test("a backlog of endless timers leaves the nodes most of their time", () => {
+  const cluster = new MachineCluster(Alarms);
+  cluster.write({ value: JSON.stringify(new Array(100).fill(["set", [10, "loop"]])) });
+  cluster.run(12_000);
+  // Three in a row, and then one in eleven times the limit.
+  assertEquals(timersOf(cluster), 94);
+});
+
+Deno.test("a timer is removed once it has ended a process twice", () => {
+  for (const crashes of [1, 2]) {
+    const marks: (string | null)[] = [];
+    const cluster = new MachineCluster(Alarms, {}, { markTimer: (key) => (marks.push(key), crashes) });
+    const id = JSON.parse(cluster.command("set", [10, "ring", "a"]).text!);
+    assertEquals([cluster.everywhere("labels").length, timersOf(cluster)], [2 - crashes, 0]);
+    assertEquals(marks, [`_machine/.timers/${id}`, null]);
+  }
+});
+
 Deno.test("a timer waits while a restore has closed the machine", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.command("set", [1000, "ring", "a"]);
@@ -178,6 +236,7 @@ Deno.test("a timer waits while a restore has closed the machine", () => {
 Deno.test("timers are refused while a member lacks protocol version 5", () => {
   const cluster = new MachineCluster(Alarms, {}, { newestVersion: 4 });
   assertStringIncludes(cluster.command("set", [1, "ring", "a"]).text!, "timers need protocol version 5");
+  assertStringIncludes(cluster.command("cancel", "none").text!, "timers need protocol version 5");
 });
 
 /** Returns how far the cluster time advances in ten seconds of commands. */

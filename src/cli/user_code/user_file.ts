@@ -55,7 +55,8 @@ export function blameUserFile(error: unknown, path: string, exitCode?: number): 
 
 /** Returns whether the stacks of the error and its causes show our code, and none of the user's. */
 export function isOurFault(error: unknown, path: string): boolean {
-  return placeOf(error, path) === null && causesOf(error).some((cause) => cause instanceof Error && hasOurFrame(cause));
+  return !(error instanceof ReportedError) && placeOf(error, path) === null &&
+    causesOf(error).some((cause) => cause instanceof Error && hasOurFrame(cause));
 }
 
 /** What `withoutRealTime` forbids besides timers. */

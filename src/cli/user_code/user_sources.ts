@@ -30,10 +30,12 @@ export function userFrame({ stack, message }: Pick<Error, "stack" | "message">, 
   return null;
 }
 
-/** Returns whether the error's stack has a frame in this program's source. */
+/** Returns whether the error's stack has a frame in this program's source, besides the client library, which users call too. */
 export function hasOurFrame({ stack, message }: Pick<Error, "stack" | "message">): boolean {
   const frames = String(stack).replace(message, "");
-  return [OUR_SOURCE, decodeURI(OUR_SOURCE)].some((source) => frames.includes(source));
+  return [OUR_SOURCE, decodeURI(OUR_SOURCE)].some((source) =>
+    frames.replaceAll(`${source}client/`, "").includes(source)
+  );
 }
 
 /** Turns a node's warning that ends with a stack frame into `FILE:LINE: text`; `null` if it has no frame of the user. */

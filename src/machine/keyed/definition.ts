@@ -1,5 +1,5 @@
 // The types of a keyed machine.
-import type { Commands, Edition, Limits, Machine, Moment, Queries } from "../definition.ts";
+import type { Commands, Edition, Machine, Moment, Queries, RunPolicy } from "../definition.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
@@ -58,7 +58,7 @@ export type ReadonlyCollections<S extends Schema> = {
 };
 
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
-export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edition, "upgrade">, Limits {
+export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edition, "upgrade">, RunPolicy {
   /** The collections, each declared with `collection`. They start empty. */
   readonly collections: S;
   /** The functions that change the collections. One that throws changes nothing. */

@@ -1,6 +1,7 @@
 import type { Keys } from "../../state/keyed/program.ts";
 import { TIME_DIGITS, TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../state/limits.ts";
+import { REFUSALS } from "../../state/refusals.ts";
 import type { CommandPlace } from "../../state/state_machine.ts";
 import { revisionAt } from "../../state/store/steps.ts";
 import { parseCommands } from "../calls.ts";
@@ -14,6 +15,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
   let count = 0;
   return {
     schedule(at, name, argument) {
+      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
       if (!Number.isFinite(at) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
@@ -34,6 +36,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
       }
     },
     cancel(id) {
+      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
       const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
       if (isPending) keys.set(TIMER_PREFIX + id, null);
       return isPending;

@@ -7,14 +7,14 @@ import type { ClusterTime } from "../cluster_time.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { HOLDS } from "../pending_updates.ts";
-import { nameOf } from "./time_limit.ts";
+import { nameOf, type TimeLimit } from "./time_limit.ts";
 
 /** The key of a node's `DueTimers`, and the name of the timer that wakes it. */
 export const DUE_TIMERS: unique symbol = Symbol("due timers");
 export const TIMER_DUE = "machine timer";
 
 const MAX_PER_ENTRY = 256;
-/** Members without a lead propose a timer this much later than the one before them, so that they do not duel. */
+/** Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that they do not duel. */
 const TURN_MS = 50;
 /** How long timers that the store had no room for are passed over. */
 const RETRY_MS = 5000;
@@ -27,7 +27,9 @@ const RETRY_MS = 5000;
 export class DueTimers {
   #nextAt = Infinity;
   /** The last timer that the store had no room for. It waits with all earlier ones, so that later ones can run. */
-  #blocked: { readonly key: string; readonly atMs: number } | undefined;
+  #blockedUpTo: string | undefined;
+  /** When to try the blocked timers again, and the one that failed last. They take turns, and a try ends at the first that fails. */
+  #retry: { readonly atMs: number; readonly after?: string } = { atMs: Infinity };
   #loggedAtMs = -Infinity;
   #goesFirst = false;
 
@@ -35,25 +37,31 @@ export class DueTimers {
     private readonly node: Context,
     private readonly heartbeats: Heartbeats,
     private readonly time: ClusterTime,
+    private readonly timeLimit: TimeLimit,
   ) {}
 
-  #timers(): Iterable<readonly [at: number, Update]> {
-    const { state, state: { runner, rules, store } } = this.node;
-    const isOpen = runner.program !== null && rules.carriesOutputs && store !== null && !state[DEFERS_COMMANDS];
-    return isOpen ? timersIn(store.rows, this.#blocked?.key) : [];
+  *#timers(): Iterable<readonly [at: number, Update]> {
+    const { env, state, state: { runner, rules, store } } = this.node;
+    if (runner.program === null || !rules.carriesOutputs || store === null || state[DEFERS_COMMANDS]) return;
+    for (const timer of timersIn(store.rows, env.now() < this.#retry.atMs ? this.#blockedUpTo : this.#retry.after)) {
+      if (this.timeLimit.isSuspended("command", timer[1].value!)) return;
+      yield timer;
+    }
   }
 
   /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
   review(): void {
-    const { env, out, settings } = this.node;
+    const { out, settings, state: { store } } = this.node;
+    const { atMs, after } = this.#retry;
+    if (after !== undefined && store !== null) {
+      const [next] = timersIn(store.rows, after);
+      if (next === undefined || next[1].timer! > this.#blockedUpTo!) this.#retry = { atMs };
+    }
     const [next] = this.#timers();
     this.#nextAt = next?.[0] ?? Infinity;
     const waitMs = this.#waitMs();
-    if (waitMs <= 0) return this.node.offerSoon();
-    if (waitMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, waitMs + 1);
-    if (this.#blocked === undefined || env.now() < this.#blocked.atMs + RETRY_MS) return;
-    this.#blocked = undefined;
-    this.review();
+    if (waitMs <= 0) this.node.offerSoon();
+    else if (waitMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, waitMs + 1);
   }
 
   #waitMs(): number {
@@ -92,7 +100,9 @@ export class DueTimers {
         out.put({ kind: "trouble", text: `${timer} has failed, and was removed: ${result}` });
         continue;
       }
-      this.#blocked = { key, atMs: env.now() };
+      const isRetry = key <= (this.#blockedUpTo ?? "");
+      if (!isRetry) this.#blockedUpTo = key;
+      this.#retry = { ...this.#retry, atMs: env.now() + RETRY_MS, ...(isRetry && { after: key }) };
       if (env.now() - this.#loggedAtMs < 12 * RETRY_MS) continue;
       this.#loggedAtMs = env.now();
       out.put({ kind: "trouble", text: `${timer} waits for room in the store: see paxos status` });

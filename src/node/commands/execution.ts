@@ -1,19 +1,20 @@
-import type { Execution as Run } from "../../protocol/messages.ts";
+import type { CommandRun } from "../../protocol/calls.ts";
 import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { isCommand } from "../../state/keyed/program.ts";
 import { excerptOf, FULL_INSTANCE_WEIGHT, MAX_CHANGE_BYTES } from "../../state/limits.ts";
 import { REFUSALS } from "../../state/refusals.ts";
-import { rehearse, rehearseUpgrade } from "../../state/rehearsal.ts";
+import { speculate, speculateUpgrade } from "../../state/speculation.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import { DEFER } from "../pending_updates.ts";
 import type { Room } from "../room/room.ts";
+import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
 import { SilentMaster } from "./silent_master.ts";
-import { tellPeers, TimeLimit } from "./time_limit.ts";
+import { tellPeers, type TimeLimit } from "./time_limit.ts";
 
 /** The key of a node's `Execution`. */
 export const EXECUTION: unique symbol = Symbol("execution");
@@ -35,14 +36,17 @@ const PRIORITY_MS = 10_000;
  * @internal
  */
 export class Execution {
-  readonly timeLimit: TimeLimit;
   readonly silentMaster: SilentMaster;
   /** This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its instance. */
-  #last: Run & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
+  #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
   #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
 
-  constructor(protected readonly node: Context, private readonly room: Room, private readonly timers: DueTimers) {
-    this.timeLimit = new TimeLimit(node);
+  constructor(
+    protected readonly node: Context,
+    private readonly room: Room,
+    private readonly timers: DueTimers,
+    private readonly timeLimit: TimeLimit,
+  ) {
     this.silentMaster = new SilentMaster(node);
   }
 
@@ -61,9 +65,9 @@ export class Execution {
       if (runner.isKeyed(entry.machineVersion)) return rest;
     }
     if (entry.updates === undefined || (runner.program !== null && state.store === null)) return entry;
-    // Expiries have displaced the updates, because those would fill the instance.
-    const yields = entry.updates.length === 0 && entry.expired !== undefined;
-    const updates = yields ? [] : this.timers.fill(entry.updates, now, maxBytes);
+    // `LeaseExpiry` removes the updates if they would leave no room for its expiries. So would timers.
+    const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
+    const updates = isForExpiries ? [] : this.timers.fill(entry.updates, now, maxBytes);
     if (!runsHere() || !updates.some((update) => this.#isCommand(update))) return { ...entry, updates };
     const run = this.#runFor({ ...entry, updates }, now, maxBytes);
     return { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
@@ -79,7 +83,7 @@ export class Execution {
   }
 
   /** The run to propose before any other command. */
-  get #waiting(): Run | null {
+  get #waiting(): CommandRun | null {
     const { env, instanceNumber, state: { clusterId, sessions, store } } = this.node;
     const last = this.#last;
     if (last === null || last.clusterId !== clusterId) return null;
@@ -89,31 +93,35 @@ export class Execution {
     return isOpen ? last : null;
   }
 
-  #runFor(entry: Entry, now: number, maxBytes: number): Run {
+  #runFor(entry: Entry, entryNow: number, maxBytes: number): CommandRun {
     const { instanceNumber, proposals, state } = this.node;
     const waiting = this.#waiting;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
+    // A peer's timer may not be due by this node's clock.
+    const now = Math.max(entryNow, waiting?.now ?? 0);
     const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
     const { tookMs, ...done } = this.#run({ ...entry, updates }, now, maxBytes);
     const run = { instanceNumber, now, ...done };
     // A queue of heavy commands would hold up lease renewals for many instances.
     if (2 * run.updates.length < updates.length) proposals[DEFER]((update) => this.#isCommand(update));
-    // Before the upgrade to this protocol version, the state does not tell when it has changed.
+    // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
     if (!state.rules.carriesOutputs || run.updates.length === 0) return run;
-    this.#keep(run, tookMs >= SLOW_MS);
-    if (tookMs >= SLOW_MS) tellPeers(this.node, { execution: run });
+    // Sharing a large output takes time too.
+    const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
+    this.#keep(run, isSlow);
+    if (isSlow) tellPeers(this.node, { run });
     return run;
   }
 
-  #keep(run: Run, isSlow: boolean): void {
+  #keep(run: CommandRun, isSlow: boolean): void {
     const { env, state: { clusterId, runner } } = this.node;
     // The node's clock has stood still during the run.
     const untilMs = isSlow ? env.now() + 2 * (runner.policyOf()?.timeLimitMs ?? 0) + PRIORITY_MS : -Infinity;
     this.#last = { ...run, untilMs, clusterId };
   }
 
-  /** Takes a peer's slow run. Of two, the one on the later state is more likely to hold. */
-  receive(run: Run): void {
+  /** Takes a peer's slow run. Of two, it keeps the one from the later instance, because the other may be stale. */
+  receive(run: CommandRun): void {
     if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
     this.silentMaster.end();
     if (run.instanceNumber >= (this.#waiting?.instanceNumber ?? 0)) this.#keep(run, true);
@@ -121,37 +129,36 @@ export class Execution {
 
   /** Call this after each entry. */
   applied(entry: Entry, results: readonly UpdateResult[]): void {
-    const timer = this.#last?.updates.at(-1)?.timer;
-    // A timer that waits for room is still in the store.
-    if (timer !== undefined && results.some(({ update }) => update.timer === timer)) this.#last = null;
-    if (this.#waiting === null) this.#last = null;
+    const last = this.#waiting?.updates.at(-1);
+    // The state does not show every result: a timer may wait for room, and a session may stay unknown.
+    const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
+    if (last === undefined || results.some(isLast)) this.#last = null;
     if (entry.machineVersion !== undefined) this.#migration = null;
   }
 
   /** Runs updates until the entry is full. The others stay pending. */
-  #run(entry: Entry, now: number, maxBytes: number): Pick<Run, "updates" | "outputs"> & { tookMs: number } {
-    const { instanceNumber, state, state: { runner, sessions, store, quota } } = this.node;
+  #run(entry: Entry, now: number, maxBytes: number): Pick<CommandRun, "updates" | "outputs"> & { tookMs: number } {
+    const { instanceNumber, options, state, state: { runner, sessions, store, quota } } = this.node;
     const { version } = runner;
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
     const { timeLimitMs } = runner.policyOf()!;
     const limitMs = Math.min(timeLimitMs, this.silentMaster.limitMs);
-    const tookMs = this.timeLimit.measure(limitMs + START_WITHIN_MS, (elapsedMs) => {
+    const tookMs = this.timeLimit.run(limitMs + START_WITHIN_MS, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
       [done, running] = [[], undefined];
-      const rehearsal = rehearse(state);
+      const speculation = speculate(state);
       let [bytes, written] = [0, 0];
       for (const update of entry.updates!) {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;
         if (isNew && this.#isCommand(update)) {
           running = update;
-          const refusal = state[DEFERS_COMMANDS]
-            ? REFUSALS.restoring.text()
-            : this.timeLimit.knownRefusal("command", update.value ?? "");
-          output = refusal ? { refusal } : rehearsal.run(update, { instanceNumber, position: done.length, now });
+          const refusal = this.#refusalOf(update);
+          output = refusal ? { refusal } : speculation.run(update, { instanceNumber, position: done.length, now });
           running = undefined;
+          if (update.timer !== undefined) options.markTimer?.(null);
           if (output === null) continue;
         }
         done.push([update, output]);
@@ -159,21 +166,30 @@ export class Execution {
         bytes += updateBytes(update) + size;
         if (output?.writes?.some(([, value]) => value !== null)) written += size;
         // Later commands would run in vain after a restore, or if the store refuses these writes.
-        const isFull = bytes >= maxBytes || rehearsal.weight >= FULL_INSTANCE_WEIGHT ||
+        const isFull = bytes >= maxBytes || speculation.weight >= FULL_INSTANCE_WEIGHT ||
           written > Math.max(freeBytes, 0);
         if (isFull || update.restores || elapsedMs() >= START_WITHIN_MS) return;
       }
     });
     runner.revert(version);
+    if (running?.timer !== undefined) options.markTimer?.(null);
     if (running !== undefined && limitMs < timeLimitMs) {
       // Any command would invalidate the old master's output.
       done = [];
       this.silentMaster.hold((update) => this.#isCommand(update));
     } else if (running !== undefined) {
-      done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "") }]);
+      done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "", running.timer) }]);
     }
     if (done.length > 0) done.push(this.#fitted(...done.pop()!));
     return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs };
+  }
+
+  /** Returns why a command must not run; `null` if it is about to. */
+  #refusalOf({ value, timer }: Update): string | null {
+    if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring.text();
+    if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
+    // One crash may be a coincidence.
+    return (this.node.options.markTimer?.(timer) ?? 0) >= 2 ? REFUSALS.fatal.text() : null;
   }
 
   /** Only the last command of an entry can be large. An entry that cannot be sent or saved would be adopted for ever. */
@@ -192,11 +208,14 @@ export class Execution {
     if (known === null || !this.isUnchangedSince(known.instanceNumber)) {
       const limitMs = runner.policyOf(version + 1)!.timeLimitMs;
       let output: Output = { refusal: REFUSALS.overlong.text("upgrade", limitMs) };
-      this.timeLimit.measure(limitMs, () => {
+      this.timeLimit.run(limitMs, () => {
         runner.revert(version);
-        output = rehearseUpgrade(state, { instanceNumber, now });
+        output = speculateUpgrade(state, { instanceNumber, now });
       });
       runner.revert(version);
+      if (this.room.refusalToSave(outputBytes(output)) !== null) {
+        output = { refusal: "no majority has room for its writes" };
+      }
       known = { instanceNumber, now, output };
       if (state.rules.carriesOutputs) this.#migration = known;
     }

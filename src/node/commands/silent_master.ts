@@ -1,4 +1,5 @@
 import type { Update } from "../../state/entry.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../state/limits.ts";
 import type { Context } from "../context.ts";
 import { HOLDS } from "../pending_updates.ts";
 
@@ -25,8 +26,10 @@ export class SilentMaster {
   /** Call this when a peer's lease has ended. */
   expired(): void {
     const { out, settings, state: { runner } } = this.node;
-    // It began the command at most half a lease after its last renewal.
-    const waitMs = (runner.policyOf()?.timeLimitMs ?? 0) - settings.leaseWindowMs / 2;
+    // The master may have crashed, so clients must not wait for much longer than they do by default.
+    const limitMs = Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS);
+    // The master has been silent for at least half a lease by now.
+    const waitMs = limitMs - settings.leaseWindowMs / 2;
     if (waitMs <= 0) return;
     this.#mayBeBusy = true;
     out.setTimer(MASTER_OVERDUE, waitMs);

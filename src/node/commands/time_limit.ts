@@ -1,13 +1,21 @@
-import type { Overlong, SyncMessage } from "../../protocol/messages.ts";
+import type { Overlong } from "../../protocol/calls.ts";
+import type { SyncMessage } from "../../protocol/messages.ts";
 import { REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../peers/checksum.ts";
 
+/** The key of a node's `TimeLimit`. */
+export const TIME_LIMIT: unique symbol = Symbol("time limit");
+
 /** How long an overlong call is refused at first. It may depend on the state, so it gets another try, ever less often. */
 const REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
 const MAX_REMEMBERED = 1000;
+/** After this many overlong calls of one name in quick succession, each suspends that name for a multiple of the limit. */
+const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
+
+type Kind = "command" | "query";
 
 /**
  * Limits the time of a state machine's calls, and remembers those that exceed it. Otherwise a client's retries would block a node for good.
@@ -16,69 +24,89 @@ const MAX_REMEMBERED = 1000;
  */
 export class TimeLimit {
   readonly #overlong = new Map<string, Readonly<{ text: string; untilMs: number; forMs: number }>>();
+  readonly #strikes = new Map<string, Readonly<{ count: number; atMs: number }>>();
 
   constructor(private readonly node: NodeView) {}
 
+  get #limitMs(): number {
+    return this.node.state.runner.policyOf()?.timeLimitMs ?? 0;
+  }
+
   /**
-   * Returns how long `run` took, in milliseconds; `Infinity` if it was interrupted, in which case no `catch` or `finally` in it has run.
-   * It is repeated once if the host was paused, so it must begin by discarding what it has done.
+   * Calls `code`, and returns how long that took, in milliseconds; `Infinity` if it was interrupted at the limit, in which case no `catch` or
+   * `finally` in it has run. If the host was paused meanwhile, `code` is called again, so it must begin by discarding what it has done.
    */
-  measure(limitMs: number, run: (elapsedMs: () => number) => void): number {
+  run(limitMs: number, code: (elapsedMs: () => number) => void): number {
     const { runWithin } = this.node.options;
-    if (runWithin === undefined) {
-      run(() => 0);
-      return 0;
-    }
-    return runWithin(limitMs, run) ?? runWithin(limitMs, run) ?? Infinity;
+    if (runWithin !== undefined) return runWithin(limitMs, code) ?? runWithin(limitMs, code) ?? Infinity;
+    code(() => 0);
+    return 0;
   }
 
   /** Returns the answer to a query. Throws what that throws, or if it takes too long. */
   query(call: string, read: () => string | null): string | null {
-    const { runner } = this.node.state;
-    const limitMs = runner.policyOf()?.timeLimitMs;
-    if (limitMs === undefined) return read();
+    if (this.#limitMs === 0) return read();
     const known = this.knownRefusal("query", call);
     let answer: string | null | undefined;
-    if (known === null) this.measure(limitMs, () => answer = read());
+    if (known === null) this.run(this.#limitMs, () => answer = read());
     if (answer !== undefined) return answer;
     throw new Error(known ?? this.refuse("query", call));
   }
 
-  /** Returns the reason for the client if this call, with this argument, has exceeded the limit lately. */
-  knownRefusal(kind: "command" | "query", call: string): string | null {
+  /** Returns the reason for the client if this call has exceeded the limit lately, or its name is suspended. */
+  knownRefusal(kind: Kind, call: string): string | null {
     const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(kind, call));
-    return known !== undefined && this.node.env.now() < known.untilMs ? known.text : null;
+    if (known !== undefined && this.node.env.now() < known.untilMs) return known.text;
+    return this.isSuspended(kind, call) ? this.#suspension(`the ${kind} ${nameOf(call)}`) : null;
+  }
+
+  /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
+  isSuspended(kind: Kind, call: string): boolean {
+    for (const [name, { count, atMs }] of this.#strikes) {
+      if (
+        count >= STRIKES && this.node.env.now() < atMs + SUSPENDED_LIMITS * this.#limitMs &&
+        name === `the ${kind} ${nameOf(call)}`
+      ) return true;
+    }
+    return false;
+  }
+
+  #suspension(name: string): string {
+    return `${name} keeps exceeding timeLimitMs, so it is suspended for ${
+      SUSPENDED_LIMITS * this.#limitMs / 1000
+    } s: ` +
+      "try again later, and check it for an endless loop";
   }
 
   /** Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told too. */
-  refuse(kind: "command" | "query", call: string): string {
-    const limitMs = this.node.state.runner.policyOf()!.timeLimitMs;
-    const overlong = {
-      id: this.#idOf(kind, call),
-      text: REFUSALS.overlong.text(`the ${kind} ${nameOf(call)}`, limitMs),
-    };
+  refuse(kind: Kind, call: string, timer?: string): string {
+    const name = `the ${kind} ${nameOf(call)}`;
+    const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong.text(name, this.#limitMs) };
     // The node's clock has stood still during the call.
-    this.remember(overlong, this.node.env.now() + limitMs);
+    this.remember(overlong, this.node.env.now() + this.#limitMs);
     tellPeers(this.node, { overlong });
     return overlong.text;
   }
 
   /** Logs an overlong call, and refuses it for a while. */
-  remember({ id, text }: Overlong, nowMs: number = this.node.env.now()): void {
-    const known = this.#overlong.get(id);
+  remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
+    const [known, last] = [this.#overlong.get(id), this.#strikes.get(name)];
     if (known !== undefined && nowMs < known.untilMs) return;
     const forMs = known === undefined ? REFUSED_MS : Math.min(2 * known.forMs, MAX_REFUSED_MS);
     setBounded(this.#overlong, id, { text, untilMs: nowMs + forMs, forMs }, MAX_REMEMBERED);
+    const count = last !== undefined && nowMs - last.atMs < 2 * SUSPENDED_LIMITS * this.#limitMs ? last.count + 1 : 1;
+    setBounded(this.#strikes, name, { count, atMs: nowMs }, MAX_REMEMBERED);
     this.node.out.put({ kind: "trouble", text: `${text}. The same call is refused for ${forMs / 1000} s` });
+    if (count >= STRIKES) this.node.out.put({ kind: "trouble", text: this.#suspension(name) });
   }
 
-  #idOf(kind: string, call: string): string {
+  #idOf(kind: Kind, call: string): string {
     return `${kind} ${this.node.state.runner.version} ${call.length} ${fnv1a(call)}`;
   }
 }
 
 /** With `decidedId`, the message passes between verified members of one cluster only. */
-export function tellPeers(node: NodeView, news: Pick<SyncMessage, "execution" | "overlong">): void {
+export function tellPeers(node: NodeView, news: Pick<SyncMessage, "run" | "overlong">): void {
   const message = { type: "sync", instanceNumber: node.instanceNumber, decidedId: null, ...news } as const;
   if (node.state.rules.carriesOutputs) { for (const peer of node.peers) node.out.send(peer, message); }
 }

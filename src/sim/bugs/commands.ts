@@ -8,8 +8,8 @@ import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 
 const Tickets = defineMachine({
   name: "tickets",
-  collections: { tickets: collection<string, number>() },
-  commands: { draw: ({ tickets }, _, { id }) => tickets.set(id, tickets.scan().length) },
+  collections: { tickets: collection<number, number>() },
+  commands: { draw: ({ tickets }, guest: number) => tickets.set(guest, tickets.scan().length) },
   check({ tickets }) {
     const numbers = tickets.scan().map(([, number]) => number);
     if (new Set(numbers).size < numbers.length) throw new Error("two tickets have the same number");
@@ -19,7 +19,7 @@ const Tickets = defineMachine({
 const DRAWING: Subject = {
   ...PLAIN,
   createMachine: () => new Tickets(),
-  sample: () => "draw",
+  sample: (random) => JSON.stringify(["draw", Math.floor(2 ** 32 * random())]),
   check: (collections) => Tickets.definition.check!(collections as never),
 };
 

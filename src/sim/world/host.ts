@@ -106,6 +106,8 @@ export class Host {
   /** Performs the effects of the node. */
   readonly outside: Outside;
   #backlog: Input[] = [];
+  /** The messages of a step in which a command was slow. They leave when the node takes its next input. */
+  #held: Parameters<Outside["send"]>[] | null = null;
   #loop: EffectLoop | null = null;
   #changeLog: ChangeLog | null = null;
   #starts = 0;
@@ -117,6 +119,7 @@ export class Host {
     this.founders = options.founders;
     this.address = options.address ?? options.founders.get(options.name) ?? "";
     const send: Outside["send"] = (to, message) => {
+      if (this.#held !== null) return void this.#held.push([to, message]);
       const written = writtenBy(this.program, message);
       if (understands(this.program, written)) outside.send(to, written);
       if (isFetch(message)) this.#changeLog?.advance();
@@ -184,12 +187,13 @@ export class Host {
       this.refusal = error.message;
       return;
     }
-    const { nodeClass, createMachine, sizes } = this.options;
+    const { nodeClass, createMachine, sizes, runWithin } = this.options;
     const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
+      ...(runWithin && { runWithin: (limitMs, run) => this.#took(runWithin(limitMs, run)) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
       ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
@@ -210,12 +214,33 @@ export class Host {
     this.#loop.push({ kind: "start" });
   }
 
+  #took(ms: number | null): number | null {
+    if (ms !== 0) this.#held ??= [];
+    return ms;
+  }
+
+  /**
+   * Whether a slow command holds the node's messages back, so that a storm should pause it.
+   *
+   * @internal
+   */
+  get isBusy(): boolean {
+    return this.#held !== null && !this.paused;
+  }
+
+  #sendHeld(): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const [to, message] of held) this.outside.send(to, message);
+  }
+
   /** Passes inputs to the node, or keeps them while it is paused. */
   push(...inputs: Input[]): void {
     const isKnown = (input: Input) => input.kind !== "message" || understands(this.program, input.message);
     const known = this.program === "newest" ? inputs : inputs.filter(isKnown);
-    if (this.paused) this.#backlog.push(...known);
-    else this.#loop?.push(...known);
+    if (this.paused) return void this.#backlog.push(...known);
+    if (this.#held !== null) this.#sendHeld();
+    this.#loop?.push(...known);
   }
 
   /** Pauses the node. */
@@ -237,6 +262,7 @@ export class Host {
   /** Resumes the node and delivers its queued inputs in one batch. */
   resume(): void {
     this.paused = false;
+    this.#sendHeld();
     const backlog = this.#backlog;
     this.#backlog = [];
     if (backlog.length > 0) this.#loop?.push(...backlog);
@@ -245,7 +271,7 @@ export class Host {
   /** Crashes the host. `saved` decides whether the pending save survives; by default that is random. */
   crash(saved?: boolean): void {
     this.#loop?.stop();
-    this.#loop = this.#changeLog = null;
+    this.#loop = this.#changeLog = this.#held = null;
     this.node = null;
     this.wake();
     this.paused = false;

@@ -9,7 +9,6 @@ import type { StoreLimits, StoreSize } from "../store/writer.ts";
 import { isLong, keepResult } from "./long_results.ts";
 import { READS_PER_CHANGE, runCommand, runUpgrade } from "./outputs.ts";
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
-import { TIMER_PREFIX } from "./timer_rows.ts";
 import { Workspace } from "./workspace.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
@@ -60,9 +59,9 @@ export class CommandWriter extends DirectWriter {
   }
 
   #run(update: Update, place: CommandPlace): Output {
-    const keys = new Workspace(this.store.rows, true);
+    const keys = this.#workspace();
     try {
-      return this.#checked(runCommand(this.program, keys, update, place));
+      return runCommand(this.program, keys, update, place);
     } catch (error) {
       // The stack overflows at a different depth on each node, and all must find the instance equally full.
       if (error instanceof RangeError) keys.weight = MAX_CALL_WEIGHT;
@@ -72,10 +71,10 @@ export class CommandWriter extends DirectWriter {
     }
   }
 
-  /** On a node of 0.5, a command that uses timers fails. */
-  #checked(output: Output): Output {
-    const isValid = this.limits.rules.carriesOutputs || !output.writes!.some(([key]) => key.startsWith(TIMER_PREFIX));
-    return isValid ? output : { refusal: REFUSALS.noTimers.text() };
+  #workspace(): Workspace {
+    const keys = new Workspace(this.store.rows, true);
+    keys.lacksTimers = !this.limits.rules.carriesOutputs;
+    return keys;
   }
 
   /** Runs the program's `upgrade`, unless the proposer has. Throws, and changes nothing, if that fails. */
@@ -83,7 +82,7 @@ export class CommandWriter extends DirectWriter {
     this.#origin = "upgrade";
     this.store.beginEntry();
     const place = { instanceNumber, position: POSITIONS - 1, now };
-    const { writes = [], refusal } = given ?? this.#checked(runUpgrade(this.program, this.store.rows, old, place));
+    const { writes = [], refusal } = given ?? runUpgrade(this.program, this.#workspace(), old, place);
     if (refusal !== undefined) throw new Error(refusal);
     const header = this.row(MACHINE_PREFIX)?.[1];
     const { applied, result } = this.#commit(writes, header, place, revisionAt(instanceNumber, place.position));

@@ -6,7 +6,7 @@ import { valueBytes } from "../sizes.ts";
 import type { CommandPlace } from "../state_machine.ts";
 import { POSITIONS } from "../store/steps.ts";
 import type { Program } from "./program.ts";
-import { type Rows, Workspace } from "./workspace.ts";
+import type { Workspace } from "./workspace.ts";
 
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 export const READS_PER_CHANGE = 10;
@@ -20,8 +20,12 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
 }
 
 /** Runs `upgrade` as the only change of an instance. */
-export function runUpgrade(program: Program, rows: Rows, old: unknown, place: Omit<CommandPlace, "position">): Output {
-  const keys = new Workspace(rows, true);
+export function runUpgrade(
+  program: Program,
+  keys: Workspace,
+  old: unknown,
+  place: Omit<CommandPlace, "position">,
+): Output {
   program.upgrade(keys, old, { ...place, position: POSITIONS - 1 });
   return { writes: keys.writes };
 }

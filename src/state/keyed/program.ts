@@ -24,6 +24,8 @@ export type Item = readonly [key: string, value: string, ...rest: unknown[]];
 
 /** The store as one call sees it, with its own writes. */
 export interface Keys {
+  /** Set before protocol version 5. A command that uses timers must then fail, as it does on a node of 0.5. */
+  readonly lacksTimers?: boolean;
   get(key: string): string | null;
   set(key: string, value: string | null): void;
   /** Returns the items from `start` on, as long as their keys are `within` the range. */

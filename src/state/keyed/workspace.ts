@@ -20,6 +20,7 @@ export interface Rows {
 export class Workspace implements Keys {
   /** The weight of what the call has read and written. */
   weight = 0;
+  lacksTimers = false;
   readonly #written = new Map<string, string | null>();
   /** The written items that exist. Only scans need them in order. */
   #sorted: SortedMap<Item> | undefined;

@@ -77,11 +77,11 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       // Piggyback the renewal on an update slightly early, because an instance of its own would delay the next update.
       const earlyMs = entry === null ? 0 : 3 * this.heartbeats.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
-      const { updates = [], ...rest } = entry ?? {};
+      const { updates, ...rest } = entry ?? {};
       const self = { node: this.name, memory: this.voter.storageId };
       const { leaseHasDuration } = rulesOf(entry?.version ?? this.state.version);
       const lease = leaseHasDuration ? { ...self, windowMs: this.lease.windowMs } : self;
-      return { ...rest, lease, ...(this.isMaster && updates.length > 0 && { updates }) };
+      return { ...rest, lease, ...(this.isMaster && updates && { updates }) };
     }
 
     override acceptLeaves(message: AcceptMessage<Entry>): void {

@@ -13,7 +13,7 @@ import { Contents } from "./store/contents.ts";
 import { patchBetween } from "./text_patch.ts";
 
 /** Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used afterwards. */
-export interface Rehearsal {
+export interface Speculation {
   /** The weight of what the commands have read, as it counts towards a full instance. */
   readonly weight: number;
   /** Returns `null` for a timer that has run or was cancelled. */
@@ -21,12 +21,12 @@ export interface Rehearsal {
 }
 
 /** Call `runner.revert` when it has ended. */
-export function rehearse(state: ChainState): Rehearsal {
+export function speculate(state: ChainState): Speculation {
   const { program } = state.runner;
-  return program === null ? new ObjectRehearsal(state) : new KeyedRehearsal(state, program);
+  return program === null ? new ObjectSpeculation(state) : new KeyedSpeculation(state, program);
 }
 
-class KeyedRehearsal implements Rehearsal {
+class KeyedSpeculation implements Speculation {
   weight = 0;
   readonly #rows: Overlay;
 
@@ -51,7 +51,7 @@ class KeyedRehearsal implements Rehearsal {
 }
 
 /** For a machine with `initial`, whose commands change the object itself. */
-class ObjectRehearsal implements Rehearsal {
+class ObjectSpeculation implements Speculation {
   readonly weight = 0;
   #text: string;
 
@@ -89,7 +89,7 @@ function savedText({ runner, rules: { maxStateBytes } }: ChainState): string {
 }
 
 /** Runs the migration to the machine's next version. Call `runner.revert` afterwards. */
-export function rehearseUpgrade(state: ChainState, place: Omit<CommandPlace, "position">): Output {
+export function speculateUpgrade(state: ChainState, place: Omit<CommandPlace, "position">): Output {
   const { runner, rules } = state;
   runner.begin(rules);
   try {
@@ -99,7 +99,7 @@ export function rehearseUpgrade(state: ChainState, place: Omit<CommandPlace, "po
       return { patch: [savedText(state)] };
     }
     const [rows, old] = runner.program === null ? [new Contents().rows, runner.save(rules)] : [state.store!.rows];
-    return withinLimit(runUpgrade(program, rows, old, place));
+    return withinLimit(runUpgrade(program, new Workspace(rows, true), old, place));
   } catch (error) {
     return { refusal: describeBuiltInError(error) ?? refusalOf(error) };
   }
