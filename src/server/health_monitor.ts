@@ -56,8 +56,8 @@ export class HealthMonitor {
     this.#offsetMs = clocks.wallMs() - this.#checkedAtMs;
   }
 
-  /** Detects clock jumps and process pauses. Must be called every `CHECK_INTERVAL_MS`. */
-  checkClocks(): void {
+  /** Detects clock jumps and process pauses. Must be called every `CHECK_INTERVAL_MS`. `causeOf` may blame a state machine's call. */
+  checkClocks(causeOf?: (pausedMs: number) => string | null): void {
     const nowMs = this.#clocks.monotonicMs();
     const offsetMs = this.#clocks.wallMs() - nowMs;
     const jumpMs = offsetMs - this.#offsetMs;
@@ -73,9 +73,12 @@ export class HealthMonitor {
         `the wall clock of node ${this.#name} jumped ${direction} by ${seconds(Math.abs(jumpMs))}`,
       );
     }
-    if (pausedMs >= PAUSE_MS) {
-      this.#record("stood_still", this.#name, `the process of node ${this.#name} was paused for ${seconds(pausedMs)}`);
-    }
+    const call = causeOf?.(pausedMs);
+    if (pausedMs < PAUSE_MS) return;
+    const text = call
+      ? `node ${this.#name} spent ${seconds(pausedMs)} in ${call}: make that faster, or lower the machine's timeLimitMs`
+      : `the process of node ${this.#name} was paused for ${seconds(pausedMs)}`;
+    this.#record("stood_still", this.#name, text);
   }
 
   saved(saveMs: number): void {

@@ -12,6 +12,7 @@ import { asError, ConfigurationError, isOutOfDescriptors } from "../platform/err
 import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
+import { TIME_LIMIT } from "../node/commands/time_limit.ts";
 import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
 import type { Traffic } from "./messenger.ts";
 import { savedEvent } from "./shown_state.ts";
@@ -103,7 +104,7 @@ export class Server {
 
   #scheduleHealthCheck(): void {
     this.#parts.timers.set("watch", CHECK_INTERVAL_MS, () => {
-      this.#parts.monitor.checkClocks();
+      this.#parts.monitor.checkClocks((pausedMs) => this.#parts.node[TIME_LIMIT]?.takeCauseOf(pausedMs));
       this.#parts.gauge.check();
       this.#parts.capacity.check(this.node.health.size);
       reloadSecrets(this.#parts);

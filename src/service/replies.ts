@@ -41,6 +41,11 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
   refuse(node, asker, "refused", `the state machine cannot read ${JSON.stringify(key)}: ${why}`);
 }
 
+/** `ChainView` is public, so it cannot name the symbol. */
+export function timeLimitOf(node: ChainView): TimeLimit | undefined {
+  return (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
+}
+
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state } = node;
@@ -59,10 +64,9 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   try {
     const now = node.time?.forQuery;
     const read = (): string | null => state.read(key, instanceNumber, now);
-    // `ChainView` is public, so it cannot name the symbol.
-    const timeLimit = (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
+    const timeLimit = timeLimitOf(node);
     const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
-    value = runsCode && timeLimit ? timeLimit.query(key, read) : read();
+    value = runsCode && timeLimit ? timeLimit.query(key, asker, read) : read();
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);

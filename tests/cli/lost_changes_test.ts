@@ -81,3 +81,13 @@ Deno.test("the dry run passes, and warns once of a lost change with its file and
   assertEquals(notes.length, 1);
   assertMatch(notes[0]!, /^warning: .*lost_changes_test\.ts:\d+: the command change .* "ann" in carts .*carts\.set/);
 });
+
+Deno.test("the dry run warns once of a write in a promise's callback", async () => {
+  const notes: string[] = [];
+  const terminal = { note: (text: string) => void notes.push(text) } as Terminal;
+  const Shop = shop((cart, carts) => Promise.resolve().then(() => carts.set("bob", cart)));
+  assertEquals(reportDryRun(() => new Shop(), fromFileUrl(import.meta.url), terminal, { json: true }), null);
+  await Promise.resolve();
+  assertEquals(notes.length, 1);
+  assertMatch(notes[0]!, /lost_changes_test\.ts:\d+: the command change writes after it has returned/);
+});

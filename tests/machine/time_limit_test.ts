@@ -1,4 +1,5 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { TIME_LIMIT } from "../../src/node/commands/time_limit.ts";
 import { runWithin } from "../../src/platform/run_within.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { SortedMap } from "../../src/state/store/sorted_map.ts";
@@ -138,6 +139,22 @@ Deno.test("a command that is overlong with argument after argument is suspended 
   assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
   cluster.run(3500);
   assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count")], ["chosen", 2]);
+});
+
+Deno.test("the copies of a request that arrive during its slow query do not run it again", () => {
+  const cluster = new MachineCluster(Keyed);
+  const ran = runners(cluster);
+  const request = { operation: "get", requestId: "q", key: '["count",900]', local: false, timeoutMs: 5000 } as const;
+  for (let copy = 0; copy < 5; copy++) {
+    cluster.request("A", request);
+    cluster.run(100);
+  }
+  cluster.run(5000);
+  assertEquals([cluster.request("A", request).length, ran], [1, ["A"]]);
+  cluster.run(1000);
+  assertEquals(ran, ["A", "A"]);
+  const timeLimit = cluster.node("A")[TIME_LIMIT];
+  assertEquals([timeLimit.takeCauseOf(1000), timeLimit.takeCauseOf(1000)], ["the query count", null]);
 });
 
 Deno.test("a slow command that no session records holds up no other", () => {

@@ -67,6 +67,9 @@ Deno.test("an invalid timer refuses the command that schedules it", () => {
       commands: { ...Alarms.definition.commands, run: (_, __: void, ___, timers) => timers.schedule(...call) },
     }))().do("run");
   assertThrows(schedule(NaN, "ring"), Error, "the time of a timer is NaN");
+  const late = new Alarms();
+  setTime(late, START_MS);
+  assertThrows(() => late.do("set", [60_000 - START_MS, "ring"]), Error, "the time of a timer is 60000: use Unix");
   assertThrows(schedule(1e15, "ring"), Error, "use Unix milliseconds");
   assertThrows(schedule(1, "wring"), Error, "is no command of this machine");
   assertThrows(schedule(1, "ring", new Map()), Error, "cannot store a Map");
@@ -156,7 +159,7 @@ Deno.test("timers that throw, loop or have lost their command in an upgrade are 
   cluster.run(6000);
   assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 0]);
   const log = cluster.logged("has failed, and was removed").join("\n");
-  for (const reason of [/command fail .*out of order/, /command loop .*after 300 ms/, /command grow .*is no command/]) {
+  for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/, /"grow".*is no command/]) {
     assertMatch(log, reason);
   }
 });
@@ -172,7 +175,7 @@ Deno.test("a timer that meets a full store blocks nothing else, and runs once th
   const { size } = cluster.chain;
   cluster.run(20_000);
   assert(cluster.chain.size - size <= 6, `${cluster.chain.size - size} instances`);
-  assertEquals(cluster.logged("the timer of the command grow waits for room").length, 3);
+  assertEquals(cluster.logged('the timer ["grow",50000] waits for room').length, 3);
   cluster.write({ key: "ballast", value: null });
   cluster.run(6000);
   assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["later", "client", "x".repeat(30)], 0]);

@@ -68,6 +68,11 @@ Deno.test("a process pause is reported, but time spent saving is reported as a s
   fixture.monitor.saved(3000);
   fixture.monitor.checkClocks();
   assertEquals(fixture.texts(), ["slow_disk A: the disk of node A is slow: a save took 3.0 s"]);
+  fixture.advance(61);
+  fixture.mono += 4000;
+  fixture.wall += 4000;
+  fixture.monitor.checkClocks(() => "the command plan");
+  assertEquals(fixture.texts()[0]!.split(": ")[1], "node A spent 3.0 s in the command plan");
 });
 
 Deno.test("dropped messages are logged once, and appear in the status only if they explain a silent peer", () => {

@@ -272,7 +272,7 @@ function nextStep(
     case "clock_jump":
       return `find out what sets the clock, on the host of ${name}: timedatectl timesync-status`;
     case "stood_still":
-      return `find out what keeps the host of ${name} busy: uptime`;
+      return text.split(": ")[1] ?? `find out what keeps the host of ${name} busy: uptime`;
     case "other":
       // These diagnostics end with their own advice.
       return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;

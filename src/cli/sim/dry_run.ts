@@ -45,7 +45,7 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
   for (const [round, length] of ROUNDS.entries()) {
     const pair = new ReplicaPair(createMachine);
     const commands: string[] = [];
-    for (let step = 0; step < length && !pair.isLarge; step++) {
+    while (pair.count < length && !pair.isLarge) {
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
       if (runner.isKeyed() && random.chance(0.3)) {
         commands.push(random.pick([...PAUSES.keys()]));

@@ -5,7 +5,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { formatPlace, userFrame, withPlaceFirst } from "../user_code/user_sources.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
-import { findingLostChanges, type LostChange, lostChangeWarning } from "./lost_changes.ts";
+import { findingLostChanges, lateWriteWarning, type LostChange, lostChangeWarning } from "./lost_changes.ts";
 import { tallyLines } from "./tallies.ts";
 
 const VARIES = "gave another result when it ran again on the same state. That is fine for random values, " +
@@ -21,8 +21,13 @@ export function reportDryRun(
   { json, seed }: { readonly json: boolean; readonly seed?: string | undefined },
 ): Failure | null {
   const lostChanges = new Map<string, LostChange>();
+  const late = new Set<string>();
+  const onLateWrite = (command: string, origin: Error): void => {
+    if (!late.has(command)) terminal.note(escapeForTerminal(lateWriteWarning(command, origin, path)));
+    late.add(command);
+  };
   const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
-    dryRun(findingLostChanges(createMachine, lostChanges))
+    dryRun(findingLostChanges(createMachine, lostChanges, onLateWrite))
   );
   for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));
   for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));

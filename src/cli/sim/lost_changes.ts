@@ -19,6 +19,7 @@ export interface LostChange {
 export function findingLostChanges(
   createMachine: () => StateMachine,
   found: Map<string, LostChange>,
+  onLateWrite: (command: string, origin: Error) => void = () => {},
 ): () => StateMachine {
   const { definition } = createMachine() as { readonly definition?: KeyedFunctions };
   if (!definition?.collections || !definition.commands || "initial" in definition) return createMachine;
@@ -28,6 +29,9 @@ export function findingLostChanges(
       const snapshots = new Map<object, unknown[]>();
       const watched = Object.entries(collections).map(([name, items]) => [name, watch(items, snapshots)] as const);
       const result = run.call(definition.commands, collections, ...rest);
+      for (const items of Object.values(collections)) {
+        items.set = items.delete = () => (onLateWrite(command, new Error()), false);
+      }
       for (const [collection, findChange] of watched) {
         const id = `${collection}/${command}`;
         const change = found.has(id) ? null : findChange();
@@ -44,9 +48,18 @@ export function findingLostChanges(
   return () => new Machine();
 }
 
-export function lostChangeWarning({ command, collection, key, origin }: LostChange, path: string): string {
+function warningAbout(command: string, origin: Error, path: string): string {
   const place = userFrame(origin, path);
-  return `warning: ${place === null ? path : formatPlace(place, path)}: the command ${command} changes the value of ` +
+  return `warning: ${place === null ? path : formatPlace(place, path)}: the command ${command}`;
+}
+
+export function lateWriteWarning(command: string, origin: Error, path: string): string {
+  return `${warningAbout(command, origin, path)} writes after it has returned, so the write is lost. ` +
+    "Do not use a collection in a promise's callback.";
+}
+
+export function lostChangeWarning({ command, collection, key, origin }: LostChange, path: string): string {
+  return `${warningAbout(command, origin, path)} changes the value of ` +
     `${key} in ${collection} and does not set it afterwards, so the change is lost. ` +
     `Call ${collection}.set after the last change, or change a copy if it is not meant to be stored.`;
 }

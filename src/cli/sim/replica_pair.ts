@@ -97,10 +97,15 @@ export class ReplicaPair {
     this.#now += PAUSES.get(command)!;
     for (;;) {
       const [timer] = (this.#first.machine as Partial<Versions>)[DUE]?.(this.#now) ?? [];
-      const failure = timer === undefined ? null : this.#step(timer, tallies);
-      if (failure !== null) return { ...failure, what: `the timer ${formatCommand(timer!.value!)}: ${failure.what}` };
       if (timer === undefined) return null;
+      const failure = this.#step(timer, tallies);
+      if (failure !== null) return { ...failure, what: `the timer ${formatCommand(timer.value!)}: ${failure.what}` };
     }
+  }
+
+  /** The number of commands and timers so far. */
+  get count(): number {
+    return this.#count;
   }
 
   #restarted(state: string, version: number): MachineRunner {

@@ -16,7 +16,8 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
   return {
     schedule(at, name, argument) {
       if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
-      if (!Number.isFinite(at) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
+      // A delay in place of a time is a date in the 1970s. The clock of a unit test starts there too.
+      if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
       const call = argument === undefined ? [name] : [name, argument];

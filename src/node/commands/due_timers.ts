@@ -1,5 +1,6 @@
 import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
 import type { Entry, Update } from "../../state/entry.ts";
+import { describeText } from "../../state/entry_text.ts";
 import { timersIn } from "../../state/keyed/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { updateBytes } from "../../state/sizes.ts";
@@ -7,13 +8,15 @@ import type { ClusterTime } from "../cluster_time.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { HOLDS } from "../pending_updates.ts";
-import { nameOf, type TimeLimit } from "./time_limit.ts";
+import type { TimeLimit } from "./time_limit.ts";
 
 /** The key of a node's `DueTimers`, and the name of the timer that wakes it. */
 export const DUE_TIMERS: unique symbol = Symbol("due timers");
 export const TIMER_DUE = "machine timer";
 
 const MAX_PER_ENTRY = 256;
+/** How much of a timer's command is logged, in characters. */
+const MAX_LOGGED = 200;
 /** Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that they do not duel. */
 const TURN_MS = 50;
 /** How long timers that the store had no room for are passed over. */
@@ -95,7 +98,7 @@ export class DueTimers {
     const { env, out, state: { store } } = this.node;
     for (const { update: { timer: key, value }, applied, result } of results) {
       if (key === undefined || applied || result === undefined) continue;
-      const timer = `the timer of the command ${nameOf(value ?? "")}`;
+      const timer = `the timer ${describeText(value ?? "", MAX_LOGGED)}`;
       if (store?.rows.get(key) === undefined) {
         out.put({ kind: "trouble", text: `${timer} has failed, and was removed: ${result}` });
         continue;
@@ -105,7 +108,7 @@ export class DueTimers {
       this.#retry = { ...this.#retry, atMs: env.now() + RETRY_MS, ...(isRetry && { after: key }) };
       if (env.now() - this.#loggedAtMs < 12 * RETRY_MS) continue;
       this.#loggedAtMs = env.now();
-      out.put({ kind: "trouble", text: `${timer} waits for room in the store: see paxos status` });
+      out.put({ kind: "trouble", text: `${timer} waits for room: delete keys, raise the quota, or see paxos doctor` });
     }
   }
 }

@@ -14,15 +14,13 @@ import type { Room } from "../room/room.ts";
 import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
 import { SilentMaster } from "./silent_master.ts";
-import { tellPeers, type TimeLimit } from "./time_limit.ts";
+import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 
 /** The key of a node's `Execution`. */
 export const EXECUTION: unique symbol = Symbol("execution");
 
 /** No further command of an entry starts after this time. So one timeout can cover the entry, and still give each command its limit. */
 const START_WITHIN_MS = 20;
-/** Peers take over from a proposer that is silent for about this long. */
-export const SLOW_MS = 50;
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
 
@@ -173,6 +171,7 @@ export class Execution {
     });
     runner.revert(version);
     if (running?.timer !== undefined) options.markTimer?.(null);
+    if (tookMs >= SLOW_MS) this.timeLimit.noteSlow("command", (running ?? done.at(-1)?.[0])?.value ?? "", tookMs);
     if (running !== undefined && limitMs < timeLimitMs) {
       // Any command would invalidate the old master's output.
       done = [];

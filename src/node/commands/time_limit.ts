@@ -3,6 +3,7 @@ import type { SyncMessage } from "../../protocol/messages.ts";
 import { REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
+import type { Asker } from "../pending_updates.ts";
 import { fnv1a } from "../peers/checksum.ts";
 
 /** The key of a node's `TimeLimit`. */
@@ -15,6 +16,11 @@ const MAX_REMEMBERED = 1000;
 /** After this many overlong calls of one name in quick succession, each suspends that name for a multiple of the limit. */
 const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
 
+/** Peers take over from a proposer that is silent for about this long, and clients ask again. */
+export const SLOW_MS = 50;
+
+const requestOf = ({ address, requestId }: Asker): string => `${address} ${requestId}`;
+
 type Kind = "command" | "query";
 
 /**
@@ -25,6 +31,11 @@ type Kind = "command" | "query";
 export class TimeLimit {
   readonly #overlong = new Map<string, Readonly<{ text: string; untilMs: number; forMs: number }>>();
   readonly #strikes = new Map<string, Readonly<{ count: number; atMs: number }>>();
+
+  /** The latest slow call, for the host's report of the pause. */
+  #slow: { readonly name: string; readonly tookMs: number } | null = null;
+  /** The request of the latest slow query, and until when its retransmissions have been queuing up. */
+  #answered: { readonly request: string; readonly untilMs: number } | null = null;
 
   constructor(private readonly node: NodeView) {}
 
@@ -44,13 +55,41 @@ export class TimeLimit {
   }
 
   /** Returns the answer to a query. Throws what that throws, or if it takes too long. */
-  query(call: string, read: () => string | null): string | null {
+  query(call: string, asker: Asker, read: () => string | null): string | null {
     if (this.#limitMs === 0) return read();
     const known = this.knownRefusal("query", call);
     let answer: string | null | undefined;
-    if (known === null) this.run(this.#limitMs, () => answer = read());
+    let failure: { readonly error: unknown } | undefined;
+    const tookMs = known !== null ? 0 : this.run(this.#limitMs, () => {
+      try {
+        answer = read();
+      } catch (error) {
+        failure = { error };
+      }
+    });
+    if (tookMs >= SLOW_MS) {
+      this.noteSlow("query", call, tookMs);
+      this.#answered = { request: requestOf(asker), untilMs: this.node.env.now() + this.#slow!.tookMs + 4 * SLOW_MS };
+    }
     if (answer !== undefined) return answer;
-    throw new Error(known ?? this.refuse("query", call));
+    throw failure === undefined ? new Error(known ?? this.refuse("query", call)) : failure.error;
+  }
+
+  /** Returns whether a request has arrived again while its query ran. Each copy would block the node as long. */
+  isAnswered(asker: Asker): boolean {
+    const answered = this.#answered;
+    return answered !== null && this.node.env.now() < answered.untilMs && answered.request === requestOf(asker);
+  }
+
+  noteSlow(kind: Kind, call: string, tookMs: number): void {
+    this.#slow = { name: `the ${kind} ${nameOf(call)}`, tookMs: Math.min(tookMs, this.#limitMs) };
+  }
+
+  /** Returns the slow call since the last time, if it explains a pause of this length. */
+  takeCauseOf(pausedMs: number): string | null {
+    const slow = this.#slow;
+    this.#slow = null;
+    return slow !== null && 2 * slow.tookMs >= pausedMs ? slow.name : null;
   }
 
   /** Returns the reason for the client if this call has exceeded the limit lately, or its name is suspended. */
@@ -112,7 +151,7 @@ export function tellPeers(node: NodeView, news: Pick<SyncMessage, "run" | "overl
 }
 
 /** Returns the name in a call, or the names in a list of them. */
-export function nameOf(call: string): string {
+function nameOf(call: string): string {
   let names = [call];
   try {
     const json: unknown = JSON.parse(call);

@@ -1,5 +1,5 @@
 // The hosts of a simulated cluster.
-import { SLOW_MS } from "../../node/commands/execution.ts";
+import { SLOW_MS } from "../../node/commands/time_limit.ts";
 import type { NodeOptions } from "../../node/ports.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
