@@ -85,7 +85,7 @@ Deno.test("the dry run passes, and warns once of a lost change with its file and
 Deno.test("the dry run warns once of a write in a promise's callback", async () => {
   const notes: string[] = [];
   const terminal = { note: (text: string) => void notes.push(text) } as Terminal;
-  const Shop = shop((cart, carts) => Promise.resolve().then(() => carts.set("bob", cart)));
+  const Shop = shop((cart, carts) => void Promise.resolve().then(() => carts.set("bob", cart)));
   assertEquals(reportDryRun(() => new Shop(), fromFileUrl(import.meta.url), terminal, { json: true }), null);
   await Promise.resolve();
   assertEquals(notes.length, 1);

@@ -1,4 +1,5 @@
 // How `sim` and `serve` report mistakes in a `--node` file.
+import { isOurFault } from "../../src/cli/user_code/user_file.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -190,4 +191,10 @@ systemTest("serve warns of a NaN delay with its line, and carries on", async () 
     await Promise.all([server.line(/the timer "t" .* NaN .*m\.ts:3:/), server.line(/^carries on$/)]);
     assertEquals(await server.kill("SIGTERM"), 0, server.tail);
   });
+});
+
+Deno.test("an uncaught error from the client library is the state machine's, and one from the node is not", () => {
+  const from = (file: string) =>
+    Object.assign(new Error("x"), { stack: `Error: x\n    at f (${import.meta.resolve(`../../src/${file}`)}:1:1)` });
+  assertEquals(["client/client.ts", "node/chain.ts"].map((file) => isOurFault(from(file), "/m.ts")), [false, true]);
 });
