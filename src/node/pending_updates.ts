@@ -81,7 +81,7 @@ export class PendingUpdates {
    */
   [LINKS]: Links | null = null;
   /**
-   * While it is set, the updates that pass this test are not proposed.
+   * While it is set, the updates that pass this test are not proposed, and nor are timers.
    *
    * @internal
    */

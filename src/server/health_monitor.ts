@@ -76,7 +76,7 @@ export class HealthMonitor {
     const call = causeOf?.(pausedMs);
     if (pausedMs < PAUSE_MS) return;
     const text = call
-      ? `node ${this.#name} spent ${seconds(pausedMs)} in ${call}: make that faster, or lower the machine's timeLimitMs`
+      ? `node ${this.#name} spent ${seconds(pausedMs)} in ${call} of the state machine`
       : `the process of node ${this.#name} was paused for ${seconds(pausedMs)}`;
     this.#record("stood_still", this.#name, text);
   }

@@ -10,7 +10,7 @@ import type { LeaseExpiry } from "./lease_expiry.ts";
 import { rejectIfUnavailable } from "./availability.ts";
 import { PROGRESS } from "./progress.ts";
 import type { Reads } from "./reads.ts";
-import { respond, respondValue, timeLimitOf } from "./replies.ts";
+import { respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";
 import type { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
@@ -49,7 +49,6 @@ export class Clients implements Service {
       case "propose":
         return this.writes.propose(asker, request);
       case "get":
-        if (timeLimitOf(node)?.isAnswered(asker)) return;
         if (request.local) return respondValue(node, asker, request.key ?? "", "local");
         return node.reads.begin(asker, request.key ?? "", node.env.now() + request.timeoutMs);
       case "list":

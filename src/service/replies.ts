@@ -41,11 +41,6 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
   refuse(node, asker, "refused", `the state machine cannot read ${JSON.stringify(key)}: ${why}`);
 }
 
-/** `ChainView` is public, so it cannot name the symbol. */
-export function timeLimitOf(node: ChainView): TimeLimit | undefined {
-  return (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
-}
-
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state } = node;
@@ -59,14 +54,16 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   }
   const query = state.runner.program !== null && isQuery(key) ? key.split('"', 2)[1]! : null;
   if (query !== null && !budget.queries.allows(query, node.env.now())) return refuse(node, asker, "busy", OVER_BUDGET);
-  let value: string | null;
+  let value: string | null | undefined;
   let decidedBy: number | null;
   try {
     const now = node.time?.forQuery;
     const read = (): string | null => state.read(key, instanceNumber, now);
-    const timeLimit = timeLimitOf(node);
+    // `ChainView` is public, so it cannot name the symbol.
+    const timeLimit = (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
     const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
-    value = runsCode && timeLimit ? timeLimit.query(key, asker, read) : read();
+    value = runsCode && timeLimit ? timeLimit.query(key, asker.requestId, read) : read();
+    if (value === undefined) return;
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);

@@ -1,3 +1,4 @@
+import { HOLDS } from "../node/pending_updates.ts";
 import { EventQueue } from "./world/event_queue.ts";
 import { findMaster } from "./faults/targeted_faults.ts";
 import type { RecordedOperation } from "./checkers/history.ts";
@@ -324,7 +325,11 @@ export class LivenessPhase implements Scheduler {
   }
 
   /** Returns whether all nodes can vote in the same instance. */
+  /** A state machine's timers may never let the nodes rest at one instance, so this holds them back. */
   #converged(): boolean {
+    for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
+      if (node !== null) node.proposals[HOLDS] ??= () => false;
+    }
     const nodes = this.#healthyHosts().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
     return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.voter.hasVote);
   }

@@ -57,7 +57,9 @@ class ObjectSpeculation implements Speculation {
 
   constructor(private readonly state: ChainState) {
     this.#text = state.runner.checkpoint;
-    state.runner.begin({ ...state.rules, restoresState: true });
+    // Under protocol version 1, a snapshot shares the machine's object, so the commands get a copy.
+    if (state.rules.restoresState) state.runner.begin(state.rules);
+    else state.runner.drop();
   }
 
   run(update: Update, place: CommandPlace): Output {

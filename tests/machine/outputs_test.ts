@@ -3,6 +3,8 @@ import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { decodeState, encodeState } from "../../src/node/node_state.ts";
 import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
+import { speculate } from "../../src/state/speculation.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { recoveredState } from "../../src/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
@@ -116,6 +118,13 @@ Deno.test("a subclass that overrides apply sees every command on every node", ()
   cluster.command("pad", 1);
   cluster.run(2000);
   assertEquals(seen, 3);
+});
+
+Deno.test("commands that run for the first entry leave the snapshot of protocol version 1 as it is", () => {
+  const { state } = new VirtualCluster({ version: 1, createMachine: () => new Single() }).node("A");
+  const { machine } = state.save();
+  speculate(state).run({ value: '["pad",1]', session: [0, "s", 1] }, { instanceNumber: 1, position: 0, now: 0 });
+  assertEquals(machine, {});
 });
 
 Deno.test("nodes agree although initial differs between them", () => {

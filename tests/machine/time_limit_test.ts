@@ -145,14 +145,15 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   const cluster = new MachineCluster(Keyed);
   const ran = runners(cluster);
   const request = { operation: "get", requestId: "q", key: '["count",900]', local: false, timeoutMs: 5000 } as const;
-  for (let copy = 0; copy < 5; copy++) {
-    cluster.request("A", request);
-    cluster.run(100);
+  for (let copy = 0; copy < 10; copy++) {
+    for (const requestId of ["q", "r"]) cluster.request("A", { ...request, requestId });
+    cluster.run(150);
   }
   cluster.run(5000);
-  assertEquals([cluster.request("A", request).length, ran], [1, ["A"]]);
-  cluster.run(1000);
   assertEquals(ran, ["A", "A"]);
+  cluster.request("A", request);
+  cluster.run(1000);
+  assertEquals(ran, ["A", "A", "A"]);
   const timeLimit = cluster.node("A")[TIME_LIMIT];
   assertEquals([timeLimit.takeCauseOf(1000), timeLimit.takeCauseOf(1000)], ["the query count", null]);
 });

@@ -133,6 +133,15 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assert(timersOf(cluster) > 300, `${timersOf(cluster)} timers are left`);
   });
 
+  Deno.test(`a node that has lost its disk is admitted although a timer is always due, ${mode}`, () => {
+    const cluster = new MachineCluster(Alarms, { nodeClass, latencyMs: 5 });
+    cluster.command("again");
+    const name = NAMES.findLast((name) => !cluster.masters.includes(name))!;
+    cluster.wipe(name);
+    cluster.restart([name]);
+    assert(cluster.node(name).hasVote);
+  });
+
   Deno.test(`a timer that always schedules itself again starves no client, ${mode}`, () => {
     const cluster = new MachineCluster(Alarms, { nodeClass });
     cluster.command("again");
@@ -181,7 +190,7 @@ Deno.test("a timer that meets a full store blocks nothing else, and runs once th
   assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["later", "client", "x".repeat(30)], 0]);
 });
 
-Deno.test("many timers without room cost one instance per retry, and run beside a periodic one once there is room", () => {
+Deno.test("many timers without room are tried at a low rate, and run beside a periodic one once there is room", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.write({ value: null, steps: [], quota: 3_000_000 });
   cluster.write({ value: JSON.stringify(new Array(50).fill(["set", [2000, "grow", 30_000]])) });
@@ -189,10 +198,22 @@ Deno.test("many timers without room cost one instance per retry, and run beside 
   cluster.run(4000);
   const { size } = cluster.chain;
   cluster.run(30_000);
-  assertEquals([timersOf(cluster), cluster.chain.size - size <= 7], [50, true]);
+  assertEquals([timersOf(cluster), cluster.chain.size - size <= 200], [50, true]);
   cluster.command("again");
   for (const key of ["a", "b"]) cluster.write({ key, value: null });
   assert(cluster.runUntil(() => timersOf(cluster) === 1, 7000));
+});
+
+Deno.test("a timer that fits soon passes those that still do not", () => {
+  const cluster = new MachineCluster(Alarms);
+  cluster.write({ value: null, steps: [], quota: 200_000 });
+  cluster.write({ key: "ballast", value: "x".repeat(190_000) });
+  cluster.write({
+    value: JSON.stringify([...new Array(50).fill(["set", [9, "grow", 3e5]]), ["set", [9, "grow", 3e4]]]),
+  });
+  cluster.run(3000);
+  cluster.write({ key: "ballast", value: null });
+  assert(cluster.runUntil(() => timersOf(cluster) === 50, 11_000));
 });
 
 Deno.test("a timer gets its own try although a client's identical command was overlong", () => {
@@ -204,10 +225,12 @@ Deno.test("a timer gets its own try although a client's identical command was ov
   assertEquals([timersOf(cluster), cluster.logged("was removed")], [0, []]);
 });
 
-Deno.test("a backlog of endless timers leaves the nodes most of their time", () => {
+Deno.test("a backlog of endless timers leaves the nodes and other timers most of the time", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.write({ value: JSON.stringify(new Array(100).fill(["set", [10, "loop"]])) });
-  cluster.run(12_000);
+  cluster.command("set", [20, "ring", "a"]);
+  assert(cluster.runUntil(() => cluster.node("A").state.read('["labels"]') !== "[]", 2000));
+  cluster.run(11_000);
   // Three in a row, and then one in eleven times the limit.
   assertEquals(timersOf(cluster), 94);
 });
@@ -220,6 +243,10 @@ Deno.test("a timer is removed once it has ended a process twice", () => {
     assertEquals([cluster.everywhere("labels").length, timersOf(cluster)], [2 - crashes, 0]);
     assertEquals(marks, [`_machine/.timers/${id}`, null]);
   }
+  const cluster = new MachineCluster(Alarms, {}, { markTimer: () => 2 });
+  cluster.write({ value: JSON.stringify(new Array(3).fill(["set", [10, "ring", "a"]])) });
+  cluster.run(1000);
+  assertEquals([timersOf(cluster), [...cluster.chain.values()].filter(({ outputs }) => outputs?.[1])], [0, []]);
 });
 
 Deno.test("a timer waits while a restore has closed the machine", () => {

@@ -72,7 +72,7 @@ Deno.test("a process pause is reported, but time spent saving is reported as a s
   fixture.mono += 4000;
   fixture.wall += 4000;
   fixture.monitor.checkClocks(() => "the command plan");
-  assertEquals(fixture.texts()[0]!.split(": ")[1], "node A spent 3.0 s in the command plan");
+  assertEquals(fixture.texts(), ["stood_still A: node A spent 3.0 s in the command plan of the state machine"]);
 });
 
 Deno.test("dropped messages are logged once, and appear in the status only if they explain a silent peer", () => {

@@ -272,7 +272,9 @@ function nextStep(
     case "clock_jump":
       return `find out what sets the clock, on the host of ${name}: timedatectl timesync-status`;
     case "stood_still":
-      return text.split(": ")[1] ?? `find out what keeps the host of ${name} busy: uptime`;
+      return text.includes("of the state machine")
+        ? "make that call faster, or lower the machine's timeLimitMs"
+        : `find out what keeps the host of ${name} busy: uptime`;
     case "other":
       // These diagnostics end with their own advice.
       return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;

@@ -7,6 +7,7 @@ import { updateBytes } from "../../state/sizes.ts";
 import type { ClusterTime } from "../cluster_time.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
+import { LINKS } from "../links.ts";
 import { HOLDS } from "../pending_updates.ts";
 import type { TimeLimit } from "./time_limit.ts";
 
@@ -19,8 +20,11 @@ const MAX_PER_ENTRY = 256;
 const MAX_LOGGED = 200;
 /** Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that they do not duel. */
 const TURN_MS = 50;
-/** How long timers that the store had no room for are passed over. */
-const RETRY_MS = 5000;
+/** The pauses between two tries of timers that the store had no room for: within a round through them, and after it. */
+const [NEXT_TRY_MS, NEXT_ROUND_MS] = [100, 5000];
+const LOG_INTERVAL_MS = 60_000;
+/** Limits the search for a timer whose command is not suspended. */
+const MAX_SKIPPED = 1000;
 
 /**
  * Proposes the timers of a keyed machine when their time has come. Any node may: a timer's run deletes it, so it takes effect once.
@@ -46,25 +50,27 @@ export class DueTimers {
   *#timers(): Iterable<readonly [at: number, Update]> {
     const { env, state, state: { runner, rules, store } } = this.node;
     if (runner.program === null || !rules.carriesOutputs || store === null || state[DEFERS_COMMANDS]) return;
+    let skipped = 0;
     for (const timer of timersIn(store.rows, env.now() < this.#retry.atMs ? this.#blockedUpTo : this.#retry.after)) {
-      if (this.timeLimit.isSuspended("command", timer[1].value!)) return;
-      yield timer;
+      if (!this.timeLimit.isSuspended("command", timer[1].value!)) yield timer;
+      else if (++skipped === MAX_SKIPPED) return;
     }
   }
 
   /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
   review(): void {
-    const { out, settings, state: { store } } = this.node;
-    const { atMs, after } = this.#retry;
+    const { env, out, settings, state: { store } } = this.node;
+    const { after } = this.#retry;
     if (after !== undefined && store !== null) {
       const [next] = timersIn(store.rows, after);
-      if (next === undefined || next[1].timer! > this.#blockedUpTo!) this.#retry = { atMs };
+      if (next === undefined || next[1].timer! > this.#blockedUpTo!) this.#retry = { atMs: env.now() + NEXT_ROUND_MS };
     }
     const [next] = this.#timers();
     this.#nextAt = next?.[0] ?? Infinity;
     const waitMs = this.#waitMs();
     if (waitMs <= 0) this.node.offerSoon();
-    else if (waitMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, waitMs + 1);
+    const wakeMs = Math.min(...[waitMs, this.#retry.atMs - env.now()].filter((ms) => ms > 0));
+    if (wakeMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, wakeMs + 1);
   }
 
   #waitMs(): number {
@@ -76,7 +82,9 @@ export class DueTimers {
 
   /** Asks for an entry with updates while a timer is due. The timers join it in `fill`, so that no follower forwards them. */
   addTo(entry: Entry | null): Entry | null {
-    return entry?.updates === undefined && this.#waitMs() <= 0 ? { ...entry, updates: [] } : entry;
+    if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
+    const [next] = this.#timers();
+    return next && (this.node.proposals[LINKS]?.mayPropose(next[1], 0) ?? true) ? { ...entry, updates: [] } : entry;
   }
 
   /** Adds the timers that are due. An entry may end after any command, so they take turns with the clients' updates in going first. */
@@ -105,8 +113,9 @@ export class DueTimers {
       }
       const isRetry = key <= (this.#blockedUpTo ?? "");
       if (!isRetry) this.#blockedUpTo = key;
-      this.#retry = { ...this.#retry, atMs: env.now() + RETRY_MS, ...(isRetry && { after: key }) };
-      if (env.now() - this.#loggedAtMs < 12 * RETRY_MS) continue;
+      if (isRetry) this.#retry = { atMs: env.now() + NEXT_TRY_MS, after: key };
+      else if (this.#retry.after === undefined) this.#retry = { atMs: env.now() + NEXT_ROUND_MS };
+      if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
       this.#loggedAtMs = env.now();
       out.put({ kind: "trouble", text: `${timer} waits for room: delete keys, raise the quota, or see paxos doctor` });
     }

@@ -158,6 +158,8 @@ export class Execution {
           running = undefined;
           if (update.timer !== undefined) options.markTimer?.(null);
           if (output === null) continue;
+          // The next timer may end the process too, before this refusal is chosen.
+          if (refusal !== null && update.timer !== undefined) return void done.push([update, output]);
         }
         done.push([update, output]);
         const size = outputBytes(output);
@@ -213,7 +215,7 @@ export class Execution {
       });
       runner.revert(version);
       if (this.room.refusalToSave(outputBytes(output)) !== null) {
-        output = { refusal: "no majority has room for its writes" };
+        output = { refusal: "no majority has room for its writes, so free disk space first" };
       }
       known = { instanceNumber, now, output };
       if (state.rules.carriesOutputs) this.#migration = known;

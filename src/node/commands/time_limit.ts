@@ -1,9 +1,9 @@
 import type { Overlong } from "../../protocol/calls.ts";
 import type { SyncMessage } from "../../protocol/messages.ts";
+import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
-import type { Asker } from "../pending_updates.ts";
 import { fnv1a } from "../peers/checksum.ts";
 
 /** The key of a node's `TimeLimit`. */
@@ -19,7 +19,9 @@ const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
 export const SLOW_MS = 50;
 
-const requestOf = ({ address, requestId }: Asker): string => `${address} ${requestId}`;
+/** How long after a slow query the node may still be reading copies of its request. */
+const COPIES_MS = 300;
+const MAX_ANSWERS = 16;
 
 type Kind = "command" | "query";
 
@@ -32,10 +34,12 @@ export class TimeLimit {
   readonly #overlong = new Map<string, Readonly<{ text: string; untilMs: number; forMs: number }>>();
   readonly #strikes = new Map<string, Readonly<{ count: number; atMs: number }>>();
 
-  /** The latest slow call, for the host's report of the pause. */
+  /** The latest slow call, and the time of all since the last check, for the host's report of the pause. */
   #slow: { readonly name: string; readonly tookMs: number } | null = null;
-  /** The request of the latest slow query, and until when its retransmissions have been queuing up. */
-  #answered: { readonly request: string; readonly untilMs: number } | null = null;
+  /** When the slow calls have ended. The node's clock stands still during a step. */
+  #busyUntilMs = -Infinity;
+  /** The answers to recent slow queries, by request. */
+  readonly #answers = new Map<string, Readonly<{ instanceNumber: number; answer: () => string | null }>>();
 
   constructor(private readonly node: NodeView) {}
 
@@ -54,35 +58,32 @@ export class TimeLimit {
     return 0;
   }
 
-  /** Returns the answer to a query. Throws what that throws, or if it takes too long. */
-  query(call: string, asker: Asker, read: () => string | null): string | null {
+  /**
+   * Returns the answer to a query. Throws what that throws, or if it takes too long.
+   *
+   * A client repeats its request while a slow query runs, and each copy would block the node as long. So a copy gets the same answer, or
+   * `undefined` if that may be outdated.
+   */
+  query(call: string, requestId: string, read: () => string | null): string | null | undefined {
     if (this.#limitMs === 0) return read();
+    const { env, instanceNumber } = this.node;
+    if (this.#answers.size > 0 && env.now() > this.#busyUntilMs + COPIES_MS) this.#answers.clear();
+    const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(`${requestId} ${call}`);
+    if (earlier !== undefined) return earlier.instanceNumber === instanceNumber ? earlier.answer() : undefined;
     const known = this.knownRefusal("query", call);
-    let answer: string | null | undefined;
-    let failure: { readonly error: unknown } | undefined;
-    const tookMs = known !== null ? 0 : this.run(this.#limitMs, () => {
-      try {
-        answer = read();
-      } catch (error) {
-        failure = { error };
-      }
-    });
-    if (tookMs >= SLOW_MS) {
-      this.noteSlow("query", call, tookMs);
-      this.#answered = { request: requestOf(asker), untilMs: this.node.env.now() + this.#slow!.tookMs + 4 * SLOW_MS };
-    }
-    if (answer !== undefined) return answer;
-    throw failure === undefined ? new Error(known ?? this.refuse("query", call)) : failure.error;
+    if (known !== null) throw new Error(known);
+    let answer: (() => string | null) | undefined;
+    const tookMs = this.run(this.#limitMs, () => answer = settled(read));
+    if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
+    if (answer === undefined) throw new Error(this.refuse("query", call));
+    if (tookMs >= SLOW_MS) setBounded(this.#answers, `${requestId} ${call}`, { instanceNumber, answer }, MAX_ANSWERS);
+    return answer();
   }
 
-  /** Returns whether a request has arrived again while its query ran. Each copy would block the node as long. */
-  isAnswered(asker: Asker): boolean {
-    const answered = this.#answered;
-    return answered !== null && this.node.env.now() < answered.untilMs && answered.request === requestOf(asker);
-  }
-
-  noteSlow(kind: Kind, call: string, tookMs: number): void {
-    this.#slow = { name: `the ${kind} ${nameOf(call)}`, tookMs: Math.min(tookMs, this.#limitMs) };
+  noteSlow(kind: Kind, call: string, measuredMs: number): void {
+    const tookMs = Math.min(measuredMs, this.#limitMs);
+    this.#slow = { name: `the ${kind} ${nameOf(call)}`, tookMs: tookMs + (this.#slow?.tookMs ?? 0) };
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.node.env.now()) + tookMs;
   }
 
   /** Returns the slow call since the last time, if it explains a pause of this length. */
@@ -135,12 +136,27 @@ export class TimeLimit {
     setBounded(this.#overlong, id, { text, untilMs: nowMs + forMs, forMs }, MAX_REMEMBERED);
     const count = last !== undefined && nowMs - last.atMs < 2 * SUSPENDED_LIMITS * this.#limitMs ? last.count + 1 : 1;
     setBounded(this.#strikes, name, { count, atMs: nowMs }, MAX_REMEMBERED);
-    this.node.out.put({ kind: "trouble", text: `${text}. The same call is refused for ${forMs / 1000} s` });
+    this.node.out.put({
+      kind: "trouble",
+      text: id.startsWith(TIMER_PREFIX) ? text : `${text}. The same call is refused for ${forMs / 1000} s`,
+    });
     if (count >= STRIKES) this.node.out.put({ kind: "trouble", text: this.#suspension(name) });
   }
 
   #idOf(kind: Kind, call: string): string {
     return `${kind} ${this.node.state.runner.version} ${call.length} ${fnv1a(call)}`;
+  }
+}
+
+/** Calls `run` now, and returns a function that returns or throws what it did. */
+function settled<T>(run: () => T): () => T {
+  try {
+    const result = run();
+    return () => result;
+  } catch (error) {
+    return () => {
+      throw error;
+    };
   }
 }
 
