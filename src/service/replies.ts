@@ -54,7 +54,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   }
   const query = state.runner.program !== null && isQuery(key) ? key.split('"', 2)[1]! : null;
   if (query !== null && !budget.queries.allows(query, node.env.now())) return refuse(node, asker, "busy", OVER_BUDGET);
-  let value: string | null | undefined;
+  let value: string | null;
   let decidedBy: number | null;
   try {
     const now = node.time?.forQuery;
@@ -63,7 +63,6 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     const timeLimit = (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
     const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
     value = runsCode && timeLimit ? timeLimit.query(key, asker.requestId, read) : read();
-    if (value === undefined) return;
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);

@@ -324,8 +324,7 @@ export class LivenessPhase implements Scheduler {
     }
   }
 
-  /** Returns whether all nodes can vote in the same instance. */
-  /** A state machine's timers may never let the nodes rest at one instance, so this holds them back. */
+  /** Returns whether all nodes can vote in the same instance. It stops a state machine's timers, which may never let them rest. */
   #converged(): boolean {
     for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
       if (node !== null) node.proposals[HOLDS] ??= () => false;

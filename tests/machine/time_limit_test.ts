@@ -144,12 +144,12 @@ Deno.test("a command that is overlong with argument after argument is suspended 
 Deno.test("the copies of a request that arrive during its slow query do not run it again", () => {
   const cluster = new MachineCluster(Keyed);
   const ran = runners(cluster);
-  const request = { operation: "get", requestId: "q", key: '["count",900]', local: false, timeoutMs: 5000 } as const;
+  const request = { operation: "get", requestId: "+q", key: '["count",900]', local: false, timeoutMs: 5000 } as const;
   for (let copy = 0; copy < 10; copy++) {
-    for (const requestId of ["q", "r"]) cluster.request("A", { ...request, requestId });
+    for (const requestId of ["+q", "+r"]) cluster.request("A", { ...request, requestId });
     cluster.run(150);
   }
-  cluster.run(5000);
+  cluster.run(6000);
   assertEquals(ran, ["A", "A"]);
   cluster.request("A", request);
   cluster.run(1000);

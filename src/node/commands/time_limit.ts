@@ -1,5 +1,6 @@
 import type { Overlong } from "../../protocol/calls.ts";
 import type { SyncMessage } from "../../protocol/messages.ts";
+import { OPEN_ID } from "../../protocol/requests.ts";
 import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
@@ -19,8 +20,8 @@ const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
 export const SLOW_MS = 50;
 
-/** How long after a slow query the node may still be reading copies of its request. */
-const COPIES_MS = 300;
+/** How long after a slow query the node may still get copies of its request. */
+const COPIES_MS = 5000;
 const MAX_ANSWERS = 16;
 
 type Kind = "command" | "query";
@@ -39,7 +40,7 @@ export class TimeLimit {
   /** When the slow calls have ended. The node's clock stands still during a step. */
   #busyUntilMs = -Infinity;
   /** The answers to recent slow queries, by request. */
-  readonly #answers = new Map<string, Readonly<{ instanceNumber: number; answer: () => string | null }>>();
+  readonly #answers = new Map<string, () => string | null>();
 
   constructor(private readonly node: NodeView) {}
 
@@ -61,22 +62,22 @@ export class TimeLimit {
   /**
    * Returns the answer to a query. Throws what that throws, or if it takes too long.
    *
-   * A client repeats its request while a slow query runs, and each copy would block the node as long. So a copy gets the same answer, or
-   * `undefined` if that may be outdated.
+   * A client repeats its request while a slow query runs, and each copy would block the node as long. So a copy gets the same answer, which
+   * was current after the request began. A script without `OPEN_ID` may use one ID for all its requests.
    */
-  query(call: string, requestId: string, read: () => string | null): string | null | undefined {
+  query(call: string, requestId: string, read: () => string | null): string | null {
     if (this.#limitMs === 0) return read();
-    const { env, instanceNumber } = this.node;
-    if (this.#answers.size > 0 && env.now() > this.#busyUntilMs + COPIES_MS) this.#answers.clear();
+    if (this.#answers.size > 0 && this.node.env.now() > this.#busyUntilMs + COPIES_MS) this.#answers.clear();
     const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(`${requestId} ${call}`);
-    if (earlier !== undefined) return earlier.instanceNumber === instanceNumber ? earlier.answer() : undefined;
+    if (earlier !== undefined) return earlier();
     const known = this.knownRefusal("query", call);
     if (known !== null) throw new Error(known);
     let answer: (() => string | null) | undefined;
     const tookMs = this.run(this.#limitMs, () => answer = settled(read));
     if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
     if (answer === undefined) throw new Error(this.refuse("query", call));
-    if (tookMs >= SLOW_MS) setBounded(this.#answers, `${requestId} ${call}`, { instanceNumber, answer }, MAX_ANSWERS);
+    const isKept = tookMs >= SLOW_MS && requestId.startsWith(OPEN_ID);
+    if (isKept) setBounded(this.#answers, `${requestId} ${call}`, answer, MAX_ANSWERS);
     return answer();
   }
 
