@@ -5,7 +5,7 @@ import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../se
 import { fingerprintIn, PLAIN, type Protection } from "../security/message_security.ts";
 import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { decodeDatagram } from "../wire/datagram.ts";
-import { TCP_ID_SUFFIX } from "../wire/large_answers.ts";
+import { TCP_ID_SUFFIX } from "../protocol/requests.ts";
 import { noTcp } from "../net/addresses.ts";
 import { legacyCauseOf } from "./legacy_causes.ts";
 import type { Exchange } from "./exchange.ts";

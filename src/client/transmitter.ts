@@ -1,5 +1,5 @@
 // Sends a client's requests: directly to a node in this process, otherwise over UDP first and then over TCP.
-import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
+import { type ClientRequest, type ClientResponse, TCP_ID_SUFFIX } from "../protocol/requests.ts";
 import { isLoopback } from "../net/addresses.ts";
 import type { Connection } from "../net/connection.ts";
 import { Connections } from "../net/connections.ts";
@@ -9,7 +9,6 @@ import { isNamed } from "../platform/errors.ts";
 import type { MessageSecurity } from "../security/message_security.ts";
 import { CipherNegotiation, type OutgoingMessage } from "../security/version_1_negotiation.ts";
 import { encodeRequests, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../wire/datagram.ts";
-import { TCP_ID_SUFFIX } from "../wire/large_answers.ts";
 import { LARGE_BYTES } from "./large_writes.ts";
 import { type ExchangeOptions, type Pending, withClusterId } from "./link.ts";
 import { isLongPoll } from "./retry_timing.ts";

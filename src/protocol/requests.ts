@@ -7,6 +7,12 @@ export type * from "./status_reports.ts";
 /** A client whose request IDs begin like this ignores unknown keys in responses. */
 export const OPEN_ID = "+";
 
+/**
+ * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
+ * datagram that cannot get through, so the TCP copy needs its own ID.
+ */
+export const TCP_ID_SUFFIX = "~";
+
 /** What every request contains. */
 export interface Request<Operation extends string> {
   /** The operation. */

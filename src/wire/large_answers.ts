@@ -1,15 +1,9 @@
 // Substitutes for responses that exceed the datagram size limit.
-import type { ClientResponse } from "../protocol/requests.ts";
+import { type ClientResponse, TCP_ID_SUFFIX } from "../protocol/requests.ts";
 import { truncatedV1Status } from "./protocol_v1.ts";
 
 /** Asks the client to retry over TCP. Clients of 0.2 match this exact text. */
 export const ASK_OVER_TCP = "the answer is too large for a datagram: ask over TCP";
-
-/**
- * Appended to the ID of a read sent over TCP. A node answers duplicates of a pending request only once, possibly by a
- * datagram that cannot get through, so the TCP copy needs its own ID.
- */
-export const TCP_ID_SUFFIX = "~";
 
 /** Returns a substitute that fits in a datagram. */
 export function shortAnswer(response: ClientResponse): ClientResponse {

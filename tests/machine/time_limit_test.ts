@@ -146,7 +146,7 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   const ran = runners(cluster);
   const request = { operation: "get", requestId: "+q", key: '["count",900]', local: false, timeoutMs: 5000 } as const;
   for (let copy = 0; copy < 10; copy++) {
-    for (const requestId of ["+q", "+r"]) cluster.request("A", { ...request, requestId });
+    for (const requestId of ["+q", "+r", "+q~"]) cluster.request("A", { ...request, requestId });
     cluster.run(150);
   }
   cluster.run(6000);

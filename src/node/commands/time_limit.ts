@@ -1,6 +1,6 @@
 import type { Overlong } from "../../protocol/calls.ts";
 import type { SyncMessage } from "../../protocol/messages.ts";
-import { OPEN_ID } from "../../protocol/requests.ts";
+import { OPEN_ID, TCP_ID_SUFFIX } from "../../protocol/requests.ts";
 import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
@@ -68,7 +68,8 @@ export class TimeLimit {
   query(call: string, requestId: string, read: () => string | null): string | null {
     if (this.#limitMs === 0) return read();
     if (this.#answers.size > 0 && this.node.env.now() > this.#busyUntilMs + COPIES_MS) this.#answers.clear();
-    const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(`${requestId} ${call}`);
+    const request = `${requestId.replace(TCP_ID_SUFFIX, "")} ${call}`;
+    const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(request);
     if (earlier !== undefined) return earlier();
     const known = this.knownRefusal("query", call);
     if (known !== null) throw new Error(known);
@@ -77,7 +78,7 @@ export class TimeLimit {
     if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
     if (answer === undefined) throw new Error(this.refuse("query", call));
     const isKept = tookMs >= SLOW_MS && requestId.startsWith(OPEN_ID);
-    if (isKept) setBounded(this.#answers, `${requestId} ${call}`, answer, MAX_ANSWERS);
+    if (isKept) setBounded(this.#answers, request, answer, MAX_ANSWERS);
     return answer();
   }
 
