@@ -35,7 +35,12 @@ const SIMULATED: readonly (readonly [name: string, source: string, code: number,
   ["an async hook", node("async start() { super.start(); }"), 0, /warning: m\.ts:3: start is async/],
   ["a missing super call", node("override receive() {}"), 1, /hint: m\.ts:3: receive does not call super\.receive/],
   ["a command's error", machine('commands: { add: () => JSON.parse("") }'), 1, /add +m\.ts:2: SyntaxError/],
-  ["a command's clock", machine("commands: { add: () => Date.now() }"), 1, /m\.ts:2: The command called Date\.now/],
+  [
+    "the clock in a command that every node runs",
+    machine("everyNode: true, commands: { add: () => Date.now() }"),
+    1,
+    /m\.ts:2: The command called Date\.now/,
+  ],
   ["a failed check", machine('check() { throw new Error("no"); }'), 1, /m\.ts:2: The state machine's check/],
   ["an error in sample", machine("sample: (_, s) => s.a.b"), 2, /^error: m\.ts:2: Cannot read/],
 ];

@@ -60,17 +60,18 @@ const reportsOf = ({ nodes }: VirtualCluster) =>
   nodes.map(({ name, health }) => ({ name, status: health.status(null) }));
 
 longTest("status reports diverged states until the diverged node is wiped", () => {
-  const { cluster, propose, replace } = clusterOf(First);
+  const Everywhere = defineMachine({ ...First.definition, everyNode: true });
+  const { cluster, propose, replace } = clusterOf(Everywhere);
   const diagnosticsAfterWrites = () => {
     for (let count = 0; count < CHECKSUM_INSTANCES; count++) propose('["add",1]');
     cluster.run(10_000);
     return reportsOf(cluster).map(({ status }) => status.troubles.map(({ text }) => text.split(" have different")[0]));
   };
   assertEquals(diagnosticsAfterWrites(), [[], [], []]);
-  replace("C", defineMachine({ ...First.definition, commands: { add: (score) => score.points += 2 } }));
+  replace("C", defineMachine({ ...Everywhere.definition, commands: { add: (score) => score.points += 2 } }));
   assertEquals(diagnosticsAfterWrites(), Array(3).fill(["node C and a majority of the members"]));
   cluster.wipe("C");
-  cluster.start("C", { createMachine: () => new First() });
+  cluster.start("C", { createMachine: () => new Everywhere() });
   assertEquals(diagnosticsAfterWrites(), [[], [], []]);
 });
 

@@ -25,10 +25,11 @@ const SingleObject = defineMachine({
 });
 
 /** Each version has its own price, and its upgrade rewrites every ticket. So a lost, repeated or partial upgrade breaks `check`. */
-function tickets(version: number, previous?: MachineClass): MachineClass {
+function tickets(version: number, previous?: MachineClass, everyNode = false): MachineClass {
   return defineMachine({
     name: "tickets",
     version,
+    everyNode,
     ...(previous && { previous }),
     collections: { sold: collection<string, number>(), totals: collection<"count", number>() },
     commands: {
@@ -105,8 +106,8 @@ function subjectOf(Machine: MachineClass): Subject {
 }
 
 /** A and B run the old file until they restart, by a crash or with a lost disk, after the first second. */
-function rollingUpgrade(Old: MachineClass): Subject {
-  const New = tickets(2, Old);
+function rollingUpgrade(Old: MachineClass, everyNode = false): Subject {
+  const New = tickets(2, Old, everyNode);
   class UpgradedHost extends Host {
     constructor(options: HostOptions, outside: Outside) {
       const isOld = () => options.name <= "B" && options.trueNow() < 1000;
@@ -121,6 +122,8 @@ const WITH_MASTER = { nodeClass: MasterNode, stormMs: MASTER_STORM_MS };
 export const KEYED: Subject = subjectOf(tickets(1));
 export const FROM_KEYED: Subject = rollingUpgrade(tickets(1));
 export const FROM_SINGLE_OBJECT: Subject = rollingUpgrade(SingleObject);
+/** Each node runs the migration itself, so a checker can compare its result with the chain's. */
+export const MIGRATED_EVERYWHERE: Subject = rollingUpgrade(SingleObject, true);
 
 export const KEYED_SUBJECTS: Readonly<Record<string, Subject>> = {
   "a keyed machine": KEYED,

@@ -8,7 +8,14 @@ import { NEWEST_VERSION } from "../../src/state/rules.ts";
 import { storeOf } from "../../src/state/values.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import { FROM_KEYED, FROM_SINGLE_OBJECT, KEYED, KEYED_SUBJECTS, ResultChecker } from "./keyed_subjects.ts";
+import {
+  FROM_KEYED,
+  FROM_SINGLE_OBJECT,
+  KEYED,
+  KEYED_SUBJECTS,
+  MIGRATED_EVERYWHERE,
+  ResultChecker,
+} from "./keyed_subjects.ts";
 
 const MAX_SEEDS = 60;
 
@@ -60,7 +67,7 @@ const PLANTED: Readonly<Record<string, readonly [Subject, RegExp, plant: (state:
       storeOf(runner.machine)!.beginEntry();
     };
   }],
-  "an upgrade gets an empty old state": [FROM_SINGLE_OBJECT, /but the chain amounts to/, ({ runner }) => {
+  "an upgrade gets an empty old state": [MIGRATED_EVERYWHERE, /but the chain amounts to/, ({ runner }) => {
     const upgrade = runner.upgrade.bind(runner);
     runner.upgrade = (rules, migrate) => upgrade(rules, () => migrate!({ prices: [] }));
   }],

@@ -37,6 +37,13 @@ const examples = (
   noReason: [[], "refused", "the state machine has refused it"],
   noResult: [[], "refused", "the state machine has returned no result"],
   machineFailed: [[x], "refused", "the state machine has failed with a x"],
+  overlong: [
+    [`the command ${x}`, 1],
+    "refused",
+    "the command x was stopped after 1 ms: check it for an endless loop, or raise the machine's timeLimitMs",
+  ],
+  fatal: [[], "refused", "a node has crashed twice while it ran: check it for unbounded use of memory"],
+  noTimers: [[], "refused", "timers need protocol version 5: upgrade all nodes, and see paxos status"],
   unsavable: [[x], "refused", "the state cannot be saved: x"],
   attributesNotSaved: [
     [],

@@ -9,7 +9,7 @@ import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 const Tickets = defineMachine({
   name: "tickets",
   collections: { tickets: collection<number, number>() },
-  commands: { draw: ({ tickets }, guest: number) => tickets.set(guest, tickets.scan().length) },
+  commands: { draw: ({ tickets }, guest: number) => tickets.set(guest, tickets.get(guest) ?? tickets.scan().length) },
   check({ tickets }) {
     const numbers = tickets.scan().map(([, number]) => number);
     if (new Set(numbers).size < numbers.length) throw new Error("two tickets have the same number");
