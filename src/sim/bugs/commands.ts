@@ -1,7 +1,8 @@
 // A planted bug in how a proposer runs commands.
 import { collection, defineMachine } from "../../machine/machine.ts";
-import { FollowingNode } from "../../mod.ts";
+import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Execution } from "../../node/commands/execution.ts";
+import { SLOW_MS } from "../../node/commands/time_limit.ts";
 import type { Subject } from "../subject.ts";
 import { withParts } from "../with_parts.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
@@ -16,8 +17,16 @@ const Tickets = defineMachine({
   },
 });
 
+/** Every command is slow, so that two of them suffice. */
+class SlowNode extends FollowingNode {
+  constructor(options: NodeOptions) {
+    super({ ...options, runWithin: (_, run) => (run(() => 0), SLOW_MS) });
+  }
+}
+
 const DRAWING: Subject = {
   ...PLAIN,
+  nodeClass: SlowNode,
   createMachine: () => new Tickets(),
   sample: (random) => JSON.stringify(["draw", Math.floor(2 ** 32 * random())]),
   check: (collections) => Tickets.definition.check!(collections as never),
@@ -36,7 +45,7 @@ export const COMMAND_BUGS: readonly Bug[] = [
     rule: "the writes of a command are proposed only for the state on which it ran",
     ruleRef: "C11",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: withParts(FollowingNode, { Execution: ReusesStaleWrites }) }, DRAWING),
+    ...withChange({ nodeClass: withParts(SlowNode, { Execution: ReusesStaleWrites }) }, DRAWING),
     kinds: ["error"],
   },
 ];

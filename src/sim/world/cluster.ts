@@ -142,7 +142,7 @@ function simulatedDurations({ endsInTime }: Subject): NonNullable<NodeOptions["r
     const call = (): void => run(() => 0);
     if (endsInTime === undefined) call();
     else if (!endsInTime(limitMs, call)) return Infinity;
-    return calls++ % 3 === 0 ? SLOW_MS : 0;
+    return ++calls % 3 === 0 ? SLOW_MS : 0;
   };
 }
 
