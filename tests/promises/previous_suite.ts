@@ -7,7 +7,7 @@ import type { Difference } from "./previous_verdict.ts";
  */
 export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
   ["tests/project/commands_test.ts"],
-  ["tests/consul/clients_test.ts", "a session lasts"],
+  ["tests/consul/scenarios_test.ts", "a session lasts"],
   ["tests/long/rotation_test.ts"],
   ["tests/long/process_test.ts"],
   ["tests/long/documents_test.ts"],
@@ -140,5 +140,15 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test: "an older node that arrives late is the only finding, even if it alone was asked",
       reason: "a new cluster has protocol version 5; today's suite has the same test",
     },
+    ...([
+      ["dry_run", "the dry run finds each kind of state machine bug and shrinks it to the fewest commands"],
+      ["node_mistakes", "sim --node reports a command's clock plainly, and exits with code 1 [long]"],
+      ["sim_keyed", "the dry run finds each kind of bug in a keyed machine, with the fewest commands"],
+      ["sim_keyed", "storms find a keyed machine's module variable and its failing upgrade"],
+    ] as const).map(([file, test]) => ({
+      file: `tests/cli/${file}_test.ts`,
+      test,
+      reason: "clocks, random numbers and module variables split no replicas; today's suite has it with everyNode",
+    })),
   ],
 };

@@ -85,6 +85,10 @@ async function assemble(version: string, tree: string): Promise<string[]> {
   rmSync(`${tree}/src/docs`, { recursive: true });
   for (const path of ["tests", "src/docs", "README.md"]) Deno.renameSync(`${old}/${path}`, `${tree}/${path}`);
   for (const path of Object.keys(OMITTED)) rmSync(`${tree}/${path}`, { force: true });
+  // Up to 0.4, one file has the scenarios with and without third-party clients.
+  const scenarios = `${tree}/tests/consul/scenarios_test.ts`;
+  const clients = `${tree}/tests/consul/clients_test.ts`;
+  if (!existsSync(scenarios) && existsSync(clients)) Deno.renameSync(clients, scenarios);
   const [before, now] = [entryPointsOf(old), entryPointsOf(tree)];
   rmSync(old, { recursive: true });
 
