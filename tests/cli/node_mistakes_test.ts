@@ -173,8 +173,8 @@ systemTest("serve ends on an uncaught error of a node class, or of its own code 
     ]
   ) {
     await withServer(source, async (server) => {
+      await server.line(/Uncaught/);
       assertEquals(await server.exited, 1, server.tail);
-      assertMatch(server.tail, /Uncaught/);
     });
   }
 });
