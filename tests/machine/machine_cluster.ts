@@ -13,6 +13,12 @@ export const MODES = { "without a master": FollowingNode, "with a master": Maste
 export const START_MS = 1.8e12;
 
 let [spentMs, allowedMs] = [0, Infinity];
+let afterwards: (() => void)[] = [];
+
+/** Calls `action` when the current run of the machine has ended, unless a crowded host has interrupted that. */
+export function afterRun(action: () => void): void {
+  afterwards.push(action);
+}
 
 /** Lets a command take this much virtual time. Beyond the limit, it really loops until it is interrupted. */
 export function spend(ms: number): void {
@@ -34,10 +40,18 @@ export class MachineCluster extends VirtualCluster {
     for (const name of names) {
       const { Machine } = this;
       const timed: NodeOptions["runWithin"] = (limitMs, run) => {
-        [spentMs, allowedMs, this.running] = [0, limitMs, name];
+        [allowedMs, this.running] = [limitMs, name];
         // Only an endless call needs the real timeout, and a crowded host may trigger that by itself.
-        while (runWithin(100, () => run(() => spentMs)) === Infinity && spentMs <= limitMs) spentMs = 0;
+        for (let hasEnded = false; !hasEnded;) {
+          [spentMs, afterwards] = [0, []];
+          runWithin(100, () => {
+            run(() => spentMs);
+            hasEnded = true;
+          });
+          hasEnded ||= spentMs > limitMs;
+        }
         allowedMs = Infinity;
+        for (const action of afterwards.splice(0)) action();
         this.block(name, Math.min(spentMs, limitMs));
         return spentMs > limitMs ? Infinity : spentMs;
       };

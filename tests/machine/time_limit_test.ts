@@ -4,12 +4,12 @@ import { runWithin } from "../../src/platform/run_within.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { SortedMap } from "../../src/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 
 let onRun = () => {};
 
 function work(ms: number | null): void {
-  if (ms !== 0) onRun();
+  if (ms !== 0) afterRun(onRun);
   spend(ms ?? Infinity);
 }
 
