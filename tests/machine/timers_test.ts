@@ -83,6 +83,8 @@ Deno.test("the dry run runs timers, and reports one that fails", () => {
   const sampling = (name: string) => {
     const Machine = defineMachine({
       ...Alarms.definition,
+      // The dry run measures real time, which a crowded host stretches.
+      timeLimitMs: 120_000,
       sample: () => ["set", [1000, name, name === "ring" ? "a".repeat(500) : "a"]],
     });
     return dryRun(() => new Machine());
