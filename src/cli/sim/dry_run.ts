@@ -15,6 +15,7 @@ import {
   upgraded,
 } from "./replica_pair.ts";
 import { newTally, type Tally } from "./tallies.ts";
+import { resetTimeLimit } from "./time_limit.ts";
 
 export type { Failure };
 
@@ -34,6 +35,7 @@ export interface DryRunResult {
 
 /** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
 export function dryRun(createMachine: () => StateMachine): DryRunResult {
+  resetTimeLimit();
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
   const tallies = new Map<string, Tally>(Object.keys(definition?.commands ?? {}).map((name) => [name, newTally()]));
