@@ -13,7 +13,7 @@ import { Contents } from "./store/contents.ts";
 import { patchBetween } from "./text_patch.ts";
 
 /** Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used afterwards. */
-export interface Speculation {
+interface Speculation {
   /** The weight of what the commands have read, as it counts towards a full instance. */
   readonly weight: number;
   /** Returns `null` for a timer that has run or was cancelled. */
