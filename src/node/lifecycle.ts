@@ -3,7 +3,7 @@ import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { DUE_TIMERS, TIMER_DUE } from "./commands/due_timers.ts";
 import { EXECUTION } from "./commands/execution.ts";
-import { MASTER_OVERDUE } from "./commands/silent_master.ts";
+import { RESERVATION_ENDS } from "./commands/reservation.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import { ROOM, ROOM_CHANGED } from "./room/room.ts";
@@ -42,7 +42,7 @@ export function dispatchTimer(node: Parts, name: string): void {
     node.expectReplies(node.proposals[LINKS]?.silentPeers ?? []);
     node.offerSoon();
   }
-  if (name === MASTER_OVERDUE) node[EXECUTION].silentMaster.end();
+  if (name === RESERVATION_ENDS) node[EXECUTION].reservation.end();
   if (name === TIMER_DUE || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;

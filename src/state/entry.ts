@@ -94,6 +94,12 @@ export interface Entry {
    * @internal
    */
   readonly outputs?: readonly (Output | null)[];
+  /**
+   * The node that will run the next command, for which the others wait. It changes no state. Since protocol version 5.
+   *
+   * @internal
+   */
+  readonly reservedBy?: string;
   /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */
   readonly expired?: readonly (readonly [lease: string, revision: number])[];
   /** The new reading of the clock that measures the age of key leases, in milliseconds. Since protocol version 4. */

@@ -86,7 +86,8 @@ export function describeParts(entry: Entry, updates: readonly string[]): string 
 }
 
 /** These parts usually accompany others, and are worth naming only if they are the reason for the entry. */
-function describeBookkeeping({ leaseClockMs, quota, clusterId, idleUpTo }: Entry): string {
+function describeBookkeeping({ leaseClockMs, quota, clusterId, idleUpTo, reservedBy }: Entry): string {
+  if (reservedBy !== undefined) return `next command reserved for ${reservedBy}`;
   if (leaseClockMs) return `lease clock ${leaseClockMs} ms`;
   if (quota !== undefined) return `quota of ${quota} bytes`;
   if (clusterId !== undefined) return `cluster ID ${clusterId}`;

@@ -21,6 +21,10 @@ const Keyed = defineMachine({
       counts.set("n", (counts.get("n") ?? 0) + 1);
       work(ms);
     },
+    rebuild({ counts }, ms: number | null) {
+      counts.set("n", (counts.get("n") ?? 0) + 1);
+      work(ms);
+    },
   },
   queries: { count: ({ counts }, ms: number | null = 0) => (work(ms), counts.get("n")) },
 });
@@ -105,6 +109,27 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     }
   });
 
+  Deno.test(`a slow command runs once, and in time, while other commands change what it reads, ${mode}`, () => {
+    for (let seed = 1; seed <= 2; seed++) {
+      const cluster = new MachineCluster(Keyed, { nodeClass, seed });
+      const [ran, stop] = [runners(cluster), load(cluster, { value: '["add",0]' })];
+      cluster.run(500);
+      for (const ms of [0, 3000, 0, 4500]) {
+        const [startMs, value] = [cluster.nowMs, JSON.stringify(["rebuild", ms])];
+        // An application's embedded node, or an HTTP port, does not fail over.
+        if (seed % 2 === 0) assertEquals(cluster.write({ value }).outcome, "chosen");
+        else {
+          const answers = cluster.propose(cluster.masters[0] ?? "B", value, {}, 30_000);
+          cluster.runUntil(() => answers.length > 0);
+        }
+        assert(cluster.nowMs - startMs < ms + 400, `seed ${seed}: ${ms} ms took ${cluster.nowMs - startMs} ms`);
+        cluster.run(100);
+      }
+      const chosen = stop();
+      assertEquals([cluster.everywhere("count"), ran.length], [chosen + 4, 2], `seed ${seed}`);
+    }
+  });
+
   Deno.test(`slow commands take effect once, although other commands keep changing what they read, ${mode}`, () => {
     for (let seed = 1; seed <= 5; seed++) {
       const cluster = new MachineCluster(Keyed, { nodeClass, seed });
@@ -125,12 +150,28 @@ Deno.test("while a master runs an endless command, its successor keeps deciding 
   assertEquals([cluster.write({ key: "other", value: "1" }).outcome, endless.outcome], ["chosen", undefined]);
 });
 
-Deno.test("a slow command soon runs if the master that had it has crashed, however high the limit is", () => {
+Deno.test("commands soon go on if the node that has reserved the machine crashes, however high the limit is", () => {
   const Patient = defineMachine({ ...Keyed.definition, timeLimitMs: 120_000 });
   const cluster = new MachineCluster(Patient, { nodeClass: MODES["with a master"] });
+  const master = cluster.masters[0]!;
+  cluster.propose(master, '["add",60000]');
+  cluster.run(100);
+  cluster.crash(master);
   const startMs = cluster.nowMs;
-  cluster.crash(cluster.masters[0]!);
-  assertEquals([cluster.command("add", 1200).outcome, cluster.nowMs - startMs < 8000], ["chosen", true]);
+  assertEquals(cluster.command("add", 0).outcome, "chosen");
+  assert(cluster.nowMs - startMs > 5000 && cluster.nowMs - startMs < 9000, `${cluster.nowMs - startMs} ms`);
+});
+
+Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {
+  const reservations = (timeLimitMs: number, mode: keyof typeof MODES, calls: number, ms = 0) => {
+    const cluster = new MachineCluster(defineMachine({ ...Keyed.definition, timeLimitMs }), { nodeClass: MODES[mode] });
+    for (let call = 0; call < calls; call++) cluster.command("add", ms);
+    return [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy).length;
+  };
+  assertEquals(reservations(5000, "with a master", 30), 10);
+  assertEquals(reservations(5000, "with a master", 30, 60), 30);
+  assertEquals(reservations(1000, "with a master", 30, 60), 0);
+  assertEquals(reservations(5000, "without a master", 30), 0);
 });
 
 Deno.test("a command that is overlong with argument after argument is suspended for a while", () => {

@@ -13,7 +13,7 @@ import { DEFER } from "../pending_updates.ts";
 import type { Room } from "../room/room.ts";
 import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
-import { SilentMaster } from "./silent_master.ts";
+import { Reservation } from "./reservation.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 
 /** The key of a node's `Execution`. */
@@ -23,6 +23,8 @@ export const EXECUTION: unique symbol = Symbol("execution");
 const START_WITHIN_MS = 20;
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
+
+type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
 
 /**
  * Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has exactly the state
@@ -34,7 +36,7 @@ const PRIORITY_MS = 10_000;
  * @internal
  */
 export class Execution {
-  readonly silentMaster: SilentMaster;
+  readonly reservation: Reservation;
   /** This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its instance. */
   #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
   #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
@@ -45,7 +47,7 @@ export class Execution {
     private readonly timers: DueTimers,
     private readonly timeLimit: TimeLimit,
   ) {
-    this.silentMaster = new SilentMaster(node);
+    this.reservation = new Reservation(node, (update) => this.#isCommand(update));
   }
 
   /** Completes an entry that no promise has reported. An adopted one must stay as it is. */
@@ -68,7 +70,8 @@ export class Execution {
     const updates = isForExpiries ? [] : this.timers.fill(entry.updates, now, maxBytes);
     if (!runsHere() || !updates.some((update) => this.#isCommand(update))) return { ...entry, updates };
     const run = this.#runFor({ ...entry, updates }, now, maxBytes);
-    return { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
+    const done = { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
+    return run.reserves ? { ...done, reservedBy: this.node.name } : done;
   }
 
   #isCommand(update: Update): boolean {
@@ -91,24 +94,24 @@ export class Execution {
     return isOpen ? last : null;
   }
 
-  #runFor(entry: Entry, entryNow: number, maxBytes: number): CommandRun {
+  #runFor(entry: Entry, entryNow: number, maxBytes: number): CommandRun & { reserves?: boolean } {
     const { instanceNumber, proposals, state } = this.node;
     const waiting = this.#waiting;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
     // A peer's timer may not be due by this node's clock.
     const now = Math.max(entryNow, waiting?.now ?? 0);
     const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
-    const { tookMs, ...done } = this.#run({ ...entry, updates }, now, maxBytes);
+    const { tookMs, reserves, ...done } = this.#run({ ...entry, updates }, now, maxBytes, waiting === null);
     const run = { instanceNumber, now, ...done };
     // A queue of heavy commands would hold up lease renewals for many instances.
-    if (2 * run.updates.length < updates.length) proposals[DEFER]((update) => this.#isCommand(update));
+    if (!reserves && 2 * run.updates.length < updates.length) proposals[DEFER]((update) => this.#isCommand(update));
     // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
-    if (!state.rules.carriesOutputs || run.updates.length === 0) return run;
+    if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
     // Sharing a large output takes time too.
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
     this.#keep(run, isSlow);
     if (isSlow) tellPeers(this.node, { run });
-    return run;
+    return { ...run, reserves };
   }
 
   #keep(run: CommandRun, isSlow: boolean): void {
@@ -121,7 +124,7 @@ export class Execution {
   /** Takes a peer's slow run. Of two, it keeps the one from the later instance, because the other may be stale. */
   receive(run: CommandRun): void {
     if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
-    this.silentMaster.end();
+    this.reservation.end();
     if (run.instanceNumber >= (this.#waiting?.instanceNumber ?? 0)) this.#keep(run, true);
   }
 
@@ -132,18 +135,18 @@ export class Execution {
     const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
     if (last === undefined || results.some(isLast)) this.#last = null;
     if (entry.machineVersion !== undefined) this.#migration = null;
+    this.reservation.applied(entry);
   }
 
-  /** Runs updates until the entry is full. The others stay pending. */
-  #run(entry: Entry, now: number, maxBytes: number): Pick<CommandRun, "updates" | "outputs"> & { tookMs: number } {
+  /** Runs updates until the entry is full, or the next one needs a reservation. The others stay pending. */
+  #run(entry: Entry, now: number, maxBytes: number, mayReserve: boolean): Batch {
     const { instanceNumber, options, state, state: { runner, sessions, store, quota } } = this.node;
     const { version } = runner;
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
-    const { timeLimitMs } = runner.policyOf()!;
-    const limitMs = Math.min(timeLimitMs, this.silentMaster.limitMs);
-    const tookMs = this.timeLimit.run(limitMs + START_WITHIN_MS, (elapsedMs) => {
+    let reserves = false;
+    const tookMs = this.timeLimit.run(runner.policyOf()!.timeLimitMs + START_WITHIN_MS, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
       [done, running] = [[], undefined];
       const speculation = speculate(state);
@@ -152,8 +155,10 @@ export class Execution {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;
         if (isNew && this.#isCommand(update)) {
-          running = update;
           const refusal = this.#refusalOf(update);
+          reserves = refusal === null && mayReserve && this.reservation.isNeededFor(update);
+          if (reserves) return;
+          running = update;
           output = refusal ? { refusal } : speculation.run(update, { instanceNumber, position: done.length, now });
           running = undefined;
           if (update.timer !== undefined) options.markTimer?.(null);
@@ -174,15 +179,14 @@ export class Execution {
     runner.revert(version);
     if (running?.timer !== undefined) options.markTimer?.(null);
     if (tookMs >= SLOW_MS) this.timeLimit.noteSlow("command", (running ?? done.at(-1)?.[0])?.value ?? "", tookMs);
-    if (running !== undefined && limitMs < timeLimitMs) {
-      // Any command would invalidate the old master's output.
-      done = [];
-      this.silentMaster.hold((update) => this.#isCommand(update));
-    } else if (running !== undefined) {
+    if (running !== undefined) {
       done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "", running.timer) }]);
     }
+    for (const [update, output] of done) {
+      if (output !== null) this.reservation.ran(update, tookMs >= SLOW_MS && update === done.at(-1)![0]);
+    }
     if (done.length > 0) done.push(this.#fitted(...done.pop()!));
-    return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs };
+    return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs, reserves };
   }
 
   /** Returns why a command must not run; `null` if it is about to. */

@@ -4,7 +4,6 @@ import type { Entry, Holder } from "../../state/entry.ts";
 import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { LeaseEvent } from "../../node/ports.ts";
 import type { Chain } from "../../node/chain.ts";
-import { EXECUTION } from "../../node/commands/execution.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
@@ -161,7 +160,6 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       const holder = this.lease.holder(nowMs);
       if (this.#lastHolder !== null && holder === null && this.#lastHolder.node !== this.name) {
         this.#announce("expired", this.#lastHolder.node, 0);
-        this[EXECUTION].silentMaster.expired();
       }
       this.#lastHolder = holder;
       if (isMaster && this.lease.isRenewalDue(nowMs)) this.offerSoon();

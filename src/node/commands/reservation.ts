@@ -1,0 +1,79 @@
+import type { Entry, Update } from "../../state/entry.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../state/limits.ts";
+import { setBounded } from "../bounded_map.ts";
+import type { Context } from "../context.ts";
+import { fnv1a } from "../peers/checksum.ts";
+import { HOLDS } from "../pending_updates.ts";
+
+/** The name of the timer that ends a peer's reservation. */
+export const RESERVATION_ENDS = "reservation";
+
+/** Up to this time limit, a command can run twice, with an election between, before its client gives up. */
+const REPEATABLE_MS = 1000;
+/** A command needs no reservation after this many quick calls in a row. */
+const QUICK_CALLS = 10;
+/** A cluster that has applied fewer entries with commands is taken to have no competing clients. */
+const BUSY_ENTRIES = 20;
+/** Covers the time to run the command and to share its output, beyond the limit. */
+const GRACE_MS = 500;
+const MAX_NAMES = 1000;
+
+/**
+ * Keeps the peers from changing the machine's state while this node runs a command that may be slow.
+ *
+ * Peers cannot tell a busy proposer from a crashed one, so they take over. Their commands would make its output stale, and the client would
+ * wait for a second run. So the entry before such a command reserves the machine, and the peers hold their commands back. Other writes go
+ * on. Reserving it for every command would turn each crash of a proposer into a long outage.
+ *
+ * @internal
+ */
+export class Reservation {
+  /** The number of quick calls in a row, by the hash of the command's name. */
+  readonly #quickCalls = new Map<number, number>();
+  #entries = 0;
+  #isOwn = false;
+
+  constructor(private readonly node: Context, private readonly isCommand: (update: Update) => boolean) {}
+
+  /** Returns whether this node must reserve the machine before it runs a command. No client waits for a timer. */
+  isNeededFor(update: Update): boolean {
+    const { peers, state: { rules, runner } } = this.node;
+    if (this.#isOwn || update.timer !== undefined || peers.length === 0 || !rules.carriesOutputs) return false;
+    if (runner.policyOf()!.timeLimitMs <= REPEATABLE_MS) return false;
+    if ((this.#quickCalls.get(nameHashOf(update)) ?? 0) >= QUICK_CALLS) return false;
+    // Even in an idle cluster, a master's successor would run the client's retry, and so lose its own lease.
+    return this.#entries >= BUSY_ENTRIES || this.node.leaseStatus().mode === "master";
+  }
+
+  /** Records a call that this node has run. */
+  ran(update: Update, isSlow: boolean): void {
+    const name = nameHashOf(update);
+    const count = isSlow ? 0 : (this.#quickCalls.get(name) ?? 0) + 1;
+    if (count <= QUICK_CALLS) setBounded(this.#quickCalls, name, count, MAX_NAMES);
+  }
+
+  /** Call this after each entry. A reservation lasts until the next entry with a command. */
+  applied({ outputs, reservedBy }: Entry): void {
+    const { name, out, proposals, state: { runner } } = this.node;
+    if (outputs?.some((output) => output !== null)) this.#entries++;
+    else if (reservedBy === undefined) return;
+    this.end();
+    this.#isOwn = reservedBy === name;
+    if (reservedBy === undefined || this.#isOwn) return;
+    proposals[HOLDS] = this.isCommand;
+    // The peer may crash, so clients must not wait for much longer than they do by default.
+    out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
+  }
+
+  /** Call this when a peer reports a slow command, and when the timer expires. */
+  end(): void {
+    if (this.node.proposals[HOLDS] === null) return;
+    this.node.proposals[HOLDS] = null;
+    this.node.offerSoon();
+  }
+}
+
+/** Parsing the whole call would be slow, and a wrong name only makes a reservation more or less likely. */
+function nameHashOf({ value }: Update): number {
+  return fnv1a(/^[\s["]{0,9}([^",]{0,100})/.exec(value ?? "")![1]!);
+}
