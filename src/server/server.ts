@@ -12,6 +12,7 @@ import { asError, ConfigurationError, isOutOfDescriptors } from "../platform/err
 import { adviceFor } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
+import { EXECUTION } from "../node/commands/execution.ts";
 import { TIME_LIMIT } from "../node/commands/time_limit.ts";
 import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
 import type { Traffic } from "./messenger.ts";
@@ -76,11 +77,13 @@ export class Server {
     this.#isTransferring = true;
     const deadlineMs = performance.now() + TRANSFER_TIMEOUT_MS + 3 * node.heartbeats.roundTrips.quorumMs;
     const wait = () => {
-      if (node.isMaster && performance.now() <= deadlineMs) return timers.set("stop", TRANSFER_POLL_MS, wait);
+      const isAwaited = node[EXECUTION]?.reservation.leave() || node.isMaster;
+      if (isAwaited && performance.now() <= deadlineMs) return timers.set("stop", TRANSFER_POLL_MS, wait);
       // Announce the last decision: watchers on the peers wait for it, and without it they could not confirm this node's lease.
       this.#step(() => this.#loop.push({ kind: "timer", name: ANNOUNCE }));
       this.#shutDown(null);
     };
+    node[EXECUTION]?.reservation.leave();
     if (node.isMaster) this.#step(() => this.#loop.push({ kind: "timer", name: LEAVE }));
     wait();
   }

@@ -1,4 +1,6 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { EXECUTION } from "../../src/node/commands/execution.ts";
+import { HOLDS } from "../../src/node/pending_updates.ts";
 import { TIME_LIMIT } from "../../src/node/commands/time_limit.ts";
 import { runWithin } from "../../src/platform/run_within.ts";
 import type { Update } from "../../src/state/entry.ts";
@@ -160,6 +162,37 @@ Deno.test("commands soon go on if the node that has reserved the machine crashes
   const startMs = cluster.nowMs;
   assertEquals(cluster.command("add", 0).outcome, "chosen");
   assert(cluster.nowMs - startMs > 5000 && cluster.nowMs - startMs < 9000, `${cluster.nowMs - startMs} ms`);
+});
+
+Deno.test("a node that catches up by a snapshot waits for no reservation that has ended meanwhile", () => {
+  const cluster = new MachineCluster(Keyed);
+  for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
+  cluster.run(2000);
+  cluster.propose("A", '["add",0]');
+  assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
+  cluster.isolate("C");
+  for (let count = 0; count < 3; count++) cluster.write({ key: "other", value: "2" });
+  cluster.heal();
+  const answers = cluster.propose("C", '["add",0]');
+  assert(cluster.runUntil(() => answers.length > 0, 2000));
+});
+
+Deno.test("refusals without a run do not make a command count as quick", () => {
+  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  for (let call = 0; call < 40; call++) cluster.command("add", null);
+  const ran = runners(cluster);
+  assertEquals([cluster.command("add", 3000).outcome, ran.length], ["chosen", 1]);
+});
+
+Deno.test("a node that is about to stop uses its reservation, and makes no other", () => {
+  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const master = cluster.node(cluster.masters[0]!);
+  const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
+  assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
+  assert(master[EXECUTION].reservation.leave());
+  assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
+  const reservations = [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy);
+  assertEquals([master[EXECUTION].reservation.leave(), reservations.length], [false, 1]);
 });
 
 Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {

@@ -145,10 +145,10 @@ export class Execution {
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
-    let reserves = false;
+    let [ran, reserves]: [Update[], boolean] = [[], false];
     const tookMs = this.timeLimit.run(runner.policyOf()!.timeLimitMs + START_WITHIN_MS, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
-      [done, running] = [[], undefined];
+      [done, ran, running] = [[], [], undefined];
       const speculation = speculate(state);
       let [bytes, written] = [0, 0];
       for (const update of entry.updates!) {
@@ -159,6 +159,7 @@ export class Execution {
           reserves = refusal === null && mayReserve && this.reservation.isNeededFor(update);
           if (reserves) return;
           running = update;
+          if (refusal === null) ran.push(update);
           output = refusal ? { refusal } : speculation.run(update, { instanceNumber, position: done.length, now });
           running = undefined;
           if (update.timer !== undefined) options.markTimer?.(null);
@@ -182,9 +183,7 @@ export class Execution {
     if (running !== undefined) {
       done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "", running.timer) }]);
     }
-    for (const [update, output] of done) {
-      if (output !== null) this.reservation.ran(update, tookMs >= SLOW_MS && update === done.at(-1)![0]);
-    }
+    for (const update of ran) this.reservation.ran(update, tookMs >= SLOW_MS && update === ran.at(-1));
     if (done.length > 0) done.push(this.#fitted(...done.pop()!));
     return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs, reserves };
   }

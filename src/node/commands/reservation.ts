@@ -12,8 +12,8 @@ export const RESERVATION_ENDS = "reservation";
 const REPEATABLE_MS = 1000;
 /** A command needs no reservation after this many quick calls in a row. */
 const QUICK_CALLS = 10;
-/** A cluster that has applied fewer entries with commands is taken to have no competing clients. */
-const BUSY_ENTRIES = 20;
+/** Before this instance, a cluster is taken to be someone's first steps, in which each command should take one instance. */
+const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */
 const GRACE_MS = 500;
 const MAX_NAMES = 1000;
@@ -30,19 +30,20 @@ const MAX_NAMES = 1000;
 export class Reservation {
   /** The number of quick calls in a row, by the hash of the command's name. */
   readonly #quickCalls = new Map<number, number>();
-  #entries = 0;
   #isOwn = false;
+  #isLeaving = false;
 
   constructor(private readonly node: Context, private readonly isCommand: (update: Update) => boolean) {}
 
   /** Returns whether this node must reserve the machine before it runs a command. No client waits for a timer. */
   isNeededFor(update: Update): boolean {
-    const { peers, state: { rules, runner } } = this.node;
-    if (this.#isOwn || update.timer !== undefined || peers.length === 0 || !rules.carriesOutputs) return false;
+    const { instanceNumber, peers, state: { rules, runner } } = this.node;
+    if (this.#isOwn || this.#isLeaving || update.timer !== undefined) return false;
+    if (peers.length === 0 || !rules.carriesOutputs) return false;
     if (runner.policyOf()!.timeLimitMs <= REPEATABLE_MS) return false;
     if ((this.#quickCalls.get(nameHashOf(update)) ?? 0) >= QUICK_CALLS) return false;
     // Even in an idle cluster, a master's successor would run the client's retry, and so lose its own lease.
-    return this.#entries >= BUSY_ENTRIES || this.node.leaseStatus().mode === "master";
+    return instanceNumber >= FIRST_INSTANCES || this.node.leaseStatus().mode === "master";
   }
 
   /** Records a call that this node has run. */
@@ -55,8 +56,7 @@ export class Reservation {
   /** Call this after each entry. A reservation lasts until the next entry with a command. */
   applied({ outputs, reservedBy }: Entry): void {
     const { name, out, proposals, state: { runner } } = this.node;
-    if (outputs?.some((output) => output !== null)) this.#entries++;
-    else if (reservedBy === undefined) return;
+    if (reservedBy === undefined && !outputs?.some((output) => output !== null)) return;
     this.end();
     this.#isOwn = reservedBy === name;
     if (reservedBy === undefined || this.#isOwn) return;
@@ -65,15 +65,22 @@ export class Reservation {
     out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
   }
 
-  /** Call this when a peer reports a slow command, and when the timer expires. */
+  /** Makes no further reservations. Returns whether the peers would wait in vain if this node stopped now. */
+  leave(): boolean {
+    this.#isLeaving = true;
+    return this.#isOwn || this.node.paxos.proposer.accept?.value.reservedBy === this.node.name;
+  }
+
+  /** Call this when a peer reports a slow command, when a snapshot may have skipped the command, and when the timer expires. */
   end(): void {
+    this.#isOwn = false;
     if (this.node.proposals[HOLDS] === null) return;
     this.node.proposals[HOLDS] = null;
     this.node.offerSoon();
   }
 }
 
-/** Parsing the whole call would be slow, and a wrong name only makes a reservation more or less likely. */
+/** Parsing the whole call would be slow, and mistaking one call for another only makes a reservation more or less likely. */
 function nameHashOf({ value }: Update): number {
-  return fnv1a(/^[\s["]{0,9}([^",]{0,100})/.exec(value ?? "")![1]!);
+  return fnv1a(/^[\s["]{0,9}[^",]{0,100}/.exec(value ?? "")![0]);
 }
