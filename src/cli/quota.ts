@@ -1,7 +1,6 @@
 import type { QuotaOutcome } from "../client/client.ts";
-import { UsageError } from "../platform/errors.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
-import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../state/limits.ts";
+import { parseQuota } from "./shared/byte_size.ts";
 import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, nodeOf, QUIET } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
@@ -58,24 +57,12 @@ export const quota: Command = command({
       );
     }
     const reports = usage === null ? [] : await askNodes(client, { timeoutMs: STATUS_MS, reach: true });
-    for (const { text, next } of shortages(answersOf(reports))) terminal.note(display(`warning: ${text}; ${next}`));
+    for (const { source, text, next } of shortages(answersOf(reports))) {
+      if (source === "host") terminal.note(display(`warning: ${text}; ${next}`));
+    }
     return WRITE_EXIT[outcome.outcome];
   });
 });
-
-const UNIT_BYTES: Readonly<Record<string, number>> = {
-  ...{ "": 1, b: 1, kb: 1e3, mb: 1e6, gb: 1e9 },
-  ...{ kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
-};
-
-/** Parses a size such as `500MB`, `0.5 GB` or `64MiB`. Without a unit it is in bytes. */
-export function parseQuota(text: string): number {
-  const [, number, unit = ""] = /^(\d+\.?\d*|\.\d+) ?(b|[kmg]i?b|)$/.exec(text.toLowerCase()) ?? [];
-  const bytes = Math.round(Number(number) * UNIT_BYTES[unit]!);
-  if (bytes >= MIN_QUOTA_BYTES && bytes <= MAX_QUOTA_BYTES) return bytes;
-  const size = Number.isFinite(bytes) && unit !== "" ? `, which is ${bytes} bytes` : "";
-  throw new UsageError(`SIZE is ${JSON.stringify(text)}${size}: use a size from 1kB to 1GB, such as 500MB or 64MiB`);
-}
 
 function linesOf({ quota, bytes, maxBytes, keys, reason }: Usage): string[] {
   const used = `${formatBytes(bytes)} (${Math.floor(100 * bytes / maxBytes)} %) used` +

@@ -127,5 +127,5 @@ function cells(answer: Answer, isTerminal: boolean): string[] {
 
 /** These findings leave the cluster healthy, so no advice follows at the end. */
 function isAboutSpace({ kind }: Finding): boolean {
-  return kind === "full_store" || kind === "low_capacity";
+  return kind === "full_store" || kind === "low_capacity" || kind === "shortage";
 }

@@ -50,6 +50,5 @@ export const CONSUL_API: Adapter = {
   route,
   tokenOf: (headers, url) => url.searchParams.get("token") || headers.get("x-consul-token") || null,
   // Consul reports every temporary failure as 500, which is the only status that Patroni retries.
-  translate: (response) =>
-    response.status === 503 ? new Response(response.body, { status: 500, headers: response.headers }) : response,
+  translate: (response) => response.status === 503 ? Object.assign(response, { status: 500 }) : response,
 };

@@ -1,6 +1,6 @@
 // The routes that describe the cluster. Only `status/leader` needs a quorum.
 import { SILENT_INTERVALS } from "../http/node_view.ts";
-import { json } from "../http/responses.ts";
+import { type HttpResponse, json } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import { parseAddress } from "../net/addresses.ts";
 import { VERSION } from "../version.ts";
@@ -11,7 +11,7 @@ export const DATACENTER = "dc1";
 /** Consul's codes for the status of a member. */
 const [ALIVE, FAILED] = [1, 4];
 
-type Answer = (options: StoreOptions) => Response | Promise<Response>;
+type Answer = (options: StoreOptions) => HttpResponse | Promise<HttpResponse>;
 
 export const CLUSTER_ROUTES: ReadonlyMap<string, Answer> = new Map<string, Answer>([
   ["/v1/status/leader", leader],
@@ -22,7 +22,7 @@ export const CLUSTER_ROUTES: ReadonlyMap<string, Answer> = new Map<string, Answe
 ]);
 
 /** Clients use this as a readiness check, so it makes sure that a read succeeds. */
-async function leader(options: StoreOptions): Promise<Response> {
+async function leader(options: StoreOptions): Promise<HttpResponse> {
   const render = () => ({ status: 200, body: JSON.stringify(leaderAddress(options)) });
   const probe = { key: "", prefix: false, keysOnly: true, viewId: "leader", render };
   return await whileInTouch(options, () => read(options, probe)) ?? json(200, "");
@@ -52,7 +52,7 @@ function memberOf({ node, name: self }: StoreOptions): (name: string) => object 
 }
 
 /** `consul lock` takes the node's name from here, and `consul info` prints `Stats`, whose values must be text. */
-function self(options: StoreOptions): Response {
+function self(options: StoreOptions): HttpResponse {
   const { node, name } = options;
   const { mode, master, votes, members, usage } = node.health.status(null);
   const texts = (fields: object) => Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, `${value}`]));

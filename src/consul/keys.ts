@@ -1,7 +1,7 @@
 // `/v1/kv/KEY`
 import type { KvListing } from "../client/client.ts";
-import { bodyOf, decodeKey, parseNumber, RequestError, validate } from "../http/requests.ts";
-import { notAllowed, text } from "../http/responses.ts";
+import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validate } from "../http/requests.ts";
+import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
 import { TIMEOUT_MS } from "../http/store.ts";
 import { keyError } from "../state/limits.ts";
 import { folderOf } from "../state/store/listing.ts";
@@ -89,7 +89,7 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   };
 }
 
-async function write(access: Access, key: string, request: Request, query: URLSearchParams): Promise<Response> {
+async function write(access: Access, key: string, request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
   const modifiers = ["cas", "acquire", "release", "recurse", "ttl", "prefix"].filter((name) => query.has(name));
   const verb = VERBS[`${request.method} ${modifiers.join()}`];
   if (verb === undefined) throw new RequestError(`${request.method} does not support ?${modifiers.join(" with ?")}`);
@@ -106,7 +106,7 @@ async function write(access: Access, key: string, request: Request, query: URLSe
 }
 
 /** Consul's clients have no way to ask for batches, and must be able to empty a full store. `/v1/txn` stays atomic. */
-async function deleteTree(access: Access, key: string): Promise<Response> {
+async function deleteTree(access: Access, key: string): Promise<HttpResponse> {
   const outcome = await access.write(
     validate<Step[]>("operation", steps, [{ op: "delete", key, prefix: true }]),
     ({ client }) => client.kv.delete(key, { prefix: true, atomic: false, timeoutMs: TIMEOUT_MS }),

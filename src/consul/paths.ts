@@ -1,12 +1,13 @@
 // Consul redirects a path with `//`, `.` or `..` to the clean one. Templates that join paths rely on that.
-import { HEADERS } from "../http/responses.ts";
 import type { Read } from "./stale.ts";
+import { HttpResponse } from "../http/responses.ts";
+import type { HttpRequest } from "../http/requests.ts";
 
 /**
  * Returns `null` if the path is clean, or leaves the API. Use it only for GET: Go follows the 301 of a write with a
  * GET, so Consul's own command reports success for a write that never happened.
  */
-export function redirectToCleanPath(request: Request, pathname: string): Response | null {
+export function redirectToCleanPath(request: HttpRequest, pathname: string): HttpResponse | null {
   const path = cleanPath(pathname);
   return path === null ? null : redirectTo(path, request);
 }
@@ -24,19 +25,19 @@ export function cleanPath(pathname: string): string | null {
 }
 
 /** Keeps the query, except for the parameter `without`. */
-export function redirectTo(path: string, { url }: Request, without?: string): Response {
+export function redirectTo(path: string, { url }: HttpRequest, without?: string): HttpResponse {
   const given = url.includes("?") ? url.slice(url.indexOf("?") + 1).split("&") : [];
   const query = given.filter((part) => without === undefined || !new URLSearchParams(part).has(without)).join("&");
   // A client would take `#` for a fragment and `\` for a slash.
   const location = (query === "" ? path : `${path}?${query}`).replace(/[^!-~]|[#\\]/gu, encodeURIComponent);
-  return new Response(null, { status: 301, headers: { ...HEADERS, location } });
+  return new HttpResponse(301, null, { location });
 }
 
 /**
  * Unlike in Consul, a key can have an unclean name, and then takes precedence. While it is missing, a blocking query
  * waits for both names, because the writer may use either. `clean` is `null` if the clean path names no key.
  */
-export function readEither(literal: Read, clean: Read | null, redirect: () => Response): Read {
+export function readEither(literal: Read, clean: Read | null, redirect: () => HttpResponse): Read {
   const current = async (local: boolean) => {
     const own = await literal(null, local);
     if (own.ok) return own;
@@ -62,7 +63,7 @@ export function readEither(literal: Read, clean: Read | null, redirect: () => Re
     const finished = new AbortController();
     const signal = AbortSignal.any([wait.signal, finished.signal]);
     // An old index of another name would look like one from before a recovery, and end the wait at once.
-    const change = (read: Read, last: Response) =>
+    const change = (read: Read, last: HttpResponse) =>
       withoutBody(read({ ...wait, signal, after: last === shown ? wait.after : indexOf(last) }, local));
     await Promise.race([change(literal, own), change(clean, other)]).finally(() => finished.abort());
     return await current(local);
@@ -70,12 +71,12 @@ export function readEither(literal: Read, clean: Read | null, redirect: () => Re
 }
 
 /** A streamed list keeps its place until its body is cancelled. */
-async function withoutBody(reading: Promise<Response>): Promise<Response> {
+async function withoutBody(reading: Promise<HttpResponse>): Promise<HttpResponse> {
   const response = await reading;
-  await response.body?.cancel();
+  response.discard();
   return response;
 }
 
-function indexOf({ headers }: Response): number {
+function indexOf({ headers }: HttpResponse): number {
   return Number(headers.get("x-consul-index"));
 }

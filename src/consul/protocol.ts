@@ -1,8 +1,8 @@
 // The conventions that all of Consul's routes share: indexes, blocking queries, errors and JSON.
 import type { KvEntry, KvStep, KvWriteOutcome } from "../client/client.ts";
 import { encodeValue } from "../client/kv/encoding.ts";
-import { parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
-import { type Body, HEADERS, withBody } from "../http/responses.ts";
+import { type HttpRequest, parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
+import { type Body, HttpResponse, withBody } from "../http/responses.ts";
 import {
   CUT_OFF,
   type KeyQuery,
@@ -27,11 +27,13 @@ export interface View {
 }
 
 /** Returns the parameters of a blocking query; `null` if the request is not one. */
-export function waitOf(request: Request, query: URLSearchParams): Wait | null {
+export function waitOf(request: HttpRequest, query: URLSearchParams): Wait | null {
   if (!query.has("index") && !query.has("wait")) return null;
   const after = parseNumber("?index", query.get("index") || "0");
   const timeoutMs = parseDuration("?wait", query.get("wait") || "0") || DEFAULT_WAIT_MS;
-  return after === 0 ? null : { after, timeoutMs: Math.min(timeoutMs, MAX_WAIT_MS), signal: request.signal };
+  return after === 0
+    ? null
+    : { after, timeoutMs: Math.min(timeoutMs, MAX_WAIT_MS), signal: request.signal, user: request.user };
 }
 
 /** Go's client retries a failed read several times before it gives up its lock, so each must fail fast. */
@@ -44,8 +46,8 @@ export async function read(
   options: StoreOptions,
   given: KeyQuery<View>,
   wait: Wait | null = null,
-  stream?: () => Promise<Response>,
-): Promise<Response> {
+  stream?: () => Promise<HttpResponse>,
+): Promise<HttpResponse> {
   if (!given.local && options.quorum.isCutOff) await requireQuorum(options);
   const query: KeyQuery<View | null> = stream && given.prefix ? { ...given, whenTooLarge: null } : given;
   let found = await readKeys(options, query, wait);
@@ -69,18 +71,18 @@ export function resultsTooLarge(): RequestError {
   return new RequestError("the results are too large: read fewer keys at once, or use /v1/kv with ?recurse", 413);
 }
 
-export function respond({ status, body }: View, index: number): Response {
+export function respond({ status, body }: View, index: number): HttpResponse {
   const headers = { "x-consul-index": `${index}`, "x-consul-knownleader": "true", "x-consul-lastcontact": "0" };
-  if (body === null) return new Response(null, { status, headers: { ...HEADERS, ...headers } });
+  if (body === null) return new HttpResponse(status, null, headers);
   if (body instanceof ReadableStream) {
-    return new Response(body, { status, headers: { ...HEADERS, ...headers, "content-type": "application/json" } });
+    return new HttpResponse(status, body, { ...headers, "content-type": "application/json" });
   }
   const type = typeof body === "string" ? "application/json" : "application/octet-stream";
   return withBody(status, body, { ...headers, "content-type": type });
 }
 
 /** Sent without a newline, because some clients compare the text. */
-export function booleanResponse(value: boolean): Response {
+export function booleanResponse(value: boolean): HttpResponse {
   return withBody(200, `${value}`, { "content-type": "application/json" });
 }
 

@@ -1,7 +1,7 @@
 // `/v1/session/`. A session is a lease of the native store.
 import type { KeyLease } from "../client/client.ts";
-import { bodyOf, decodeKey, parseDuration, RequestError, validate } from "../http/requests.ts";
-import { json, notAllowed, text } from "../http/responses.ts";
+import { bodyOf, decodeKey, type HttpRequest, parseDuration, RequestError, validate } from "../http/requests.ts";
+import { type HttpResponse, json, notAllowed, text } from "../http/responses.ts";
 import { CUT_OFF, type StoreOptions, TIMEOUT_MS, TOO_MANY_POLLS, type Wait } from "../http/store.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import { MAX_LIST_BYTES, take } from "../state/store/listing.ts";
@@ -43,7 +43,7 @@ interface Settings {
   readonly behavior?: "" | "release" | "delete";
 }
 
-type Action = (access: Access, argument: string, request: Request, query: URLSearchParams) => Promise<Response>;
+type Action = (access: Access, argument: string, request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>;
 
 export const SESSION_ROUTES: ReadonlyMap<string, Route> = new Map([
   action("PUT", "create", create),
@@ -80,7 +80,7 @@ function show(filterOf: (argument: string) => Omit<Filter, "viewer">): Action {
   };
 }
 
-async function renew(access: Access, lease: string): Promise<Response> {
+async function renew(access: Access, lease: string): Promise<HttpResponse> {
   const read = readSessions(access.cluster(), { lease, viewer: access.viewer() });
   const renewed = await commit(access, [{ op: "renew", lease }]);
   const body = renewed.outcome === "chosen" ? (await read())!.body : "[]";
@@ -88,7 +88,7 @@ async function renew(access: Access, lease: string): Promise<Response> {
   return text(200, body, { "content-type": "application/json" });
 }
 
-async function create(access: Access, _: string, request: Request): Promise<Response> {
+async function create(access: Access, _: string, request: HttpRequest): Promise<HttpResponse> {
   access.expectWrite();
   const body = await bodyOf(request);
   const settings = validate<Settings>("session", SETTINGS, body.length === 0 ? {} : parseBody(body));
@@ -122,7 +122,7 @@ async function list(
   wanted: Omit<Filter, "viewer">,
   wait: Wait | null,
   local: boolean,
-): Promise<Response> {
+): Promise<HttpResponse> {
   const options = access.cluster();
   const { client, polls, stopping } = options;
   if (!local) await requireQuorum(options);
@@ -134,7 +134,7 @@ async function list(
   while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
     const timeoutMs = Math.min(POLL_MS, deadlineMs - performance.now());
     // No write has this key, so only the timeout ends the wait. It still counts towards the limit on long polls.
-    const poll = { key: ALL_VALUES, local, readId, read, timeoutMs, signal: wait.signal };
+    const poll = { key: ALL_VALUES, local, readId, read, timeoutMs, signal: wait.signal, user: wait.user };
     const found = await polls.until({ ...poll, isNew: ({ index }) => index !== wait.after });
     if (found === "busy") throw new RequestError(TOO_MANY_POLLS, 500);
     if (found === "cut_off") throw failureOf(CUT_OFF);
@@ -171,14 +171,13 @@ function readLocalSessions(
 ): ReturnType<typeof readSessions> {
   return () => {
     const { leases, leasesRevision } = state.store!;
-    const { items, next } = take(
-      lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat(),
-      Infinity,
-      MAX_LIST_BYTES,
-    );
-    const live = items.filter(({ delayedKeys }) => !delayedKeys).sort((a, b) => a.createRevision - b.createRevision);
+    const all = Iterator.from(lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat());
+    // Only those that the caller sees count towards the limit.
+    const shown = all.flatMap((one) => one.delayedKeys ? [] : viewer.shown([one]));
+    const { items, next } = take(shown, Infinity, MAX_LIST_BYTES);
+    const live = items.sort((a, b) => a.createRevision - b.createRevision);
     return Promise.resolve(
-      next ? null : { body: JSON.stringify(sessionsOf(viewer.shown(live), node)), index: leasesRevision },
+      next ? null : { body: JSON.stringify(sessionsOf(live, node)), index: leasesRevision },
     );
   };
 }

@@ -2,9 +2,10 @@
 import { hasCopy } from "../http/node_view.ts";
 import { RequestError } from "../http/requests.ts";
 import type { StoreOptions, Wait } from "../http/store.ts";
+import type { HttpResponse } from "../http/responses.ts";
 
 /** With `local`, it reads this node's copy. */
-export type Read = (wait: Wait | null, local: boolean) => Promise<Response>;
+export type Read = (wait: Wait | null, local: boolean) => Promise<HttpResponse>;
 
 /** Reads in the consistency mode that the query asks for. */
 export function readAs(
@@ -12,12 +13,12 @@ export function readAs(
   query: URLSearchParams,
   wait: Wait | null,
   read: Read,
-): Promise<Response> {
+): Promise<HttpResponse> {
   const mayBeStale = query.has("stale") && !query.has("consistent") && hasCopy(options.node);
   return mayBeStale ? readStale(options, wait, read) : read(wait, false);
 }
 
-async function readStale(options: StoreOptions, wait: Wait | null, read: Read): Promise<Response> {
+async function readStale(options: StoreOptions, wait: Wait | null, read: Read): Promise<HttpResponse> {
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
   const abandoned = wait && new AbortController();
   const firstWait = wait && { ...wait, signal: AbortSignal.any([wait.signal, abandoned!.signal]) };
@@ -30,7 +31,7 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
   const response = await read(remaining(), true);
   // What ends a wait is usually the return of the quorum.
   if (!hasCopy(options.node) || (wait !== null && options.node.health.isInTouch)) {
-    await response.body?.cancel();
+    response.discard();
     return await (hasCopy(options.node) ? readStale(options, null, read) : read(null, false));
   }
   response.headers.set("x-consul-knownleader", "false");
@@ -41,8 +42,8 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
 /** Runs a read that needs a quorum. Returns `null` as soon as the node has none, instead of waiting for the timeout. */
 export async function whileInTouch(
   { node: { health }, quorum }: StoreOptions,
-  read: () => Promise<Response>,
-): Promise<Response | null> {
+  read: () => Promise<HttpResponse>,
+): Promise<HttpResponse | null> {
   if (!health.isInTouch) return null;
   const { promise: lost, resolve } = Promise.withResolvers<null>();
   const unsubscribe = quorum.subscribe(() => health.isInTouch || resolve(null));
@@ -50,7 +51,7 @@ export async function whileInTouch(
   try {
     const response = await Promise.race([reading, lost]);
     // A streamed list would keep its place until it times out.
-    if (response === null) reading.then(({ body }) => body?.cancel()).catch(() => {});
+    if (response === null) reading.then((late) => late.discard()).catch(() => {});
     return response;
   } catch (error) {
     if (error instanceof RequestError && error.status === 500 && !health.isInTouch) return null;

@@ -1,17 +1,14 @@
 // Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written page by page.
 import type { KvReadOutcome } from "../client/client.ts";
 import { RequestError } from "../http/requests.ts";
-import type { StoreOptions } from "../http/store.ts";
 import { failureOf, respond } from "./protocol.ts";
 import type { Access } from "../http/access/access.ts";
+import type { HttpResponse } from "../http/responses.ts";
 
-/** Each stream holds one page. */
-export const MAX_STREAMS = 32;
 /** A client that reads nothing for this long loses its place. */
 const IDLE_MS = 60_000;
 
 const encoder = new TextEncoder();
-const openStreams = new WeakMap<StoreOptions, number>();
 
 export interface Source<Page> {
   readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
@@ -24,13 +21,15 @@ export interface Source<Page> {
 export async function streamList<Page>(
   access: Access,
   { pages, itemsOf, indexOf }: Source<Page>,
-): Promise<Response> {
+): Promise<HttpResponse> {
   const options = access.cluster();
-  const count = (change: number) => openStreams.set(options, (openStreams.get(options) ?? 0) + change);
-  if (openStreams.get(options) === MAX_STREAMS) {
-    throw new RequestError(`this node is sending ${MAX_STREAMS} large lists, which is the limit: try again later`, 500);
+  const { lists } = options.shares;
+  let abort = () => {};
+  const holder = { idleSinceMs: Infinity, giveWay: () => abort() };
+  const releaseShare = lists.take(access.user, holder);
+  if (releaseShare === null) {
+    throw new RequestError(`this node is sending ${lists.limit} large lists, which is the limit: try again later`, 500);
   }
-  count(1);
   const next = async () => {
     const { done, value } = await pages.next();
     if (done) return null;
@@ -38,19 +37,22 @@ export async function streamList<Page>(
     return value as Page & { readonly revision: number };
   };
   let first = await next().catch((error) => {
-    count(-1);
+    releaseShare();
     throw error;
   });
   const index = indexOf(first!);
   let [opening, isOpen] = ["[", true];
   let idleTimer: ReturnType<typeof setTimeout> | undefined;
-  let abort = () => {};
+  const awaitClient = () => {
+    holder.idleSinceMs = performance.now();
+    idleTimer = setTimeout(abort, IDLE_MS);
+  };
   const stopWatching = access.onRevoked(() => abort());
   const release = () => {
     stopWatching();
     clearTimeout(idleTimer);
     options.stopping.removeEventListener("abort", abort);
-    if (isOpen) count(-1);
+    releaseShare();
     isOpen = false;
   };
   const body = new ReadableStream<Uint8Array>({
@@ -60,10 +62,11 @@ export async function streamList<Page>(
         stream.error(new Error("the list is incomplete"));
       };
       options.stopping.addEventListener("abort", abort);
-      idleTimer = setTimeout(abort, IDLE_MS);
+      awaitClient();
     },
     async pull(stream) {
       clearTimeout(idleTimer);
+      holder.idleSinceMs = Infinity;
       let items: readonly unknown[] = [];
       while (items.length === 0) {
         const page = first ?? await next().catch(abort);
@@ -78,7 +81,7 @@ export async function streamList<Page>(
       }
       stream.enqueue(encoder.encode(opening + JSON.stringify(items).slice(1, -1)));
       opening = ",";
-      idleTimer = setTimeout(abort, IDLE_MS);
+      awaitClient();
     },
     cancel: release,
   }, { highWaterMark: 0 });

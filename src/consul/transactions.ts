@@ -1,6 +1,6 @@
 // `/v1/txn`
 import { bodyOf, RequestError, validate } from "../http/requests.ts";
-import { notAllowed, text as textResponse } from "../http/responses.ts";
+import { type HttpResponse, notAllowed, text as textResponse } from "../http/responses.ts";
 import type { StoreOptions } from "../http/store.ts";
 import { isCustomized } from "../state/values.ts";
 import { anything, listOf, oneOf, record, text } from "../wire/shapes.ts";
@@ -93,7 +93,7 @@ function operationsOf(body: unknown): Operation[] {
   });
 }
 
-function readAll(options: StoreOptions, operations: readonly Operation[], local: boolean): Promise<Response> {
+function readAll(options: StoreOptions, operations: readonly Operation[], local: boolean): Promise<HttpResponse> {
   const { key, within } = selectionOf(operations);
   const viewId = JSON.stringify(operations.map(({ value: _, ...fields }) => fields));
   return read(options, {

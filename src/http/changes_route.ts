@@ -6,13 +6,13 @@ import { revisionAt } from "../state/store/steps.ts";
 import { hasHistoryOf } from "./node_view.ts";
 import { allowOnly } from "./parameters.ts";
 import { parseNumber, RequestError } from "./requests.ts";
-import { json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
+import { type HttpResponse, json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
 import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
 import { updateToJson } from "./store_json.ts";
 import type { Route } from "./access/access.ts";
 
 /** Without `?after`, it answers with the current revision. */
-export const changesRoute: Route = async (access, { method, signal }, { searchParams: query }) => {
+export const changesRoute: Route = async (access, { method, signal, user }, { searchParams: query }) => {
   if (method !== "GET") return notAllowed("GET");
   allowOnly(query, "key", "prefix", "after");
   const prefix = query.has("prefix");
@@ -62,7 +62,7 @@ export const changesRoute: Route = async (access, { method, signal }, { searchPa
     return { outcome: found.outcome, isEmpty: changes.length === 0, body };
   };
   const polled = await polls.until({
-    ...{ key, prefix, readId, read, subscribe, signal, timeoutMs: LONG_POLL_MS },
+    ...{ key, prefix, readId, read, subscribe, signal, user, timeoutMs: LONG_POLL_MS },
     isNew: (found, wasWoken) => wasWoken || found.outcome !== "value" || !found.isEmpty,
   });
   if (polled === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
@@ -77,12 +77,12 @@ export const changesRoute: Route = async (access, { method, signal }, { searchPa
   return text(200, found.body, { "content-type": "application/json" });
 };
 
-function notJoined(name: string): Response {
+function notJoined(name: string): HttpResponse {
   const reason = `node ${name} does not have the store yet: try again later, or ask another node`;
   return readFailureResponse({ outcome: "refused", reason, cause: "busy" });
 }
 
-function gapResponse(after: number, why: string, oldest: number | null): Response {
+function gapResponse(after: number, why: string, oldest: number | null): HttpResponse {
   const reason = gapText(after, why, oldest, "Ask without ?after, and list the keys again");
   return json(410, { outcome: "gap", reason, oldest });
 }

@@ -1,10 +1,12 @@
 // Protection against CSRF and DNS rebinding: any web page can make a browser send requests to this service.
+import type { HttpResponse } from "./responses.ts";
+import type { HttpRequest, RequestHeaders } from "./requests.ts";
 
 /** Nearly all requests to one service name the same host, and checking it parses a URL. */
 const lastTrustedHost = new WeakMap<readonly string[], string>();
 
 /** Returns why the request is refused; `null` if no other site can misuse it. */
-export function crossSiteRefusal(request: Request, path: string, ownHosts: readonly string[]): string | null {
+export function crossSiteRefusal(request: HttpRequest, path: string, ownHosts: readonly string[]): string | null {
   const { headers, url } = request;
   // HTTP/2 has no Host header. Its :authority is part of the URL.
   const host = headers.get("host") ?? URL.parse(url)?.host ?? null;
@@ -22,7 +24,7 @@ export function crossSiteRefusal(request: Request, path: string, ownHosts: reado
 }
 
 /** Returns whether the request opens the page at /ui, or is one of its reads. */
-function isForOwnPage({ method, headers }: Request, path: string, site: string | null): boolean {
+function isForOwnPage({ method, headers }: HttpRequest, path: string, site: string | null): boolean {
   if (method !== "GET" && method !== "HEAD") return false;
   const destination = headers.get("sec-fetch-dest");
   if (path === "/ui" || path === "/ui/") return destination === "document";
@@ -37,7 +39,7 @@ function isForOwnPage({ method, headers }: Request, path: string, site: string |
  * Prevents MIME sniffing and cross-origin reads, also in old browsers that do not say where a request comes from. Other clients ignore
  * these headers, which would make a read a fifth slower. A page cannot change the user agent without sending Origin.
  */
-export function protectInBrowser(request: Headers, response: Response): void {
+export function protectInBrowser(request: RequestHeaders, response: HttpResponse): void {
   if (!request.get("user-agent")?.startsWith("Mozilla/")) return;
   response.headers.set("cross-origin-resource-policy", "same-origin");
   response.headers.set("x-content-type-options", "nosniff");

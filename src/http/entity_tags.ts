@@ -1,6 +1,7 @@
 // Entity tags and the conditions that use them, as in RFC 9110, section 13. The tag of a value is the instance that chose it.
 import type { ProposeOptions } from "../client/client.ts";
-import { type Body, notModified, text, withBody } from "./responses.ts";
+import { type Body, type HttpResponse, notModified, text, withBody } from "./responses.ts";
+import type { RequestHeaders } from "./requests.ts";
 
 export function tagOf(instanceNumber: number): string {
   return `"${instanceNumber}"`;
@@ -21,7 +22,7 @@ export function instanceSeen(tag: string): number | null {
 }
 
 /** Answers a read, honouring its preconditions. */
-export function readResponse(headers: Headers, etag: string, body: Body, type: string): Response {
+export function readResponse(headers: RequestHeaders, etag: string, body: Body, type: string): HttpResponse {
   const required = parseTags(headers.get("if-match"));
   if (required !== null && !(required && matches(required, etag))) return text(412, `the ETag is ${etag}`, { etag });
   const known = parseTags(headers.get("if-none-match"));

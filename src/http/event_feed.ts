@@ -3,8 +3,6 @@ import { Counts } from "./counts.ts";
 import { eventFields, loggedMessage, logLine } from "./event_json.ts";
 import { withoutValues } from "./event_redaction.ts";
 
-/** Counted apart for readers with and without values, so that an application cannot lock the operator out. */
-const MAX_READERS = 16;
 /** Events buffered per reader. Further ones are dropped. */
 const MAX_BUFFERED = 2048;
 /** A longer event counts as several. */
@@ -17,8 +15,8 @@ const QUORUM_REGAINED = { change: "quorum_regained", text: "quorum regained" };
 export interface Audience {
   /** Whether the reader may read every key. */
   readonly hasValues: boolean;
-  /** Calls `end` when the reader loses its rights. Returns how to stop that. */
-  readonly onRevoked?: (end: () => void) => () => void;
+  /** Calls `end` when the reader loses its rights or its place. Returns what to call when it has left. */
+  readonly register?: (end: () => void) => () => void;
 }
 
 interface Reader {
@@ -69,16 +67,15 @@ export class EventFeed implements NodeLog {
     this.#hasQuorum = hasQuorum;
   }
 
-  /** Opens a stream that begins with the current state; `null` if there are too many readers. */
+  /** Opens a stream that begins with the current state. */
   open(
     state: Readonly<Record<string, unknown>>,
-    { hasValues, onRevoked }: Audience = { hasValues: true },
-  ): ReadableStream<string> | null {
-    if ([...this.#readers].filter((other) => other.hasValues === hasValues).length >= MAX_READERS) return null;
+    { hasValues, register }: Audience = { hasValues: true },
+  ): ReadableStream<string> {
     let reader: Reader;
     return new ReadableStream({
       start: (stream) => {
-        reader = { stream, missed: 0, hasValues, release: onRevoked?.(() => this.#end(reader)) };
+        reader = { stream, missed: 0, hasValues, release: register?.(() => this.#end(reader)) };
         this.#readers.add(reader);
         stream.enqueue(this.#format("state", { ...this.extraFields(), ...state, save_ms: null }, hasValues));
         if (!this.#hasQuorum) stream.enqueue(toMessage(logLine(this.name, "cluster", QUORUM_LOST)));

@@ -2,7 +2,8 @@
 import type { PaxosClient } from "../client/client.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { isDivergence, isStall } from "../protocol/diagnostic.ts";
-import { text, TRY_AGAIN } from "./responses.ts";
+import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
+import { hasQuorum } from "./findings.ts";
 import { publicStatus } from "./access/redaction.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
@@ -19,7 +20,7 @@ export class Health {
   }
 
   /** Passes if the node reaches a quorum and has no diagnostics about itself. */
-  async healthz(): Promise<Response> {
+  async healthz(): Promise<HttpResponse> {
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer");
     const reasons = publicStatus(status).troubles.map(({ text }) => text);
@@ -35,13 +36,13 @@ export class Health {
   }
 
   /** Liveness. Ignores peers, because restarting this process would not fix them. */
-  async livez(): Promise<Response> {
+  async livez(): Promise<HttpResponse> {
     const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
     return status === null ? text(503, "the node does not answer: restart it") : text(200, "ok");
   }
 
   /** Readiness, for load balancers and rolling restarts. Those stop the next node once it passes, so this one must vote. */
-  async readyz(isStopping: boolean): Promise<Response> {
+  async readyz(isStopping: boolean): Promise<HttpResponse> {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
@@ -64,10 +65,6 @@ export class Health {
     const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
     return status !== null && hasQuorum(status) ? status : await complete;
   }
-}
-
-export function hasQuorum({ members, voters = [] }: StatusResult): boolean {
-  return voters.length > members.length / 2;
 }
 
 function noQuorum({ members, voters = [], peers }: StatusResult): string {

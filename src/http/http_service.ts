@@ -2,23 +2,25 @@ import type { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/local_node.ts";
 import { isIpv6, isLoopback } from "../net/addresses.ts";
 import type { ClusterConfiguration } from "../config/configuration.ts";
-import { BACKLOG } from "../net/connection_listener.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
 import { DirectReads } from "./direct_reads.ts";
-import type { NodeView } from "./node_view.ts";
+import { type NodeView, refusalsOf } from "./node_view.ts";
 import { openOwnClient } from "./own_client.ts";
-import { text } from "./responses.ts";
+import { HttpResponse, text } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
 import type { Clocks } from "../platform/clock.ts";
 import { ValueService } from "./value_service.ts";
 import { LongPolls } from "./long_polls.ts";
 import { CHECK_INTERVAL_MS, QuorumMonitor } from "./quorum_monitor.ts";
-import { Admission } from "./admission.ts";
-import { type Certificate, HttpsListener } from "./https_listener.ts";
-import { HttpListener } from "./listener.ts";
+import { admit } from "./admission.ts";
+import { ConnectionLimit, freeFiles } from "./server/connection_limit.ts";
+import type { Exchange } from "./server/exchange.ts";
+import { type Certificate, HttpListener } from "./server/listener.ts";
+import { createShares, MONITORING, OTHERS } from "./shares.ts";
+import { TokenLimits } from "./access/token_limits.ts";
 import { type RequestTarget, targetOf } from "./request_target.ts";
-import { responseTo } from "./requests.ts";
+import { type HttpRequest, RequestError, type RequestHeaders, responseTo } from "./requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "./store.ts";
 import type { TokenSource } from "../security/token.ts";
 import { Access, type Route } from "./access/access.ts";
@@ -33,9 +35,9 @@ import type { UiFiles } from "./ui_route.ts";
 export interface Adapter {
   readonly route: Route;
   /** Returns the token, if the client has sent it in that API's own way. */
-  readonly tokenOf: (headers: Headers, url: RequestTarget) => string | null;
+  readonly tokenOf: (headers: RequestHeaders, url: RequestTarget) => string | null;
   /** Rewrites every response, including refusals. */
-  readonly translate: (response: Response) => Response;
+  readonly translate: (response: HttpResponse) => HttpResponse;
 }
 
 /** An address to listen on. */
@@ -70,20 +72,16 @@ export interface HttpOptions extends MonitoringOptions {
   readonly ui?: UiFiles;
   /** The clocks that reveal a pause of the process. */
   readonly clocks?: Clocks;
-  readonly warn?: (text: string) => void;
 }
-
-type Listener = HttpListener | HttpsListener;
 
 /** Serves the routes of a node. */
 export class HttpService {
   /** Empty without that address. */
   readonly url: string = "";
   readonly metricsUrl: string = "";
-  readonly #server: Listener | null = null;
-  readonly #metricsServer: Listener | null = null;
-  readonly #admission: Admission = new Admission();
-  readonly #metricsAdmission: Admission = new Admission();
+  readonly #server: HttpListener | null = null;
+  readonly #metricsServer: HttpListener | null = null;
+  readonly #connections: ConnectionLimit;
   readonly #options: HttpOptions;
   readonly #hosts: readonly string[];
   readonly #gate: Gate;
@@ -119,18 +117,23 @@ export class HttpService {
     this.#hosts = [...addresses.map(({ host }) => host), ...options.hosts ?? []];
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
+    const refusals = refusalsOf(options.observed.node);
+    const [shares, limits] = [createShares(name, refusals), tokens ? new TokenLimits(node, tokens, refusals) : null];
+    const { host } = (address ?? metricsAddress)!;
+    this.#connections = new ConnectionLimit(shares.connections, (atMost) => freeFiles(host, atMost));
     this.#store = {
       client,
       reads: new DirectReads(localNode, client, TIMEOUT_MS),
       name,
       node,
-      polls: new LongPolls(node, quorum, stopping),
+      polls: new LongPolls(node, quorum, stopping, shares.polls),
+      shares,
       quorum,
       stopping,
     };
     this.#handlers = {
       values: new ValueService(this.#store),
-      monitoring: new Monitoring(options, client),
+      monitoring: new Monitoring(options, client, shares, limits),
       stopping,
       ui: options.ui,
     };
@@ -150,8 +153,9 @@ export class HttpService {
     if (this.#server) this.url = urlOf(this.#server.addr, isEncrypted);
     if (this.#metricsServer) this.metricsUrl = urlOf(this.#metricsServer.addr, false);
     const isLocal = this.#server !== null && (options.trustsNetwork || isLoopback(this.#server.addr.hostname));
-    this.#gate = new Gate(this.#store, { isLocal, isEncrypted, tokens, mayWrite, audit });
+    this.#gate = new Gate(this.#store, { isLocal, isEncrypted, tokens, limits, mayWrite, audit });
     this.#quorumTimer = setInterval(() => {
+      limits?.review();
       quorum.check(feed.showsMessages);
       feed.reportQuorum(!quorum.isCutOff);
     }, CHECK_INTERVAL_MS);
@@ -170,26 +174,16 @@ export class HttpService {
     this.#pauseDetector.close();
     this.#options.feed.close();
     await Promise.all([this.#server?.close(), this.#metricsServer?.close()]);
+    this.#gate.rules.limits?.close();
     this.#store.reads.close();
     this.client.close();
   }
 
-  #listen({ host, port }: HttpAddress, onlyProbes: boolean): Listener {
-    const { certificate, warn = () => {} } = this.#options;
-    const options = {
-      hostname: host,
-      port,
-      tcpBacklog: BACKLOG,
-      onListen: () => {},
-      // An error affects only the request that caused it.
-      onError: () => text(500, "this request has failed"),
-    };
-    const handler: Deno.ServeHandler = (request, info) => this.#handle(request, info, onlyProbes);
+  #listen({ host, port }: HttpAddress, onlyProbes: boolean): HttpListener {
+    const certificate = onlyProbes ? undefined : this.#options.certificate;
+    const handler = (exchange: Exchange) => this.#handle(exchange, onlyProbes);
     try {
-      if (certificate === undefined || onlyProbes) return new HttpListener(options, handler, warn);
-      return certificate.isFixed
-        ? new HttpListener({ ...options, cert: certificate.cert, key: certificate.key }, handler, warn)
-        : new HttpsListener(options, certificate, handler, warn);
+      return new HttpListener({ hostname: host, port }, certificate, this.#connections, handler);
     } catch (error) {
       if (error instanceof Deno.errors.NotCapable) throw error;
       const advice = `Give ${onlyProbes ? "--metrics" : "--http"} another address or a free port`;
@@ -199,38 +193,48 @@ export class HttpService {
     }
   }
 
-  #handle(request: Request, info: Deno.ServeHandlerInfo, onlyProbes: boolean): Promise<Response> {
+  #handle(request: Exchange, onlyProbes: boolean): Promise<HttpResponse> {
     const [{ headers }, url, startedAtMs] = [request, targetOf(request), performance.now()];
     const { tokens, audit, hasRelativeLinks } = this.#options;
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
-    const from = audit ? (info.remoteAddr as Deno.NetAddr).hostname : null;
+    const from = audit ? request.carrier.link.address.hostname : null;
+    // A browser is led from the root to the page. Other clients get the list of routes.
+    const path = url.pathname === "/" && headers.get("accept")?.includes("text/html") ? "/ui" : url.pathname;
+    const entry: RouteEntry | undefined = adapter ? { answer: adapter.route } : routeOf(path);
+    const secret = tokens ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
+    // Probes have a share of their own, because a load balancer would otherwise drop a node for one application's leak.
+    const name = entry?.audience === "probe" || onlyProbes ? null : this.#gate.identify(secret)?.name;
+    request.user = name ?? (entry?.audience === undefined ? OTHERS : MONITORING);
     const route = () => {
-      // A browser is led from the root to the page. Other clients get the list of routes.
-      const path = url.pathname === "/" && headers.get("accept")?.includes("text/html") ? "/ui" : url.pathname;
-      const entry: RouteEntry | undefined = adapter ? { answer: adapter.route } : routeOf(path);
       // Probes come under any host name, and the metrics address has nothing that another site could misuse.
       const refusal = onlyProbes ? null : crossSiteRefusal(request, path, this.#hosts);
       if (refusal !== null) return text(403, refusal);
       if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {
         return text(404, `there is no ${url.pathname} here, but ${pathsFor(onlyProbes)}`);
       }
-      const secret = tokens ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
       const caller = { secret, from, path: url.pathname, mayBeStale: this.#pauseDetector.hasStaleRequests };
       return this.#answer(entry, new Access(this.#gate, caller), request, url);
     };
-    const finish = (given: Response) => {
+    const finish = (given: HttpResponse) => {
       const response = adapter?.translate(given) ?? given;
       protectInBrowser(headers, response);
       if (hasRelativeLinks || headers.get("x-forwarded-prefix")) makeLinksRelative(response, url.pathname);
       this.#handlers.monitoring.requests.add(request.method, url, response.status, performance.now() - startedAtMs);
       return response;
     };
-    return (onlyProbes ? this.#metricsAdmission : this.#admission).handle(request, info, route)
-      .then(finish, (error) => finish(responseTo(error)));
+    // An error affects only the request that caused it.
+    const fail = (error: unknown) =>
+      finish(error instanceof RequestError ? responseTo(error) : text(500, "this request has failed"));
+    return admit(this.#store.shares, request, route).then(finish).catch(fail);
   }
 
   /** Not async: thousands of long polls may be pending, and each `await` would keep a frame in memory. */
-  #answer(entry: RouteEntry, access: Access, request: Request, url: RequestTarget): Response | Promise<Response> {
+  #answer(
+    entry: RouteEntry,
+    access: Access,
+    request: HttpRequest,
+    url: RequestTarget,
+  ): HttpResponse | Promise<HttpResponse> {
     const { audience, isReadOnly, answer } = entry;
     if (isReadOnly && request.method !== "GET" && request.method !== "HEAD") {
       return text(405, `${url.pathname} is read-only: use GET`, { allow: "GET, HEAD" });
@@ -239,7 +243,7 @@ export class HttpService {
     if (audience === "monitor") access.authenticate();
     else access.cluster();
     const response = answer(access, request, url, this.#handlers);
-    if (this.#options.tokens === undefined || response instanceof Response) return response;
+    if (this.#options.tokens === undefined || response instanceof HttpResponse) return response;
     // Sending the refusal aborts the request's signal, which ends its long poll.
     return new Promise((resolve, reject) => response.then(resolve, reject).then(access.onRevoked(reject)));
   }

@@ -2,16 +2,16 @@ import { InFlightMap } from "../state/in_flight_map.ts";
 import { maySpanRecovery } from "../protocol/instance_numbers.ts";
 import type { UpdatesResult } from "../protocol/requests.ts";
 import type { NodeView, Target } from "./node_view.ts";
+import type { Pool, Release } from "./pool.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
+import type { Requester } from "./requests.ts";
 
-/** Maximum number of pending long polls per node. */
-export const MAX_LONG_POLLS = 5120;
 /** Maximum number of concurrent reads. A snapshot wakes the polls of all keys at once, which must not flood the node. */
 const MAX_READS = 512;
 /** Maximum number of concurrent reads with one ID. Further callers share the next one. */
 const MAX_SAME_READS = 4;
 
-export interface LongPoll<T> extends Target {
+export interface LongPoll<T> extends Target, Requester {
   /** The first instance of interest. Without it, the poll begins with a read. */
   readonly from?: number;
   /** Whether the client has asked for this node's copy, which needs no quorum. */
@@ -24,8 +24,6 @@ export interface LongPoll<T> extends Target {
   /** Whether a result ends the poll. `hasChanged` is false if a change is merely possible, as after a snapshot. */
   readonly isNew: (result: T, hasChanged: boolean) => boolean;
   readonly timeoutMs: number;
-  /** Aborts when the client disconnects. */
-  readonly signal: AbortSignal;
 }
 
 /**
@@ -48,6 +46,7 @@ export class LongPolls {
     private readonly node: NodeView,
     private readonly quorum: QuorumMonitor,
     private readonly stopping: AbortSignal,
+    private readonly pool: Pool,
   ) {
     stopping.addEventListener("abort", () => this.#pending.forEach((end) => end()));
   }
@@ -59,20 +58,21 @@ export class LongPolls {
   async until<T extends object>(poll: LongPoll<T>): Promise<T | "timeout" | "busy" | "cut_off"> {
     const { node, quorum } = this;
     if (!poll.local && quorum.isCutOff && await quorum.staysCutOff()) return "cut_off";
-    if (this.#pending.size >= MAX_LONG_POLLS) return "busy";
     const { from: given } = poll;
     let from = given ?? 0;
     // Only a read can tell whether a position belongs to an earlier cluster.
     let mustRead = given === undefined || mayBeForeign(given - 1, node.instanceNumber) ||
       (!poll.local && !node.health.isInTouch);
     let isOver = poll.signal.aborted || this.stopping.aborted;
-    let isCutOff = false;
+    let [isCutOff, hasGivenWay] = [false, false];
     let interruptWait = () => {};
     let interruptRead = () => {};
     const end = () => {
       isOver = true;
       interruptWait();
     };
+    const release = this.admit(poll.user, end, () => hasGivenWay = true);
+    if (release === null) return "busy";
     const unsubscribe = poll.local ? null : quorum.subscribe((finding) => {
       if (finding === "none") return;
       mustRead = true;
@@ -82,7 +82,6 @@ export class LongPolls {
     });
     const timer = setTimeout(end, poll.timeoutMs);
     poll.signal.addEventListener("abort", end);
-    this.#pending.add(end);
     try {
       while (!isOver && !isCutOff) {
         let hasChanged = false;
@@ -110,20 +109,21 @@ export class LongPolls {
         });
         if (result !== null && poll.isNew(result, hasChanged)) return result;
       }
-      return isCutOff ? "cut_off" : "timeout";
+      return isCutOff ? "cut_off" : hasGivenWay ? "busy" : "timeout";
     } finally {
       unsubscribe?.();
       clearTimeout(timer);
       poll.signal.removeEventListener("abort", end);
-      this.#pending.delete(end);
+      release();
     }
   }
 
-  /** Counts a poll that waits elsewhere, and calls `end` at shutdown. Returns how to stop that; `null` if there is no room. */
-  admit(end: () => void): (() => void) | null {
-    if (this.#pending.size >= MAX_LONG_POLLS) return null;
+  /** Counts a poll; `null` if there is no room. Calls `end` at shutdown, and after `onGiveWay` if another user needs its place. */
+  admit(user: string, end: () => void, onGiveWay: () => void): Release | null {
+    const release = this.pool.take(user, { idleSinceMs: Infinity, giveWay: () => (onGiveWay(), end()) });
+    if (release === null) return null;
     this.#pending.add(end);
-    return () => void this.#pending.delete(end);
+    return () => (this.#pending.delete(end), release());
   }
 
   /** Shares a read among callers with the same ID. To stay linearizable, nobody joins a read that has already begun. */

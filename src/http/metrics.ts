@@ -6,7 +6,8 @@ import { VERSION } from "../version.ts";
 import type { Counts } from "./counts.ts";
 import type { Histogram } from "./histogram.ts";
 import type { RequestCounts } from "./request_counts.ts";
-import { hasQuorum } from "./health.ts";
+import { hasQuorum, nodeFindings } from "./findings.ts";
+import { USER_FIELDS, type UserReport } from "./users.ts";
 
 const CLASSIC = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN_METRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -24,6 +25,7 @@ export interface MetricSources {
   readonly counts: Counts;
   readonly traffic: Traffic;
   readonly requests: RequestCounts;
+  readonly users?: readonly UserReport[];
 }
 
 type Labels = Readonly<Record<string, string>>;
@@ -45,7 +47,7 @@ export function metricsText(sources: MetricSources, type: string): string {
     : [...families.flatMap(classic), ""].join("\n");
 }
 
-function familiesOf({ name, status, counts, traffic, requests }: MetricSources): Family[] {
+function familiesOf({ name, status, counts, traffic, requests, users = [] }: MetricSources): Family[] {
   const { learned, updates, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
   const { read, write } = requests.durations;
@@ -84,12 +86,21 @@ function familiesOf({ name, status, counts, traffic, requests }: MetricSources):
       ...samplesOf(read, { operation: "read" }),
       ...samplesOf(write, { operation: "write" }),
     ]),
+    ...Object.entries(USER_FIELDS).map(([field, help]): Family => ({
+      ...gauge(`paxos_token_${field}`, help, 0, field.endsWith("_bytes") ? "bytes" : undefined),
+      samples: users.flatMap((user): Sample[] => {
+        const value = user[field as keyof typeof USER_FIELDS];
+        return value === null ? [] : [[{ token: user.name }, value]];
+      }),
+    })),
   ];
 }
 
 function statusGauges(name: string, status: StatusResult): Family[] {
   const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes, usage } = status;
   const { transfer, capacity = [] } = status;
+  const findings = nodeFindings(name, status);
+  const shortages = findings.filter(({ level }) => level === "warning");
   const leases = mode === "plain" ? [] : [
     gauge("paxos_lease_held", "Whether this node is the master", Number(master === name)),
     gauge("paxos_lease_known", "Whether this node knows of a master", Number(master !== null)),
@@ -101,7 +112,12 @@ function statusGauges(name: string, status: StatusResult): Family[] {
     gauge("paxos_votes", "Whether this node has a vote", Number(votes)),
     gauge("paxos_quorum", "Whether a majority of voters responded during this scrape", Number(hasQuorum(status))),
     gauge("paxos_stalled", "Whether updates are not decided despite a quorum", Number(troubles.some(isStall))),
-    gauge("paxos_troubles", "Number of active diagnostics", troubles.length),
+    gauge("paxos_troubles", "Number of active diagnostics and shortages", troubles.length + shortages.length),
+    {
+      ...gauge("paxos_findings", "Number of findings, as /status lists them", 0),
+      samples: [...Map.groupBy(findings, ({ code, level, token }) => `${code} ${level} ${token}`).values()]
+        .map((same) => [{ code: same[0]!.code, level: same[0]!.level, token: same[0]!.token ?? "" }, same.length]),
+    },
     {
       ...gauge("paxos_peer_up", "Whether the peer responded during this scrape", 0),
       samples: peers.flatMap(({ name: peer, answers }): Sample[] =>

@@ -4,12 +4,17 @@ import { shownStatus } from "./access/redaction.ts";
 import { EVERY_KEY } from "./access/rights.ts";
 import type { EventFeed } from "./event_feed.ts";
 import { stateFields } from "./event_json.ts";
+import type { TokenLimits } from "./access/token_limits.ts";
+import { nodeFindings } from "./findings.ts";
+import { type UserReport, userReports } from "./users.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
 import { defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
+import type { Shares } from "./shares.ts";
 import { RequestCounts } from "./request_counts.ts";
-import { HEADERS, json, text, TRY_AGAIN } from "./responses.ts";
+import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
+import type { HttpRequest, RequestHeaders } from "./requests.ts";
 
 export interface MonitoringOptions {
   /** The node's name. */
@@ -23,36 +28,57 @@ export class Monitoring {
   readonly health: Health;
   readonly requests: RequestCounts = new RequestCounts();
 
-  constructor(private readonly options: MonitoringOptions, client: PaxosClient) {
+  constructor(
+    private readonly options: MonitoringOptions,
+    client: PaxosClient,
+    private readonly shares: Shares,
+    private readonly limits: TokenLimits | null,
+  ) {
     this.health = new Health(client, options.name);
   }
 
-  async metrics(headers: Headers): Promise<Response> {
+  async metrics(headers: RequestHeaders): Promise<HttpResponse> {
     const { observed: { traffic }, name, feed: { counts } } = this.options;
     const type = metricsType(headers.get("accept"));
     const status = await this.health.status();
-    return text(200, metricsText({ name, status, counts, traffic, requests: this.requests }, type), {
-      "content-type": type,
-    });
+    return text(
+      200,
+      metricsText({ name, status, counts, traffic, requests: this.requests, users: this.#users() }, type),
+      {
+        "content-type": type,
+      },
+    );
   }
 
-  async status(access: Access): Promise<Response> {
+  async status(access: Access): Promise<HttpResponse> {
     const { observed, name } = this.options;
     const status = await this.health.status();
     const value = access.may("read", EVERY_KEY) ? defaultValueOf(observed) : null;
-    return json(status === null ? 503 : 200, statusToJson(name, status && shownStatus(access, status), value));
+    const shown = status && shownStatus(access, status);
+    const more = { findings: shown ? nodeFindings(name, shown) : [], tokens: this.#users() };
+    return json(status === null ? 503 : 200, { ...statusToJson(name, shown, value), ...more });
   }
 
-  events(access: Access, method: string): Response {
+  #users(): UserReport[] {
+    return userReports(this.limits?.usage() ?? [], this.shares);
+  }
+
+  events(access: Access, { method, user }: HttpRequest): HttpResponse {
     const { feed, observed } = this.options;
     // nginx would hold events back until its buffer is full.
-    const headers = { ...HEADERS, "content-type": "text/event-stream", "x-accel-buffering": "no" };
-    if (method === "HEAD") return new Response(null, { headers });
+    const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
+    if (method === "HEAD") return new HttpResponse(200, null, headers);
     const hasValues = access.may("read", EVERY_KEY);
     // The stream ends when the token loses this right.
     if (hasValues) access.read(EVERY_KEY);
-    const stream = feed.open(stateFields(stateOf(observed)), { hasValues, onRevoked: (end) => access.onRevoked(end) });
-    if (stream === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
-    return new Response(stream.pipeThrough(new TextEncoderStream()), { headers });
+    const holder = { idleSinceMs: Infinity, giveWay: () => {} };
+    const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);
+    if (release === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
+    const register = (end: () => void) => {
+      const stopWatching = access.onRevoked(holder.giveWay = end);
+      return () => (stopWatching(), release());
+    };
+    const stream = feed.open(stateFields(stateOf(observed)), { hasValues, register });
+    return new HttpResponse(200, stream.pipeThrough(new TextEncoderStream()), headers);
   }
 }

@@ -9,13 +9,18 @@ import { defaultKeyValue } from "../service/replies.ts";
 
 export type { NodeState };
 export { SILENT_INTERVALS } from "../service/health.ts";
+export { type RecentRefusals, refusalsOf } from "../service/recent_refusals.ts";
+export { shortageFindings } from "../service/shortages.ts";
 export type { Target } from "../service/watch/subscriptions.ts";
 
 type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 
 /** What a route may read of the node. */
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
-  readonly state: View<Node["state"], "clusterId" | "version" | "rules" | "members" | "machine" | "runner" | "store">;
+  readonly state: View<
+    Node["state"],
+    "clusterId" | "version" | "quota" | "rules" | "members" | "machine" | "runner" | "store"
+  >;
   readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
   readonly heartbeats: View<Node["heartbeats"], "of">;

@@ -1,5 +1,6 @@
 // The parameters and headers of lists in pages.
 import { parseNumber, RequestError } from "./requests.ts";
+import type { HttpResponse } from "./responses.ts";
 
 export interface PageParameters {
   readonly limit?: number;
@@ -25,7 +26,12 @@ function keyOfCursor(cursor: string): string {
 }
 
 /** Adds the link to the page after `last`, if there is one. Source: RFC 8288. */
-export function withNextPage(response: Response, path: string, query: URLSearchParams, last: string | null): Response {
+export function withNextPage(
+  response: HttpResponse,
+  path: string,
+  query: URLSearchParams,
+  last: string | null,
+): HttpResponse {
   if (last === null) return response;
   const next = new URLSearchParams(query);
   next.delete("after");

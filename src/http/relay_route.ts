@@ -10,8 +10,8 @@ import { relay } from "./access/protocol.ts";
 import { admitAsRead } from "./admission.ts";
 import type { RequestCounts } from "./request_counts.ts";
 import type { RequestTarget } from "./request_target.ts";
-import { bodyOf, parseJson, RequestError, validate } from "./requests.ts";
-import { json, notAllowed } from "./responses.ts";
+import { bodyOf, type HttpRequest, parseJson, type Requester, RequestError, validate } from "./requests.ts";
+import { type HttpResponse, json, notAllowed } from "./responses.ts";
 import type { StoreOptions } from "./store.ts";
 
 /** The largest update, with room for the rest of its request. */
@@ -21,10 +21,10 @@ const MAX_WAIT_MS = 30_000;
 
 export async function relayRoute(
   access: Access,
-  http: Request,
+  http: HttpRequest,
   url: RequestTarget,
   { durations }: RequestCounts,
-): Promise<Response> {
+): Promise<HttpResponse> {
   if (http.method !== "POST") return notAllowed("POST");
   const [{ name, node }, beganMs] = [access.cluster(), performance.now()];
   const request = validate<ClientRequest>(
@@ -36,7 +36,7 @@ export async function relayRoute(
   const { read, write } = access.authenticate();
   const rights = `${addText(1, JSON.stringify([read, write]))}`;
   if (work !== "write") admitAsRead(http);
-  const response = await relay(access, request, (store, checked) => forward(store, target, checked, http.signal))
+  const response = await relay(access, request, (store, checked) => forward(store, target, checked, http))
     .catch((error) => {
       // A proxy may have sent this write before, when the token had other rights. A refusal would deny that.
       const hadOtherRights = (url.searchParams.get("rights") ?? rights) !== rights;
@@ -63,7 +63,7 @@ async function forward(
   { client, polls, name, node, stopping }: StoreOptions,
   target: string,
   request: ClientRequest,
-  disconnected: AbortSignal,
+  { signal: disconnected, user }: Requester,
 ): Promise<ClientResponse | null> {
   if (disconnected.aborted) return null;
   const member = target === name ? { name, address: "" } : node.state.members.find(target);
@@ -82,14 +82,15 @@ async function forward(
   if (stopping.aborted) return null;
   const end = new AbortController();
   disconnected.addEventListener("abort", () => end.abort());
-  const release = polls.admit(() => end.abort());
-  if (release === null) {
-    const reason = `node ${name} has too many long polls: try again later, or ask another node`;
-    return { result: "refused", reason, cause: "busy", requestId: request.requestId, node: name };
-  }
+  const reason = `node ${name} has too many long polls: try again later, or ask another node`;
+  const busy = { result: "refused", reason, cause: "busy", requestId: request.requestId, node: name } as const;
+  let hasGivenWay = false;
+  const release = polls.admit(user, () => end.abort(), () => hasGivenWay = true);
+  if (release === null) return busy;
   // The target does not hear of a disconnect, and keeps the poll until its timeout.
   const timeoutMs = Math.min(request.timeoutMs, HOLD_MS);
-  return await ask({ ...request, timeoutMs }, timeoutMs || HOLD_MS, end.signal).finally(release);
+  const response = await ask({ ...request, timeoutMs }, timeoutMs || HOLD_MS, end.signal).finally(release);
+  return response ?? (hasGivenWay ? busy : null);
 }
 
 function silence(timeoutMs: number, signal: AbortSignal): Promise<null> {

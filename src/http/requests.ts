@@ -1,7 +1,30 @@
 // Parses the bodies and query parameters of requests.
+import { concat } from "../platform/bytes.ts";
 import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import type { Shape } from "../wire/shapes.ts";
-import { text } from "./responses.ts";
+import { type HttpResponse, text } from "./responses.ts";
+
+/** After an upload of this many milliseconds, its client may have given up. */
+const LATE_MS = 20;
+
+/** Looks headers up by their names in lower case. */
+export type RequestHeaders = Pick<Headers, "get">;
+
+/** The client of a request that may wait. */
+export interface Requester {
+  /** Who is charged for it: the name of a token, or one of the other users in shares.ts. */
+  readonly user: string;
+  /** Aborts when the client disconnects, and when it has been answered. */
+  readonly signal: AbortSignal;
+}
+
+export interface HttpRequest extends Requester {
+  readonly method: string;
+  /** As the client sent it, with a scheme and a host before it. */
+  readonly url: string;
+  readonly headers: RequestHeaders;
+  readonly body: AsyncIterable<Uint8Array> | null;
+}
 
 /** Ends a request with this status. The message is the body. */
 export class RequestError extends Error {
@@ -11,57 +34,36 @@ export class RequestError extends Error {
 }
 
 /** Turns a `RequestError` into its response, and rethrows any other error. */
-export function responseTo(error: unknown): Response {
+export function responseTo(error: unknown): HttpResponse {
   if (error instanceof RequestError) return text(error.status, error.message, error.headers);
   throw error;
 }
 
 /** Reads the body, stopping once it exceeds the size limit. */
-export async function bodyOf(request: Request, maxBytes: number = MAX_UPDATE_BYTES): Promise<Uint8Array> {
-  const { headers } = request;
-  if (headers.get("content-range") !== null) {
+export async function bodyOf(request: HttpRequest, maxBytes: number = MAX_UPDATE_BYTES): Promise<Uint8Array> {
+  if (request.headers.get("content-range") !== null) {
     throw new RequestError("Content-Range is not supported: send the whole value");
   }
-  // Streaming costs far more time and memory, so it is used only for bodies that may exceed the limit.
-  const length = headers.get("transfer-encoding") === null
-    ? Number(headers.get("content-length") ?? Infinity)
-    : Infinity;
-  const upload: Upload = { request, signal: null };
-  if (newUploads.push(upload) === 1) setImmediate(watchLateUploads);
-  try {
-    const body = await (length <= maxBytes ? request.bytes() : readStream(request, maxBytes));
-    // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
-    if (upload.signal?.aborted) throw new RequestError("the client disconnected", 503);
-    return body;
-  } finally {
-    upload.request = null;
+  const beganMs = performance.now();
+  let [body, length]: [Uint8Array, number] = [new Uint8Array(), 0];
+  for await (const part of request.body ?? []) {
+    if (length + part.length > maxBytes) {
+      const limit = `the value has more than ${MAX_UPDATE_BYTES} bytes, which is the limit`;
+      throw new RequestError(`${limit}: send a shorter one, or a pointer to it`, 413);
+    }
+    // A list of the parts could take far more memory than their bytes.
+    if (length === 0) body = part;
+    else if (length + part.length > body.length) {
+      body = concat([body.subarray(0, length), part, new Uint8Array(length)]);
+    } else body.set(part, length);
+    length += part.length;
   }
-}
-
-interface Upload {
-  /** `null` once the body is read. */
-  request: Request | null;
-  signal: AbortSignal | null;
-}
-
-/** The uploads that began in this turn of the event loop. */
-const newUploads: Upload[] = [];
-
-/** Deno starts to watch for a disconnect when the signal is first accessed. That costs as much as a whole read request. */
-function watchLateUploads(): void {
-  for (const upload of newUploads.splice(0)) upload.signal = upload.request?.signal ?? null;
-}
-
-async function readStream({ body }: Request, maxBytes: number): Promise<Uint8Array> {
-  const chunks: Uint8Array<ArrayBuffer>[] = [];
-  let length = 0;
-  for await (const chunk of body ?? []) {
-    chunks.push(chunk);
-    if ((length += chunk.length) <= maxBytes) continue;
-    const limit = `the value has more than ${MAX_UPDATE_BYTES} bytes, which is the limit`;
-    throw new RequestError(`${limit}: send a shorter one, or a pointer to it`, 413);
-  }
-  return await new Blob(chunks).bytes();
+  if (performance.now() - beganMs < LATE_MS) return body.subarray(0, length);
+  // A proxy may have timed out and retried on another node. Applying this copy could overwrite a later write.
+  const { signal } = request;
+  await new Promise((resolve) => setTimeout(resolve));
+  if (signal.aborted) throw new RequestError("the client disconnected", 503);
+  return body.subarray(0, length);
 }
 
 export function parseJson(body: Uint8Array, reviver?: Parameters<typeof JSON.parse>[1], source = "the body"): unknown {

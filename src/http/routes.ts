@@ -7,10 +7,11 @@ import { commandRoute, queryRoute } from "./machine_routes.ts";
 import type { Monitoring } from "./monitoring.ts";
 import { relayRoute } from "./relay_route.ts";
 import type { RequestTarget } from "./request_target.ts";
-import { json } from "./responses.ts";
+import { type HttpResponse, json } from "./responses.ts";
 import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
 import { type UiFiles, uiResponse } from "./ui_route.ts";
 import type { ValueService } from "./value_service.ts";
+import type { HttpRequest } from "./requests.ts";
 
 /** The handlers that keep state between requests. */
 export interface Handlers {
@@ -30,10 +31,10 @@ export interface RouteEntry {
   readonly isReadOnly?: boolean;
   readonly answer: (
     access: Access,
-    request: Request,
+    request: HttpRequest,
     url: RequestTarget,
     handlers: Handlers,
-  ) => Response | Promise<Response>;
+  ) => HttpResponse | Promise<HttpResponse>;
 }
 
 const values: RouteEntry = {
@@ -51,12 +52,12 @@ const page: RouteEntry = {
 
 function readOnly(
   audience: NonNullable<RouteEntry["audience"]>,
-  answer: (handlers: Handlers, access: Access, request: Request) => Response | Promise<Response>,
+  answer: (handlers: Handlers, access: Access, request: HttpRequest) => HttpResponse | Promise<HttpResponse>,
 ): RouteEntry {
   return { audience, isReadOnly: true, answer: (access, request, _, handlers) => answer(handlers, access, request) };
 }
 
-function ownRights(access: Access): Response {
+function ownRights(access: Access): HttpResponse {
   const { name, read, write } = access.authenticate();
   return json(200, { name, read, write });
 }
@@ -84,7 +85,7 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/livez", readOnly("probe", ({ monitoring }) => monitoring.health.livez())],
   ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.health.readyz(stopping.aborted))],
   ["/status", readOnly("monitor", ({ monitoring }, access) => monitoring.status(access))],
-  ["/events", readOnly("monitor", ({ monitoring }, access, { method }) => monitoring.events(access, method))],
+  ["/events", readOnly("monitor", ({ monitoring }, access, request) => monitoring.events(access, request))],
 ]);
 
 export function routeOf(pathname: string): RouteEntry | undefined {

@@ -13,10 +13,12 @@ import { excerptOf } from "../state/limits.ts";
 import { instanceOf } from "../state/store/steps.ts";
 import type { DirectReads } from "./direct_reads.ts";
 import { outcomeToJson } from "./json.ts";
-import { type LongPolls, MAX_LONG_POLLS, mayBeForeign } from "./long_polls.ts";
+import { type LongPolls, mayBeForeign } from "./long_polls.ts";
 import type { NodeView } from "./node_view.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
-import { json, TRY_AGAIN } from "./responses.ts";
+import { type HttpResponse, json, TRY_AGAIN } from "./responses.ts";
+import type { Requester } from "./requests.ts";
+import { MAX_LONG_POLLS, type Shares } from "./shares.ts";
 import { storeOutcomeToJson } from "./store_json.ts";
 
 /** How long a read or a write may take, in milliseconds. */
@@ -31,6 +33,7 @@ export interface StoreOptions {
   readonly name: string;
   readonly node: NodeView;
   readonly polls: LongPolls;
+  readonly shares: Shares;
   readonly quorum: QuorumMonitor;
   /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
@@ -65,11 +68,10 @@ export interface Rendered<View> {
   readonly view: View;
 }
 
-export interface Wait {
+export interface Wait extends Requester {
   /** The revision that the client has. */
   readonly after: number;
   readonly timeoutMs: number;
-  readonly signal: AbortSignal;
 }
 
 /** Reads a key or a prefix. With `wait`, it first waits for a higher revision. */
@@ -130,7 +132,7 @@ async function readPrefix<View>(
 }
 
 /** `advice` says how to ask for less. */
-export function readFailureResponse(failure: ReadFailure, advice?: string): Response {
+export function readFailureResponse(failure: ReadFailure, advice?: string): HttpResponse {
   if (failure.outcome === "unknown") return json(504, failure);
   if (failure.cause === "too_large" && advice) return json(413, { ...failure, reason: `${failure.reason}, ${advice}` });
   return failure.unsupported ? json(501, failure) : json(503, failure, TRY_AGAIN);
@@ -151,7 +153,7 @@ export function writeResponse(
   outcome: ProposeOutcome,
   value: string | null = null,
   headers: Readonly<Record<string, string>> = {},
-): Response {
+): HttpResponse {
   // A value that does not fit is usually long, and would bury the reason.
   const isBulky = value !== null && value.length > 200 && "cause" in outcome && outcome.cause === "no_room";
   const body = { ...outcomeToJson(isBulky ? excerptOf(value) : value, outcome), ...storeOutcomeToJson(outcome) };

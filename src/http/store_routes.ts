@@ -6,8 +6,8 @@ import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { pageOf, withNextPage } from "./pages.ts";
 import { allowOnly } from "./parameters.ts";
-import { bodyOf, parseJson, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
-import { notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
+import { bodyOf, parseJson, parseNumber, RequestError, type RequestHeaders, ttlOf, validate } from "./requests.ts";
+import { type HttpResponse, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import { LONG_POLL_MS, readFailureResponse, readKeys, TIMEOUT_MS, TOO_MANY_POLLS, writeResponse } from "./store.ts";
 import { entryToJson, leaseToJson, withoutNullFlags } from "./store_json.ts";
 import type { Access, Route } from "./access/access.ts";
@@ -53,7 +53,7 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
       body: `${JSON.stringify(entries.map((entry) => keysOnly ? nameOf(entry.key) : entryToJson(entry)))}\n`,
       last: more ? entries.at(-1)!.key : null,
     }),
-  }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal: request.signal });
+  }, after === null ? null : { after, timeoutMs: LONG_POLL_MS, signal: request.signal, user: request.user });
   if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
   if (found === "timeout") return notModified(tagOf(after!));
   if (found.outcome !== "value") return readFailureResponse(found, USE_PAGES);
@@ -63,7 +63,12 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
   return withNextPage(response, "/values", query, last);
 };
 
-async function deletePrefix(access: Access, headers: Headers, key: string, atomic: string): Promise<Response> {
+async function deletePrefix(
+  access: Access,
+  headers: RequestHeaders,
+  key: string,
+  atomic: string,
+): Promise<HttpResponse> {
   if (atomic !== "true" && atomic !== "false") throw new RequestError("?atomic must be true or false");
   refuseConditions(headers);
   const options = access.cluster();
@@ -108,7 +113,7 @@ export const leaseRoute: Route = async (access, { method }, { pathname, searchPa
   return hasEnded ? text(404, NO_LEASE) : writeResponse(options, outcome);
 };
 
-async function readLeases(access: Access, lease: string | null, query: URLSearchParams): Promise<Response> {
+async function readLeases(access: Access, lease: string | null, query: URLSearchParams): Promise<HttpResponse> {
   const { client: { kv }, polls } = access.cluster();
   const page = pageOf(query);
   if (page.after) validate("?cursor", leaseId, page.after);
@@ -135,8 +140,8 @@ async function readLeases(access: Access, lease: string | null, query: URLSearch
 
 const NO_LEASE = "there is no such lease: it has expired or was revoked";
 
-export function refuseConditions(headers: Headers, advice = "use a check step in /txn"): void {
-  if (headers.has("if-match") || headers.has("if-none-match")) {
+export function refuseConditions(headers: RequestHeaders, advice = "use a check step in /txn"): void {
+  if ((headers.get("if-match") ?? headers.get("if-none-match")) !== null) {
     throw new RequestError(`If-Match and If-None-Match apply to one key: ${advice}`);
   }
 }

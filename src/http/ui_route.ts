@@ -1,5 +1,5 @@
 // Serves the files of the page at /ui. They contain no data, so they need no token.
-import { text, withBody } from "./responses.ts";
+import { type HttpResponse, text, withBody } from "./responses.ts";
 
 /** Lets a page load only its own files, talk only to its own server, and never parse a string as HTML. */
 export const PAGE_HEADERS: Readonly<Record<string, string>> = {
@@ -18,7 +18,7 @@ const TYPES: Readonly<Record<string, string>> = { html: "text/html", css: "text/
 /** Returns the files by their path below `/ui/`. The message of a rejection is shown to the visitor. */
 export type UiFiles = () => Promise<ReadonlyMap<string, Uint8Array<ArrayBuffer>>>;
 
-export async function uiResponse(load: UiFiles | undefined, pathname: string): Promise<Response> {
+export async function uiResponse(load: UiFiles | undefined, pathname: string): Promise<HttpResponse> {
   if (load === undefined) return text(404, "this service has no page: paxos serve --http has one");
   if (!pathname.startsWith("/ui/")) return text(302, "the page is at ui/", { location: "ui/" });
   const files = await load().catch((error: Error) => error.message);

@@ -19,8 +19,18 @@ import {
 import { mayBeForeign } from "./long_polls.ts";
 import { allowHarmless } from "./parameters.ts";
 import type { RequestTarget } from "./request_target.ts";
-import { bodyOf, decodeKey, parseNumber, RequestError, ttlOf, validate } from "./requests.ts";
-import { type Body, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
+import {
+  bodyOf,
+  decodeKey,
+  type HttpRequest,
+  parseNumber,
+  type Requester,
+  RequestError,
+  type RequestHeaders,
+  ttlOf,
+  validate,
+} from "./requests.ts";
+import { type Body, type HttpResponse, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import {
   CUT_OFF,
   LONG_POLL_MS,
@@ -64,7 +74,7 @@ export class ValueService {
   constructor(readonly options: StoreOptions) {}
 
   /** Handles `/value`, `/values` and `/values/NAME`. */
-  answer(request: Request, url: RequestTarget, access: Access): Response | Promise<Response> {
+  answer(request: HttpRequest, url: RequestTarget, access: Access): HttpResponse | Promise<HttpResponse> {
     const key = keyOf(url.pathname);
     if (key === null) return text(404, "name a value, as in /values/primary");
     const invalid = key === ALL_VALUES ? null : keyError(key);
@@ -81,14 +91,14 @@ export class ValueService {
     return this.#write(access, key, url.searchParams, request);
   }
 
-  async #read(key: string, query: URLSearchParams, request: Request): Promise<Response> {
+  async #read(key: string, query: URLSearchParams, request: HttpRequest): Promise<HttpResponse> {
     // `/values` has only one representation.
     const format = key === ALL_VALUES ? "text" : query.has("binary") ? "binary" : query.has("json") ? "json" : "text";
     allowHarmless(query, "read", "after", "local", ...key === ALL_VALUES ? ["prefix", "recurse", "recursive"] : []);
     const after = query.has("after") ? instanceSeen(query.get("after")!) : undefined;
     if (after === null) return text(400, "use the number of an instance, as in ?after=7");
     const source: Source = { key, format, isLocal: query.has("local") };
-    const found = await (after === undefined ? this.#sharedGet(source) : this.#poll(source, after, request.signal));
+    const found = await (after === undefined ? this.#sharedGet(source) : this.#poll(source, after, request));
     if (found === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
     if (found === "timeout") return notModified(tagOf(after!));
     if (found.outcome !== "value") {
@@ -106,36 +116,46 @@ export class ValueService {
   }
 
   /** Waits for a change since `after`, which is an ETag or the key's current revision. */
-  async #poll(source: Source, after: number, signal: AbortSignal): Promise<Found | "timeout" | "busy"> {
+  async #poll(source: Source, after: number, requester: Requester): Promise<Found | "timeout" | "busy"> {
     const { node, stopping } = this.options;
     // On its own, a node cannot tell an instance that it has yet to learn from a revision or another cluster's ETag.
     const isAmbiguous = () => source.isLocal && source.key !== ALL_VALUES && after >= node.instanceNumber;
     let writtenAt = isAmbiguous() ? await this.#instanceOfRevision(source, after, await this.#sharedGet(source)) : null;
     if (writtenAt === null) {
       // Leave time for the quorum read below.
-      let found = await this.#waitForChange(source, after, signal, LONG_POLL_MS - (isAmbiguous() ? TIMEOUT_MS : 0));
+      let found = await this.#waitForChange(source, after, requester, LONG_POLL_MS - (isAmbiguous() ? TIMEOUT_MS : 0));
       // A node that has yet to learn the key's creation would report a deletion.
-      if (source.isLocal && isMissingBefore(after, found) && await this.#catchesUp(source, after, signal)) {
-        found = await this.#waitForChange(source, after, signal);
+      if (source.isLocal && isMissingBefore(after, found) && await this.#catchesUp(source, after, requester)) {
+        found = await this.#waitForChange(source, after, requester);
       }
       // After a 304 the client repeats its number. If the cluster has not reached it either, that hides every change.
-      if (found === "timeout" && isAmbiguous() && node.health.isInTouch && !signal.aborted && !stopping.aborted) {
+      if (
+        found === "timeout" && isAmbiguous() && node.health.isInTouch && !requester.signal.aborted && !stopping.aborted
+      ) {
         const current = await this.#sharedGet({ ...source, isLocal: false });
         if (current.outcome === "value" && after >= current.nodeInstanceNumber) return current;
       }
       writtenAt = await this.#instanceOfRevision(source, after, found);
       if (writtenAt === null) return found;
     }
-    const found = await this.#waitForChange(source, writtenAt, signal);
+    const found = await this.#waitForChange(source, writtenAt, requester);
     // A replaced cluster's ETag may equal the revision by chance. A 304 would keep that client on its old value.
     return found === "timeout" ? await this.#sharedGet(source) : found;
   }
 
   /** Returns whether the local copy soon includes instance `after`. */
-  async #catchesUp(source: Source, after: number, signal: AbortSignal): Promise<boolean> {
-    const { node, polls } = this.options;
+  async #catchesUp(source: Source, after: number, requester: Requester): Promise<boolean> {
+    const [{ node, polls }, { signal, user }] = [this.options, requester];
     const isNew = () => node.instanceNumber > after;
-    await polls.until({ key: source.key, local: true, ...this.#reader(source), isNew, timeoutMs: CATCH_UP_MS, signal });
+    await polls.until({
+      key: source.key,
+      local: true,
+      ...this.#reader(source),
+      isNew,
+      timeoutMs: CATCH_UP_MS,
+      signal,
+      user,
+    });
     return isNew();
   }
 
@@ -183,7 +203,7 @@ export class ValueService {
   #waitForChange(
     source: Source,
     after: number,
-    signal: AbortSignal,
+    requester: Requester,
     timeoutMs: number = LONG_POLL_MS,
   ): Promise<Found | "timeout" | "busy"> {
     const { key, isLocal } = source;
@@ -203,11 +223,12 @@ export class ValueService {
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },
       timeoutMs,
-      signal,
+      signal: requester.signal,
+      user: requester.user,
     }).then((found) => found === "cut_off" ? CUT_OFF : found);
   }
 
-  async #write(access: Access, key: string, query: URLSearchParams, request: Request): Promise<Response> {
+  async #write(access: Access, key: string, query: URLSearchParams, request: HttpRequest): Promise<HttpResponse> {
     const conditions = conditionsOf(request.headers);
     if (query.has("cas") && (conditions.match ?? conditions.noneMatch) !== null) {
       return text(400, "use either ?cas, or If-Match and If-None-Match");
@@ -261,7 +282,7 @@ function keyOf(pathname: string): string | null {
   return name === "" || name === ALL_VALUES ? null : name;
 }
 
-function conditionsOf(headers: Headers): Conditions {
+function conditionsOf(headers: RequestHeaders): Conditions {
   const [match, noneMatch] = [parseTags(headers.get("if-match")), parseTags(headers.get("if-none-match"))];
   if (match === undefined) {
     throw new RequestError('use the ETag of an earlier answer, as in If-Match: "7", or If-Match: *');
@@ -270,7 +291,7 @@ function conditionsOf(headers: Headers): Conditions {
   return { match, noneMatch };
 }
 
-async function writeOf(request: Request, query: URLSearchParams): Promise<Write> {
+async function writeOf(request: HttpRequest, query: URLSearchParams): Promise<Write> {
   const isDelete = request.method === "DELETE";
   allowHarmless(query, "write", "cas", ...isDelete ? [] : ["binary", "ttl", "lease"]);
   if (query.has("ttl") && query.has("lease")) throw new RequestError("use only one of ?ttl and ?lease");

@@ -26,6 +26,8 @@ const LINE_TIMEOUT_MS = 10_000;
 export interface ConnectionListenerOptions extends ConnectionEvents {
   /** Returns whether loopback connections count as verified from the start, because no secret is required. */
   readonly trustsLoopback: () => boolean;
+  /** Called when connections are closed or refused because there are too many. */
+  readonly onFull?: () => void;
 }
 
 /** Accepts TCP connections, and limits unverified and stalled ones. */
@@ -114,13 +116,17 @@ export class ConnectionListener {
   /** Sheds connections after EMFILE, so that the node can still open files and connect to its peers. */
   #shedConnections(): void {
     this.#shedAtMs = performance.now();
+    this.options.onFull?.();
     this.#maxConnections = Math.max(this.#all.size - RESERVED_DESCRIPTORS, RESERVED_DESCRIPTORS);
     for (const connection of [...this.#all].slice(this.#maxConnections)) connection.close();
   }
 
   #register(accepted: Deno.TcpConn): void {
     this.#evictionCandidate()?.close();
-    if (this.#all.size >= this.#maxConnections) return accepted.close();
+    if (this.#all.size >= this.#maxConnections) {
+      this.options.onFull?.();
+      return accepted.close();
+    }
     const { line, tooLong, closed, trustsLoopback } = this.options;
     const connection = new Connection(streamOf(accepted), {
       line,

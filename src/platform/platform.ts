@@ -66,7 +66,8 @@ async function connectTls(
 }
 
 /** Adapts a Deno connection to `ByteStream`. */
-export function streamOf(connection: Deno.TcpConn): ByteStream {
+export function streamOf(connection: Deno.TcpConn | Deno.TlsConn): ByteStream {
+  if (!("setNoDelay" in connection)) return adapt(connection);
   connection.setNoDelay();
   // Without keepalive, an idle connection to a dead host would stay open forever.
   connection.setKeepAlive();

@@ -38,6 +38,18 @@ export interface Diagnostic {
   readonly text: string;
 }
 
+/** Something that is lacking. */
+export interface ShortageReport {
+  /** Names it. Later releases may add codes. */
+  readonly code: string;
+  /** The name of the token whose writes are refused, or that holds the most of what is lacking. */
+  readonly token?: string;
+  /** A description, without a full stop. */
+  readonly text: string;
+  /** What to do. */
+  readonly next: string;
+}
+
 /** How long a foreign or incompatible peer counts as such after its last message, in units of `syncIntervalMs`. */
 export const DIAGNOSTIC_INTERVALS = 8;
 

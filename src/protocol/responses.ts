@@ -182,6 +182,8 @@ export interface StatusResult extends Result<"status"> {
   readonly programs?: readonly { readonly name: string; readonly version: string }[];
   /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
   readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
+  /** Present if the node has refused requests within the last minute for lack of something. Absent before 0.6. */
+  readonly refusals?: readonly Readonly<{ code: string; token?: string; text: string; next: string }>[];
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
   /** With `reach`, whether the node listens for TCP. With `tcp`, also whether it connects to each peer (`null` during the attempt). Absent before 0.5. */

@@ -17,7 +17,7 @@ export function withRecentTokens(source: TokenSource): TokenSource {
     if (token !== null && recent.unshift({ secret, token }) > MAX_TOKENS) recent.pop();
     return token;
   };
-  return { find, onChange: (listener) => source.onChange(listener) };
+  return { find, named: () => source.named?.() ?? [], onChange: (listener) => source.onChange(listener) };
 }
 
 /** The number of steps depends only on the length of the guess. */

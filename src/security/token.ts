@@ -8,12 +8,20 @@ export interface Token {
   readonly read: readonly string[];
   /** The prefixes that it may write, and so also read: a conditional write reveals the value. */
   readonly write: readonly string[];
+  /** The size up to which the keys that it may write can grow through it. */
+  readonly maxBytes?: number;
+  /** How many leases it may have. */
+  readonly maxLeases?: number;
 }
+
+export type NamedToken = Token & { readonly name: string };
 
 /** The tokens that are in force. */
 export interface TokenSource {
   /** Returns the token that a client has sent; `null` if there is no such token. */
   find(secret: string): Token | null;
+  /** Returns one token for each name. */
+  named?(): readonly NamedToken[];
   /** Calls the listener whenever `find` may give other results. */
   onChange(listener: () => void): void;
 }

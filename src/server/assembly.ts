@@ -28,6 +28,7 @@ import type { StatusResult } from "../protocol/requests.ts";
 import { VERSION } from "../version.ts";
 import { Timers } from "../platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
+import { noteLack } from "../service/recent_refusals.ts";
 import { CapacityMonitor } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
 import { HostGauge } from "./host_gauge.ts";
@@ -189,6 +190,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     allEncrypt,
     disconnected,
   });
+  messenger.transport.onFull = () => noteLack(node, "tcp_connections");
   const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   undo.move();

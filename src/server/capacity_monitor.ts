@@ -1,5 +1,6 @@
 import type { CapacityReport, StatusResult } from "../protocol/requests.ts";
-import { capacityOf, describeNoRoom, type HostLimits, nearlyFull, shortagesOf } from "../service/capacity.ts";
+import { capacityOf, type HostLimits } from "../service/capacity.ts";
+import { shortageFindings } from "../service/shortages.ts";
 import type { NodeEvent } from "./log.ts";
 
 /** How long the host's limits are cached. Anyone can ask for the status at any rate. */
@@ -9,13 +10,14 @@ const QUIET_MS = 600_000;
 /** The end of a refusal is logged once it has lasted this long. */
 const SETTLED_MS = 10_000;
 
-type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom">;
+type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals">;
 
 /** Compares the store and its quota with the limits of the host, for the status and the log. */
 export class CapacityMonitor {
   #limits: HostLimits | null = null;
   #probedAtMs = 0;
-  #hasLoggedNoRoom = false;
+  /** When growth was last refused; `null` once the end of that has been logged. */
+  #noRoomAtMs: number | null = null;
   /** When each condition was last seen. */
   readonly #seenAtMs = new Map<string, number>();
 
@@ -36,25 +38,20 @@ export class CapacityMonitor {
 
   /** Logs each shortage when it begins. Must be called periodically. */
   check(status: Usage): void {
-    for (const { resource, isNear, text, next } of shortagesOf(this.name, this.report(status))) {
-      const kind = isNear ? "trouble" : "notice";
-      this.#logOnce(`${kind} ${resource}`, { kind, text: `${text}; ${next}` });
+    const nowMs = this.now();
+    const findings = shortageFindings(this.name, { ...status, capacity: this.report(status) });
+    for (const { code, token = "", level, text, next } of findings) {
+      const key = `${level} ${code} ${token}`;
+      const isNew = code === "no_room"
+        ? this.#noRoomAtMs === null
+        : nowMs - (this.#seenAtMs.get(key) ?? -Infinity) > QUIET_MS;
+      if (isNew) this.log({ kind: level === "warning" ? "trouble" : "notice", text: `${text}; ${next}` });
+      this.#seenAtMs.set(key, nowMs);
     }
-    const full = status.usage?.quota === undefined ? null : nearlyFull(status.usage);
-    if (full !== null) this.#logOnce("full", { kind: "trouble", text: `${full.text}; ${full.next}` });
-    if (status.noRoom !== undefined) {
-      const { text, next } = describeNoRoom(status.noRoom);
-      if (!this.#hasLoggedNoRoom) this.log({ kind: "trouble", text: `${text}; ${next}` });
-      this.#hasLoggedNoRoom = true;
-      this.#seenAtMs.set("no room", this.now());
-    } else if (this.#hasLoggedNoRoom && this.now() - this.#seenAtMs.get("no room")! >= SETTLED_MS) {
-      this.#hasLoggedNoRoom = false;
+    if (status.noRoom !== undefined) this.#noRoomAtMs = nowMs;
+    else if (this.#noRoomAtMs !== null && nowMs - this.#noRoomAtMs >= SETTLED_MS) {
+      this.#noRoomAtMs = null;
       this.log({ kind: "notice", text: "the store has room to grow again" });
     }
-  }
-
-  #logOnce(condition: string, event: NodeEvent): void {
-    if (this.now() - (this.#seenAtMs.get(condition) ?? -Infinity) > QUIET_MS) this.log(event);
-    this.#seenAtMs.set(condition, this.now());
   }
 }

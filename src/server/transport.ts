@@ -60,6 +60,8 @@ export class Transport {
   #listener: ConnectionListener | null = null;
   /** Whether another program had the TCP port at the last attempt. */
   #isPortTaken = false;
+  /** Called when there are too many connections. */
+  onFull: () => void = () => {};
   #receive: Receive = () => {};
   #tooLong: (connection: Connection) => void = (connection) => connection.close();
 
@@ -93,6 +95,7 @@ export class Transport {
       line: (line, connection) => this.#onLine(line, connection),
       tooLong: (connection) => this.#tooLong(connection),
       closed: forget,
+      onFull: () => this.onFull(),
       trustsLoopback: () => this.options.security?.isOpen ?? true,
     });
     this.#isPortTaken = typeof listener === "string";

@@ -8,6 +8,7 @@ import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
+import { refusalsOf } from "./recent_refusals.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 import { ROOM, type Room } from "../node/room/room.ts";
 
@@ -134,18 +135,20 @@ export class Health {
   }
 
   /**
-   * The size of the store, and of the one that is arriving.
+   * The size of the store, that of the one that is arriving, and what is lacking.
    *
    * @internal
    */
-  get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom"> {
+  get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
     // `ChainView` is public, so it cannot name the symbol.
     const room = (this.node as { [ROOM]?: Room })[ROOM];
     const noRoom = room?.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES) ??
       [];
-    return { usage, ...(transfer !== null && { transfer }), ...(noRoom.length > 0 && { noRoom }) };
+    const refusals = refusalsOf(this.node).list();
+    const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
+    return { usage, ...(transfer !== null && { transfer }), ...lacks };
   }
 
   #programs(): NonNullable<StatusResult["programs"]> {

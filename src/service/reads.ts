@@ -4,6 +4,7 @@ import type { LeasesRequest, ListRequest } from "../protocol/requests.ts";
 import { InFlightMap } from "../state/in_flight_map.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, refuse, respond, respondValue } from "./replies.ts";
+import { noteLack } from "./recent_refusals.ts";
 import { respondList } from "./store_replies.ts";
 
 interface Read {
@@ -54,6 +55,7 @@ export class Reads {
     if (this.#waiting.has(requestId)) return;
     if (this.#waiting.size >= MAX_READS) {
       const reason = `node ${this.node.name} has too many reads waiting: try again later, or ask another node`;
+      noteLack(this.node, "reads");
       return refuse(this.node, asker, "busy", reason);
     }
     const read = { asker, query, deadlineMs, poll: null };

@@ -10,6 +10,7 @@ import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirectToServingPeer } from "./availability.ts";
 import { refuse, respond } from "./replies.ts";
+import { noteLack } from "./recent_refusals.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
 import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
@@ -141,6 +142,7 @@ export class Watchers {
     const { node, node: { env } } = this;
     this.#sweep();
     if (this.size >= MAX_WATCHERS) {
+      noteLack(node, "watchers");
       return refuse(node, asker, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
     }
     const deadlineMs = env.now() + timeoutMs;

@@ -25,6 +25,8 @@ import { sizeError } from "./update_limits.ts";
 import { randomId } from "../node/storage_id.ts";
 import { lacksIn } from "../node/room/stand_in.ts";
 import { refusalForRoom } from "./capacity.ts";
+import { noteLack, refusalsOf } from "./recent_refusals.ts";
+import { WRITE_REFUSED } from "./shortages.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -51,8 +53,11 @@ export class Writes {
   /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
   open(asker: Asker, isStale = false, renews = false): void {
     const { node } = this;
-    if (!renews && !node.idleSessions.hasRoom) return refuse(node, asker, "busy", SESSIONS_FULL);
-    if (!renews && node.proposals.isCrowded) return refuse(node, asker, "busy", this.#queueFullReason);
+    const lack = renews ? null : !node.idleSessions.hasRoom ? "sessions" : node.proposals.isCrowded ? "queue" : null;
+    if (lack !== null) {
+      noteLack(node, lack);
+      return refuse(node, asker, "busy", lack === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
+    }
     const id = randomId(node.env);
     respond(node, asker, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
   }
@@ -90,6 +95,7 @@ export class Writes {
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
       // The outcome is unknown, because another node may already have proposed the update.
       const text = this.#queueFullReason;
+      noteLack(node, "queue");
       return respond(this.node, asker, { result: "proposed", outcome: "unknown", instanceNumber: null, text });
     }
     node.offerSoon();
@@ -164,6 +170,7 @@ export class Writes {
     if (lacks !== null) {
       const down = this.node.peers.filter((name) => this.node.heartbeats.of(name) === null);
       const text = refusalForRoom(this.node.state.stateBytes, lacks, down);
+      this.#noteNoRoom(text);
       return { result: "proposed", outcome: "not_chosen", instanceNumber, text, cause: "no_room" };
     }
     const why = {
@@ -171,7 +178,24 @@ export class Writes {
       cause: causeOfResult(text ?? ""),
       ...(update.steps && failedStepOf(text ?? "")),
     };
+    if (why.cause === "no_room") this.#noteNoRoom(why.text!);
+    if (why.cause === "busy") noteLack(this.node, text === NO_ROOM ? "sessions" : "results");
     return { result: "proposed", outcome: "not_chosen", instanceNumber, ...why };
+  }
+
+  #noteNoRoom(reason: string): void {
+    const { name, state, state: { stateBytes, quota } } = this.node;
+    const [why, ...advice] = reason.split(": ");
+    const leaseBytes = state.store?.leases.bytes ?? 0;
+    refusalsOf(this.node).add({
+      code: WRITE_REFUSED,
+      text: `node ${name} has refused a write, because ${why}`,
+      next: advice.join(": ") || "delete keys",
+      isOver: () => {
+        const { state } = this.node;
+        return state.stateBytes < stateBytes || state.quota !== quota || (state.store?.leases.bytes ?? 0) < leaseBytes;
+      },
+    });
   }
 
   /** Builds the response for a timed-out update. Its outcome is unknown, because an accept may be in flight. */

@@ -2,8 +2,10 @@
 import { type Child, h } from "../lab/page/dom.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import type { Api } from "./api.ts";
-import { duration, note, Panel, state } from "./panel.ts";
+import { duration, note, Panel, state, table } from "./panel.ts";
 import { plots, type Reading, withReading } from "./plots.ts";
+
+type Count = "keys" | "leases" | "limit_leases" | "connections" | "polls";
 
 interface Status {
   readonly uid: string;
@@ -12,11 +14,11 @@ interface Status {
   readonly votes: boolean;
   readonly members: readonly { uid: string; address: string | null }[];
   readonly peers: readonly { uid: string; heard_ms: number | null; answers: boolean | null }[];
-  readonly troubles: readonly { text: string }[];
+  readonly findings: readonly { level: string; text: string; next: string }[];
   readonly machine: { name: string } | null;
   readonly usage: { bytes: number; max_bytes: number; keys: number; leases: number } | null;
-  readonly credential_warnings?: readonly { text: string; next: string }[];
-  readonly no_room?: readonly { name: string; resource: string }[];
+  readonly tokens:
+    readonly ({ name: string } & Record<`${"stored" | "limit" | "transfer"}_bytes` | Count, number | null>)[];
 }
 
 export class Overview extends Panel {
@@ -30,20 +32,24 @@ export class Overview extends Panel {
     this.repeat(api.signal, 2000, async () => {
       const [{ body: status }, metrics] = await Promise.all([api.get<Status>("status"), api.get<string>("metrics")]);
       this.#readings = withReading(this.#readings, metrics.body, performance.now());
-      const problems = [
-        ...this.lacksQuorum ? ["This node cannot write until a majority of the members is running and connected"] : [],
-        ...status.troubles.map(({ text }) => text),
-        ...(status.no_room ?? []).map(({ name, resource }) => `node ${name} is short of ${resource}: see paxos doctor`),
-      ];
-      const notices = (status.credential_warnings ?? []).map(({ text, next }) => `${text}; ${next}`);
-      const isHealthy = problems.length === 0 && status.peers.every(({ answers }) => answers !== false);
-      const verdict = this.lacksQuorum ? "No quorum" : isHealthy ? "Healthy" : "Degraded";
+      const isHealthy = status.findings.every(({ level }) => level === "notice");
+      const hasProblem = status.findings.some(({ level }) => level === "problem");
+      const verdict = this.lacksQuorum
+        ? "No quorum"
+        : hasProblem
+        ? "Degraded"
+        : isHealthy
+        ? "Healthy"
+        : "Running short";
       document.title = `Paxos node ${status.uid}`;
       this.show(
         h("h2", {}, state(verdict, isHealthy), ` as seen by node ${status.uid}`),
-        ...[...problems, ...notices].map((text) => h("p", { class: "bad" }, text)),
+        ...status.findings.map(({ level, text, next }) =>
+          h("p", { class: "bad" }, level === "problem" ? text : `${text}; ${next}`)
+        ),
         h("div", { class: "cards" }, ...status.members.map((member) => memberCard(status, member))),
         h("div", { class: "cards" }, ...plots(this.#readings), quotaCard(status)),
+        tokenTable(status),
       );
     });
   }
@@ -73,4 +79,22 @@ function quotaCard({ usage, machine }: Status): Child {
       ? null
       : note(`Keys: ${usage.keys.toLocaleString("en")} · Leases: ${usage.leases.toLocaleString("en")}`),
   );
+}
+
+/** The connections, polls and transfers are those of this node. Without named tokens, the only rows are the two for other callers. */
+function tokenTable({ tokens }: Status): Child {
+  const count = (number: number) => number.toLocaleString("en");
+  const cell = (format: (number: number) => string, used: number | null, limit: number | null = null) =>
+    used === null ? "-" : format(used) + (limit === null ? "" : ` of ${format(limit)}`);
+  const rows = tokens.map((token) => [
+    token.name,
+    cell(formatBytes, token.stored_bytes, token.limit_bytes),
+    cell(count, token.keys),
+    cell(count, token.leases, token.limit_leases),
+    cell(count, token.connections),
+    cell(count, token.polls),
+    cell(formatBytes, token.transfer_bytes),
+  ]);
+  const names = ["Token", "Stored", "Keys", "Leases", "Connections", "Long polls", "In transit"];
+  return tokens.some(({ keys }) => keys !== null) && table(names, rows);
 }

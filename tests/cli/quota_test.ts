@@ -1,5 +1,5 @@
 // `paxos quota`, and what a full store answers.
-import { parseQuota } from "../../src/cli/quota.ts";
+import { parseQuota } from "../../src/cli/shared/byte_size.ts";
 import { Random } from "../../src/machine/random.ts";
 import { UsageError } from "../../src/platform/errors.ts";
 import { formatBytes } from "../../src/state/byte_sizes.ts";

@@ -7,7 +7,7 @@ import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { withDivergence } from "./divergence.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "../shared/self.ts";
-import { nearLimits, shortages } from "./usage.ts";
+import { shortages } from "./usage.ts";
 
 export interface Finding {
   /** Stable identifier, printed by `doctor --json`. */
@@ -21,6 +21,7 @@ export interface Finding {
     | "full_disk"
     | "full_store"
     | "low_capacity"
+    | "shortage"
     | "unwritable_directory"
     | "damaged_state"
     | "agreement_broken"
@@ -31,6 +32,8 @@ export interface Finding {
     | "blocked_tcp"
     | "one_way_connection"
     | "cut_connection";
+  /** Says what a shortage is of, as in a node's `/status` and metrics. */
+  readonly code?: string;
   /** The node to repair; `null` if it is unknown. */
   readonly node: string | null;
   /** A description, without a full stop. */
@@ -45,12 +48,14 @@ export type Notice = Omit<Finding, "kind"> & {
 
 /** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
-  return [...credentialNotices(answersOf(reports)), ...lowCapacity(reports, false)];
+  return [...credentialNotices(answersOf(reports)), ...lacks(reports, "notice") as Notice[]];
 }
 
-function lowCapacity(reports: readonly NodeReport[], near: boolean): (Finding & Notice)[] {
-  return shortages(answersOf(reports)).filter(({ isNear }) => isNear === near)
-    .map(({ node, text, next }) => ({ kind: "low_capacity", node, text, next }));
+const SHORTAGE_KINDS = { store: "full_store", host: "low_capacity", refusals: "shortage" } as const;
+
+function lacks(reports: readonly NodeReport[], wanted: "warning" | "notice"): Finding[] {
+  return shortages(answersOf(reports)).filter(({ level }) => level === wanted)
+    .map(({ source, level: _, node, ...finding }) => ({ kind: SHORTAGE_KINDS[source], node, ...finding }));
 }
 
 /** Options of the current command that suggested commands must repeat. */
@@ -102,8 +107,7 @@ export function findingsOf(
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     // Peers ignore the probes of an empty node until it has the store, and with it the cluster ID.
     ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
-    ...lowCapacity(reports, true),
-    ...nearLimits(answersOf(reports)).map((problem): Finding => ({ kind: "full_store", node: null, ...problem })),
+    ...lacks(reports, "warning"),
   ]);
 }
 

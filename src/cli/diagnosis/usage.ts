@@ -1,11 +1,9 @@
 // Reports how full the store is, for `status` and `doctor`.
 import type { StoreUsage } from "../../protocol/requests.ts";
-import { describeNoRoom, fullness, nearlyFull, type Shortage, shortagesOf } from "../../service/capacity.ts";
+import { fullness } from "../../service/capacity.ts";
+import { type ShortageFinding, shortageFindings } from "../../service/shortages.ts";
 import { counted } from "../shared/counted.ts";
 import type { Answer } from "./reports.ts";
-
-/** The fraction of the limit on leases from which it is reported as a problem. */
-const WARN_FROM = 0.8;
 
 /** Returns the usage according to the node that is furthest ahead. */
 function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
@@ -19,24 +17,13 @@ export function usageSummary(answers: readonly Answer[]): string[] {
   return bytes + leases === 0 ? [] : [`store: ${fullness(bytes, maxBytes)}${counts}`];
 }
 
-/** Returns the resources of all nodes that do not suffice for the quota. */
-export function shortages(answers: readonly Answer[]): (Shortage & { readonly node: string })[] {
-  return answers.flatMap(({ name, capacity }) => shortagesOf(name, capacity).map((one) => ({ ...one, node: name })));
-}
-
-/** Describes each limit that is nearly reached. */
-export function nearLimits(answers: readonly Answer[]): { readonly text: string; readonly next: string }[] {
-  const usage = usageOf(answers);
-  if (usage === undefined) return [];
-  const [full, { leaseBytes, maxLeaseBytes }] = [nearlyFull(usage), usage];
-  const noRoom = answers.find(({ noRoom }) => noRoom)?.noRoom;
-  return [
-    ...noRoom === undefined ? [] : [describeNoRoom(noRoom)],
-    ...full === null ? [] : [full],
-    ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
-      text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
-      next:
-        "find unused leases with `paxos lease list` and end them with `paxos lease revoke ID`, or let keys share one",
-    }],
-  ];
+/** Returns what the nodes lack. The store is judged by the node that is furthest ahead. */
+export function shortages(answers: readonly Answer[]): (ShortageFinding & { readonly node: string | null })[] {
+  const [usage, noRoom] = [usageOf(answers), answers.find(({ noRoom }) => noRoom)?.noRoom];
+  const store = { ...(usage && { usage }), ...(noRoom && { noRoom }) };
+  const own = answers.flatMap((answer) =>
+    shortageFindings(answer.name, { ...answer, ...store }).filter(({ source }) => source !== "store")
+      .map((finding) => ({ ...finding, node: answer.name }))
+  );
+  return [...own, ...shortageFindings("", store).map((finding) => ({ ...finding, node: null }))];
 }

@@ -1,6 +1,5 @@
-import { closeServer } from "../../http/responses.ts";
-import { serve } from "../../http/serve.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
+import { serve } from "./deno_serve.ts";
 import type { LiveAccess } from "./live.ts";
 import { loadPage } from "./page.ts";
 import { answer } from "./server.ts";
@@ -18,10 +17,11 @@ export async function serveLab(port: number, attached: readonly string[], access
     const { port: bound } = server.addr as Deno.NetAddr;
     return host === `127.0.0.1:${bound}` || host === `localhost:${bound}`;
   };
+  const stop = new AbortController();
   let server: Deno.HttpServer;
   try {
     server = serve(
-      { hostname: "127.0.0.1", port, onListen: () => {} },
+      { hostname: "127.0.0.1", port, signal: stop.signal, onListen: () => {} },
       (request) => answer(request, files, isOwnHost, attached, access),
     );
   } catch (error) {
@@ -32,7 +32,7 @@ export async function serveLab(port: number, attached: readonly string[], access
   }
   const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}/`;
   // An open page keeps its request open, so do not wait for it.
-  return { url, close: () => closeServer(server) };
+  return { url, close: () => Promise.resolve(stop.abort()) };
 }
 
 /** Opens the page in a browser, if there is one. The address has been printed anyway. */

@@ -6,6 +6,7 @@ import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import { checkLease, ttlOf } from "./arguments.ts";
+import { revokeAll } from "./revoke_all.ts";
 import { keepAlive, untilStopped } from "./keep_alive.ts";
 
 const MAX_NAME_UNITS = 200;
@@ -72,12 +73,25 @@ export const renew: Command = command({
 export const revoke: Command = command({
   name: "lease revoke",
   summary: "end a lease, and delete its keys",
-  parameters: ["ID"],
-  options: { ...NODE, ...QUIET, ...COMMON },
+  parameters: ["ID?"],
+  options: {
+    "granted-by TOKEN": "instead of one ID, end all leases of the token with this name",
+    ...NODE,
+    ...QUIET,
+    ...COMMON,
+  },
   help: [
-    "A Consul session releases its keys instead, unless its behavior is `delete`. Exits with code 1 if the lease has ended.",
+    "A Consul session releases its keys instead, unless its behavior is `delete`. Exits with code 1 if the lease has ended, or the token has none.",
   ],
+  examples: { "paxos lease revoke --granted-by shop": "clean up after an application that leaks leases" },
 }, (given, terminal) => {
+  const token = given["granted-by"];
+  if (token !== undefined) {
+    if (given.ID !== undefined) throw new UsageError("give either an ID or --granted-by");
+    const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
+    return withClient(terminal, given, (client) => revokeAll(client, token, options, given, terminal));
+  }
+  if (given.ID === undefined) throw new UsageError("ID is missing");
   const lease = checkLease("ID", given.ID);
   const send: Send = async ({ kv }, call) => withLease(await kv.revoke(lease, call), lease);
   return write(given, terminal, send, (outcome) => given.quiet ? undefined : terminal.note(deletedText(outcome)));

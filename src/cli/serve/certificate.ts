@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { readText } from "../../config/text_file.ts";
-import { type Certificate, internalHost } from "../../http/https_listener.ts";
+import { spareHost } from "../../http/server/connection_limit.ts";
+import type { Certificate } from "../../http/server/listener.ts";
 import { secureContext } from "../../net/tls_termination.ts";
 import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
 import type { CredentialFormat } from "./credential_file.ts";
@@ -26,17 +27,16 @@ export function certificateFormat(
   const refuse = (why: string): never => {
     throw new ConfigurationError(`Cannot use the certificate ${certPath} with the key ${keyPath}: ${why}.`);
   };
-  const hostname = internalHost(host);
-  const whyFixed = isFixed ? "--http-fixed-cert is set" : hostname === undefined ? "--allow-net lacks 127.0.0.1" : null;
+  const hostname = spareHost(host);
   const validate = (cert: string, keys: string): DatedCertificate => {
     try {
       // Of several keys, `node:tls` would take the first. This is the order of `Deno.serve`.
       const key = ["RSA ", "", "EC "].map((type) => firstBlock(keys, `${type}PRIVATE KEY`)).find(Boolean) ?? keys;
       // This checks the whole chain and the key, before a handshake can fail on them.
       if (hostname !== undefined) Deno.listenTls({ hostname, port: 0, cert, key }).close();
-      if (whyFixed === null) secureContext(cert, key);
+      if (!isFixed) secureContext(cert, key);
       const { validFromDate, validToDate } = new X509Certificate(firstBlock(cert, "CERTIFICATE") ?? cert);
-      return { cert, key, isFixed: whyFixed !== null, fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() };
+      return { cert, key, isFixed, fromMs: validFromDate.getTime(), untilMs: validToDate.getTime() };
     } catch (error) {
       if (isNamed(error, "NotCapable")) throw error;
       return refuse(
@@ -58,7 +58,7 @@ export function certificateFormat(
       if (current === null) return next;
       if (wallMs() > next.untilMs) refuse(`it expired at ${timeText(next.untilMs)}. Renew it`);
       if (wallMs() < next.fromMs) refuse(`it is not valid before ${timeText(next.fromMs)}, and will be used from then`);
-      if (whyFixed !== null) refuse(`${whyFixed}. Restart the node to use it`);
+      if (isFixed) refuse("--http-fixed-cert is set. Restart the node to use it");
       return next;
     },
     describe: ({ untilMs }) => `it expires at ${timeText(untilMs)}`,

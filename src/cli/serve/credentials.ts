@@ -1,9 +1,9 @@
-import type { Certificate } from "../../http/https_listener.ts";
+import type { Certificate } from "../../http/server/listener.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../platform/clock.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../../security/polled_file.ts";
 import { withRecentTokens } from "../../security/recent_tokens.ts";
-import type { Token, TokenSource } from "../../security/token.ts";
+import type { NamedToken, Token, TokenSource } from "../../security/token.ts";
 import { counted } from "../shared/counted.ts";
 import { readSingleToken } from "../token/single_token.ts";
 import { hashOf, parseTokens, readTokensText } from "../token/token_file.ts";
@@ -41,6 +41,8 @@ export class Credentials {
     this.#tokenFiles = formats.map((format) => new CredentialFile(format, log, now));
     this.tokens = formats.length === 0 ? undefined : withRecentTokens({
       find: (secret) => this.#find(hashOf(secret)),
+      named: () =>
+        [...new Set(this.#tokenFiles[0]!.content.values())].filter((one): one is NamedToken => one.name !== null),
       onChange: (listener) => this.#tokenFiles.forEach(({ listeners }) => listeners.push(listener)),
     });
     this.tokens?.onChange(() => this.#fingerprint = null);
@@ -89,7 +91,10 @@ export class Credentials {
 /** Ignores the order of the file, and the token of `--http-token`, which may be guessable or differ between nodes. */
 function fingerprintOf(tokens: TokensByHash): string {
   const lines = [...tokens].filter(([, { name }]) => name !== null)
-    .map(([hash, { name, read, write }]) => JSON.stringify([hash, name, read.toSorted(), write.toSorted()]));
+    .map(([hash, { name, read, write, maxBytes, maxLeases }]) => {
+      const limits = (maxBytes ?? maxLeases) === undefined ? [] : [maxBytes, maxLeases];
+      return JSON.stringify([hash, name, read.toSorted(), write.toSorted(), ...limits]);
+    });
   return lines.length === 0 ? "none" : hashOf(lines.sort().join()).slice(0, 8);
 }
 

@@ -62,7 +62,6 @@ export async function prepareHttp(
         configuration,
         observed,
         feed,
-        warn,
         address,
         metricsAddress,
         mayWrite: configuration.secretFile === undefined || given["http-write"],

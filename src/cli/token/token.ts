@@ -2,7 +2,11 @@ import { ReportedError, UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { newSecret } from "../../security/secret.ts";
 import type { Token } from "../../security/token.ts";
-import { type Given, refuseGarbled } from "../shared/arguments.ts";
+import { formatBytes } from "../../state/byte_sizes.ts";
+import type { Draft } from "../../state/draft.ts";
+import { type Given, integerInRange, refuseGarbled } from "../shared/arguments.ts";
+import { parseQuota } from "../shared/byte_size.ts";
+import { counted } from "../shared/counted.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped } from "../shared/self.ts";
@@ -20,6 +24,9 @@ const WITH_RIGHTS = {
     "write PREFIX": "allow reading and writing them; can be repeated",
     "read-all": "allow reading every key",
     "write-all": "allow reading and writing every key",
+    "max-bytes SIZE":
+      "refuse its writes once the keys that it may write take SIZE, such as 10MB; `none` lifts the limit",
+    "max-leases N": "refuse it more than N leases, sessions and keys with a TTL; `none` lifts the limit",
     ...FILE,
   },
   repeatable: ["read", "write"],
@@ -34,7 +41,7 @@ const add: Command = command({
   const { NAME: name, file = DEFAULT_FILE } = given;
   if (!TOKEN_NAME.test(name)) throw new UsageError(`NAME is ${JSON.stringify(name)}: ${NAME_ADVICE}`);
   const secret = newToken(terminal);
-  const entry = { name, ...rightsOf(given, terminal), sha256: [hashOf(secret)] };
+  const entry = withLimits({ name, ...rightsOf(given, terminal), sha256: [hashOf(secret)] }, given, terminal);
   let isFirst = false;
   editTokens(file, (entries) => {
     isFirst = entries.length === 0;
@@ -64,12 +71,18 @@ const list: Command = command({
 
 const set: Command = command({
   name: "token set",
-  summary: "replace the rights of a name, and keep its tokens",
+  summary: "replace the rights or the limits of a name, and keep its tokens",
   ...WITH_RIGHTS,
-  examples: { "paxos token set shop --read shop/": "make it read-only" },
+  examples: {
+    "paxos token set shop --read shop/": "make it read-only",
+    "paxos token set shop --max-bytes 10MB": "limit it, and keep its rights",
+  },
 }, (given, terminal) => {
-  const rights = rightsOf(given, terminal);
-  return update(given, terminal, (entry) => ({ ...entry, ...rights }));
+  const hasRights = given.read.length + given.write.length > 0 || given["read-all"] || given["write-all"];
+  const rights = hasRights || (given["max-bytes"] ?? given["max-leases"]) === undefined
+    ? rightsOf(given, terminal)
+    : {};
+  return update(given, terminal, (entry) => withLimits({ ...entry, ...rights }, given, terminal));
 });
 
 const rotate: Command = command({
@@ -171,11 +184,31 @@ function rightsOf(given: Given<typeof WITH_RIGHTS>, terminal: Terminal): Omit<To
   throw new UsageError("the rights are missing: use --read PREFIX, --write PREFIX, --read-all or --write-all");
 }
 
+/** Changes the limits that the options name, and keeps the others. */
+function withLimits(entry: TokenEntry, given: Given<typeof WITH_RIGHTS>, terminal: Terminal): TokenEntry {
+  const { "max-bytes": size, "max-leases": count } = given;
+  const limited: Draft<TokenEntry> = { ...entry };
+  if (size === "none") delete limited.maxBytes;
+  else if (size !== undefined) limited.maxBytes = parseQuota(size, "--max-bytes");
+  if (count === "none") delete limited.maxLeases;
+  else if (count !== undefined) limited.maxLeases = integerInRange("--max-leases", count, 0, 1_000_000);
+  const hasLimits = ({ maxBytes, maxLeases }: TokenEntry) => (maxBytes ?? maxLeases) !== undefined;
+  if (hasLimits(limited) && !hasLimits(entry)) terminal.note("nodes of 0.5 and earlier cannot read a file with limits");
+  return limited;
+}
+
 /** Example: `shop writes "shop/" and reads "shared/"`. */
-function describe({ name, read, write, sha256 }: TokenEntry): string {
+function describe({ name, read, write, maxBytes, maxLeases, sha256 }: TokenEntry): string {
   const rights = Object.entries({ writes: write, reads: read }).filter(([, prefixes]) => prefixes.length > 0)
     .map(([verb, prefixes]) => `${verb} ${prefixes.map(shown).join(", ")}`);
-  return `${name} ${rights.join(" and ") || "has no keys"}${sha256.length === 1 ? "" : ` (${sha256.length} tokens)`}`;
+  const limits = [
+    maxBytes !== undefined && formatBytes(maxBytes),
+    maxLeases !== undefined && counted(maxLeases, "lease"),
+  ]
+    .filter(Boolean).join(" and ");
+  return `${name} ${rights.join(" and ") || "has no keys"}${limits && `, up to ${limits}`}${
+    sha256.length === 1 ? "" : ` (${sha256.length} tokens)`
+  }`;
 }
 
 function shown(prefix: string): string {

@@ -54,7 +54,14 @@ export function parseTokens(text: string, path: string): TokenEntry[] {
   const seen = new Set<string>();
   return tokens.map((entry, index) => {
     const key = `tokens.${index}`;
-    const { name, ...fields } = fieldsOf(document, key, entry, ["name", "read", "write", "sha256"]);
+    const { name, ...fields } = fieldsOf(document, key, entry, [
+      "name",
+      "read",
+      "write",
+      "maxBytes",
+      "maxLeases",
+      "sha256",
+    ]);
     if (typeof name !== "string" || !TOKEN_NAME.test(name)) return refuse(document, `${key}.name`, name, NAME_ADVICE);
     const list = (field: string, what: string, isValid: (item: string) => boolean): string[] => {
       const items = fields[field];
@@ -69,6 +76,11 @@ export function parseTokens(text: string, path: string): TokenEntry[] {
       if (seen.has(unique)) fail(`${key}.${unique === name ? "name" : "sha256"}`, "repeats an earlier one: keep one");
       seen.add(unique);
     }
-    return { name, read: prefixes("read"), write: prefixes("write"), sha256 };
+    const limits = ["maxBytes", "maxLeases"].filter((field) => field in fields).map((field) => {
+      const limit = fields[field];
+      const isValid = Number.isSafeInteger(limit) && limit as number >= 0;
+      return isValid ? [field, limit] : fail(`${key}.${field}`, "must be a whole number, or be left out");
+    });
+    return { name, read: prefixes("read"), write: prefixes("write"), ...Object.fromEntries(limits), sha256 };
   });
 }

@@ -6,8 +6,11 @@ import { isCustomized } from "../../state/values.ts";
 import { MAX_NOTE_UNITS } from "../../wire/store_shapes.ts";
 import type { Target } from "../node_view.ts";
 import type { RequestTarget } from "../request_target.ts";
-import { RequestError } from "../requests.ts";
-import { TRY_AGAIN } from "../responses.ts";
+import { type HttpRequest, RequestError } from "../requests.ts";
+import { type HttpResponse, TRY_AGAIN } from "../responses.ts";
+import type { Release } from "../pool.ts";
+import { NoRoom } from "./token_limits.ts";
+import { OTHERS } from "../shares.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
 import { keysOfCalls, takesCalls } from "./calls.ts";
@@ -15,7 +18,7 @@ import { type Gate, unauthorized } from "./gate.ts";
 import { noteWithOwner } from "../../security/lease_owner.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
 
-export type Route = (access: Access, request: Request, url: RequestTarget) => Response | Promise<Response>;
+export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
 
 /** What is known of a request when it arrives. */
 export interface Caller extends Pick<AuditRecord, "from" | "path"> {
@@ -42,7 +45,7 @@ interface Written {
   readonly revision?: number | undefined;
 }
 
-const STAND_IN = /missing-[0-9a-f]{32}/;
+export const STAND_IN = /missing-[0-9a-f]{32}/;
 const NO_TARGETS: readonly Target[] = [];
 const NO_KEYS: ReadonlySet<string> = new Set();
 const NEEDS_HTTP_WRITE =
@@ -79,6 +82,11 @@ export class Access {
       this.#name ??= this.#token?.name ?? null;
     }
     return this.#token ?? this.#refuse(unauthorized());
+  }
+
+  /** Who is charged for what the request holds. */
+  get user(): string {
+    return this.authenticate().name ?? OTHERS;
   }
 
   /** For facts about the cluster, and for leases that `viewer` filters. */
@@ -127,7 +135,7 @@ export class Access {
     if (value === null) return this.write([{ op: "delete", key }], send);
     const isCall = isCommand({ key }) && takesCalls(this.cluster().node);
     const steps = (isCall ? keysOfCalls("commands", value) : [key]).map((key): Step => ({ op: "set", key, value }));
-    return this.write(steps, send, isCall ? (step) => ({ ...audited(step), op: "command" }) : audited);
+    return this.write(steps, send, isCall);
   }
 
   /** Refuses a write early, before its body is read. */
@@ -146,8 +154,9 @@ export class Access {
   async write<T extends Written>(
     steps: readonly Step[],
     send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
-    describe: (step: Step) => AuditedStep = audited,
+    isCall = false,
   ): Promise<T> {
+    const describe = isCall ? (step: Step): AuditedStep => ({ ...audited(step), op: "command" }) : audited;
     this.#requireKeys(steps);
     let missing: LeaseStep | null = null;
     if (!this.may("write", EVERY_KEY) && steps.some(namesLease)) {
@@ -157,13 +166,20 @@ export class Access {
     const { name } = this.authenticate();
     // Another token could grant a missing lease before the step is applied. With an ID that nobody knows, the step is
     // sure to fail. It is still sent, because a repeated update must get the outcome of its first copy.
-    const checked = steps.map((step) =>
-      step === missing
-        ? { ...step, lease: `missing-${crypto.randomUUID().replaceAll("-", "")}` }
-        : withOwner(name, step)
-    );
-    this.#isWriting = true;
-    const written = await send(this.#gate.store, checked);
+    const checked = steps.map((step) => step === missing ? { ...step, lease: missingLease() } : withOwner(name, step));
+    let written: T;
+    let release: Release | null | undefined;
+    try {
+      // Only running a command shows what it writes.
+      if (!isCall) release = this.#gate.rules.limits?.admit(this.authenticate(), checked);
+      this.#isWriting = true;
+      written = await send(this.#gate.store, checked);
+    } catch (error) {
+      if (error instanceof NoRoom) this.#log("not_chosen", steps.map(describe));
+      throw error;
+    } finally {
+      release?.();
+    }
     if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(describe), written.revision, written.update);
     return missing && written.reason
       ? { ...written, reason: written.reason.replace(STAND_IN, missing.lease) }
@@ -264,6 +280,11 @@ export class Access {
     const { from, path } = this.#caller;
     this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps, ...(update && { update }) });
   }
+}
+
+/** Returns an ID that no lease has, and that matches `STAND_IN`. */
+export function missingLease(): string {
+  return `missing-${crypto.randomUUID().replaceAll("-", "")}`;
 }
 
 function namesLease(step: Step): step is LeaseStep {

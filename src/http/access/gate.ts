@@ -1,8 +1,9 @@
 import { InFlightMap } from "../../state/in_flight_map.ts";
 import type { Token, TokenSource } from "../../security/token.ts";
-import { RequestError } from "../requests.ts";
+import { RequestError, type RequestHeaders } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Audit } from "./audit.ts";
+import type { TokenLimits } from "./token_limits.ts";
 
 export interface AccessRules {
   /** Whether the service is bound to a loopback address, or trusts its network as much. */
@@ -11,6 +12,7 @@ export interface AccessRules {
   readonly isEncrypted: boolean;
   /** Without tokens, nobody is asked for one. */
   readonly tokens?: TokenSource | undefined;
+  readonly limits?: TokenLimits | null;
   /** Whether a client without a token may write. */
   readonly mayWrite: boolean;
   readonly audit?: Audit | undefined;
@@ -47,7 +49,7 @@ export class Gate {
   }
 }
 
-export function bearerOf(headers: Headers): string | null {
+export function bearerOf(headers: RequestHeaders): string | null {
   // The scheme is case-insensitive (RFC 9110, section 11.1).
   return /^bearer +(.*)$/is.exec(headers.get("authorization") ?? "")?.[1] ?? null;
 }

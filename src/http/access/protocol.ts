@@ -4,7 +4,8 @@ import type { SessionTag } from "../../state/entry.ts";
 import { isQuery, MACHINE_PREFIX } from "../../state/keyed/program.ts";
 import type { Step } from "../../state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
-import type { Access } from "./access.ts";
+import { type Access, missingLease, STAND_IN } from "./access.ts";
+import { NoRoom } from "./token_limits.ts";
 import { splitNote } from "../../security/lease_owner.ts";
 import { shownLeasePage, shownStatus } from "./redaction.ts";
 import { EVERY_KEY } from "./rights.ts";
@@ -66,9 +67,18 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
       : "unknown";
     return { ...logged, outcome, reason: null } as const;
   };
-  const { response, reason } =
-    await (given ? access.write(given, forward) : access.propose(command, (store) => forward(store)));
-  return response?.result === "proposed" ? { ...response, text: reason } : response;
+  try {
+    const { response, reason } = await (given ? access.write(given, forward) : access.propose(command, (store) =>
+      forward(store)));
+    return response?.result === "proposed" ? { ...response, text: reason } : response;
+  } catch (error) {
+    if (!(error instanceof NoRoom)) throw error;
+    // An earlier copy may have been admitted. Its session decides between that one and a step that is sure to fail.
+    const { response } = await forward(access.cluster(), [{ op: "renew", lease: missingLease() }]);
+    if (response?.result !== "proposed" || response.outcome !== "not_chosen") return response;
+    const { failedStep: _step, failure: _failure, ...refusal } = response;
+    return STAND_IN.test(response.text ?? "") ? { ...refusal, text: error.reason, cause: "no_room" } : response;
+  }
 }
 
 /** Whoever could name another client's session would get its last result, and could have its next update skipped. */

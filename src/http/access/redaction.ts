@@ -1,5 +1,7 @@
 // Leaves out of answers what their caller may not read.
 import type { StatusResult } from "../../protocol/requests.ts";
+import { jsonBytes } from "../../state/limits.ts";
+import { MAX_LIST_BYTES } from "../../state/store/listing.ts";
 import type { Access, Leases, LeaseViewer } from "./access.ts";
 import { EVERY_KEY } from "./rights.ts";
 
@@ -32,11 +34,32 @@ export async function shownLeasePage<T extends object | null>(
 ): Promise<T> {
   const { limit = Infinity } = page;
   for (let found = await read(page);; found = await read(page)) {
+    const isTooLarge = found !== null && "cause" in found && found.cause === "too_large";
+    if (isTooLarge && viewer.id !== "" && page.limit === undefined) return await ownLeases(viewer, read, found);
     if (found === null || !("leases" in found)) return found;
     const { leases, more } = found as LeasePage;
     const shown = viewer.shown(leases);
     if (shown.length > limit) return { ...found, leases: shown.slice(0, limit), more: true };
     if (shown.length > 0 || !more) return { ...found, leases: shown };
     page = { after: leases.at(-1)!.id, limit: Math.max(page.limit ?? 0, SCAN_LEASES) };
+  }
+}
+
+/** Collects the leases that a viewer sees from a table that is too large for one read. Only if they are too, it returns `refusal`. */
+async function ownLeases<T extends object | null>(
+  viewer: LeaseViewer,
+  read: (page: { readonly limit: number; readonly after?: string }) => Promise<T>,
+  refusal: T,
+): Promise<T> {
+  const own: Leases[number][] = [];
+  for (let bytes = 0, after = {};;) {
+    const found = await read({ ...after, limit: 10 * SCAN_LEASES });
+    if (found === null || !("leases" in found)) return found;
+    const { leases, more } = found as LeasePage;
+    const shown = viewer.shown(leases);
+    if ((bytes += jsonBytes(shown)) > MAX_LIST_BYTES) return refusal;
+    own.push(...shown);
+    if (!more) return { ...found, leases: own.sort((a, b) => a.createRevision - b.createRevision) };
+    after = { after: leases.at(-1)!.id };
   }
 }

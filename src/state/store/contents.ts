@@ -36,6 +36,12 @@ export class Contents {
   readonly #bytesByLease = new Map<string, number>();
   #delayedBytes = 0;
   #endedLeases = 0;
+  /**
+   * Hears of each key and lease that comes or goes, with its size, which is negative for the latter.
+   *
+   * @internal
+   */
+  observer: ((item: Row | StoredLease, bytes: number) => void) | null = null;
 
   /** Only sorted contents have a digest. */
   constructor(readonly isSorted: boolean = true, readonly history: History = new History()) {
@@ -79,6 +85,7 @@ export class Contents {
   #accountRow(row: Row, sign: 1 | -1): number {
     const key = row[0];
     const bytes = rowBytes(row);
+    this.observer?.(row, sign * bytes);
     const id = attributesOf(row).lease;
     if (id === undefined) return bytes;
     this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
@@ -95,7 +102,9 @@ export class Contents {
       this.delays[sign > 0 ? "add" : "remove"](key, id);
       this.#delayedBytes += sign * (valueBytes(key) + 1);
     }
-    return leaseBytes(stored);
+    const bytes = leaseBytes(stored);
+    this.observer?.(stored, sign * bytes);
+    return bytes;
   }
 
   /** Adds changes that have been made to the history, which keeps a quarter of the store's size. */

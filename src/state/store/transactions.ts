@@ -19,7 +19,7 @@ export const APPLIED: Applied = { applied: true };
 const TOO_MANY_CHANGES = REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES);
 
 /** Room beyond `MAX_KEYS` for keys with a lease. */
-const RESERVED_KEYS = 200;
+export const RESERVED_KEYS = 200;
 
 /** More changed keys always exceed `MAX_CHANGE_BYTES`. */
 const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;

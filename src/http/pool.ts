@@ -1,0 +1,157 @@
+/** A claim that has made no progress for this long goes to whoever needs it. */
+export const STALL_MS = 10_000;
+/** Waiting claims are refused if no other has ended for this long. */
+export const MAX_WAIT_MS = 5000;
+
+/** What uses a claim, and can be made to give it up. */
+export interface Holder {
+  /** Since when it has waited for its client, on the pool's clock; `Infinity` while it does not. */
+  readonly idleSinceMs: number;
+  giveWay(): void;
+}
+
+/** Ends a claim. Further calls do nothing. */
+export type Release = () => void;
+
+export interface PoolOptions {
+  readonly limit: number;
+  /** Whether a claim is ended for another user even if it is not stalled, because it may last for minutes. */
+  readonly preempts?: boolean;
+  /** Called when a claim is refused or ended, with the user that has the most. */
+  readonly onShortage?: (largest: string | null, amount: number) => void;
+  readonly now?: () => number;
+}
+
+type Claim = { readonly amount: number; readonly holder: Holder; readonly release: Release };
+type Waiter = { readonly take: () => Release | null; readonly resolve: (release: Release | null) => void };
+type Account = { readonly user: string; used: number; readonly claims: Set<Claim>; readonly waiting: Waiter[] };
+
+/**
+ * Shares a limited resource among users, with max-min fairness. One that is alone may have all of it.
+ *
+ * When the pool is full, stalled claims end first. Then the largest user gives way to a smaller one: it loses a claim, or, if its claims
+ * must run to their end, the pool exceeds its limit until they have.
+ */
+export class Pool {
+  limit: number;
+  #used = 0;
+  readonly #accounts = new Map<string, Account>();
+  /** Spares a flood of refused claims the search for a stalled one. */
+  #noStallBeforeMs = -Infinity;
+  #waitTimer: ReturnType<typeof setTimeout> | undefined;
+  #isEnding = false;
+
+  constructor(private readonly options: PoolOptions) {
+    this.limit = options.limit;
+  }
+
+  get used(): number {
+    return this.#used;
+  }
+
+  usedBy(user: string): number {
+    return this.#accounts.get(user)?.used ?? 0;
+  }
+
+  /** Returns `null` if the user gets no more. */
+  take(user: string, holder: Holder | null = null, amount = 1): Release | null {
+    return this.#take(this.#accountOf(user), holder, amount) ?? this.report();
+  }
+
+  /** Like `take`, but waits behind the user's other claims for as long as claims keep ending. */
+  wait(user: string, holder: Holder, amount: number): Promise<Release | null> | Release {
+    const account = this.#accountOf(user);
+    const take = (): Release | null => this.#take(account, holder, amount);
+    return (account.waiting.length === 0 && take()) || new Promise((resolve) => {
+      account.waiting.push({ take, resolve });
+      this.#waitTimer ??= setTimeout(() => this.#admitWaiting(true), MAX_WAIT_MS);
+    });
+  }
+
+  #accountOf(user: string): Account {
+    if (!this.#accounts.has(user)) this.#accounts.set(user, { user, used: 0, claims: new Set(), waiting: [] });
+    return this.#accounts.get(user)!;
+  }
+
+  #take(account: Account, holder: Holder | null, amount: number): Release | null {
+    if (this.#used >= this.limit && !this.#endStalled(amount) && !this.#makeWay(account, amount)) return null;
+    let isHeld = true;
+    const release = (): void => {
+      if (!isHeld) return;
+      isHeld = false;
+      if (claim !== null) account.claims.delete(claim);
+      account.used -= amount;
+      this.#used -= amount;
+      if (this.#waitTimer !== undefined && !this.#isEnding) this.#admitWaiting(false);
+    };
+    const claim = holder && { amount, holder, release };
+    if (claim !== null) account.claims.add(claim);
+    account.used += amount;
+    this.#used += amount;
+    return release;
+  }
+
+  /** Returns whether that has made room. */
+  #endStalled(amount: number): boolean {
+    const nowMs = this.options.now?.() ?? performance.now();
+    const targetUsed = Math.max(this.#used - amount, this.limit - 1);
+    while (this.#used > targetUsed && nowMs >= this.#noStallBeforeMs) {
+      const idlest = idlestOf(this.#accounts.values().flatMap(({ claims }) => claims));
+      this.#noStallBeforeMs = Math.min(idlest?.holder.idleSinceMs ?? nowMs, nowMs) + STALL_MS;
+      if (nowMs >= this.#noStallBeforeMs) this.#end(idlest!);
+    }
+    return this.#used <= targetUsed;
+  }
+
+  #makeWay(account: Account, amount: number): boolean {
+    const users = [...this.#accounts.values()].filter((other) => other === account || other.used > 0);
+    const isBelowShare = account.used < this.limit / users.length;
+    if (!this.options.preempts) return isBelowShare;
+    const largest = this.#largest()!;
+    if (!isBelowShare && account.used + amount >= largest.used) return false;
+    const claim = idlestOf(largest.claims);
+    if (claim !== undefined) this.#end(claim);
+    return true;
+  }
+
+  #end({ holder, release }: Claim): void {
+    this.report();
+    // The room is for the claim that has caused this, not for the waiting ones.
+    this.#isEnding = true;
+    release();
+    this.#isEnding = false;
+    holder.giveWay();
+  }
+
+  /** The smallest users go first. `isLastTry`: those that still do not fit are refused. */
+  #admitWaiting(isLastTry: boolean): void {
+    clearTimeout(this.#waitTimer);
+    this.#waitTimer = undefined;
+    const accounts = [...this.#accounts.values()].filter(({ waiting }) => waiting.length > 0);
+    for (const { waiting } of accounts.sort((a, b) => a.used - b.used)) {
+      for (let release; (release = waiting[0]?.take());) waiting.shift()!.resolve(release);
+      if (isLastTry) { for (const { resolve } of waiting.splice(0)) resolve(this.report()); }
+      if (waiting.length > 0) this.#waitTimer ??= setTimeout(() => this.#admitWaiting(true), MAX_WAIT_MS);
+    }
+  }
+
+  #largest(): Account | undefined {
+    return [...this.#accounts.values()].sort((a, b) => b.used - a.used)[0];
+  }
+
+  /** Reports a shortage. */
+  report(): null {
+    const largest = this.#largest();
+    this.options.onShortage?.(largest?.used ? largest.user : null, largest?.used ?? 0);
+    return null;
+  }
+}
+
+/** Of claims that are not idle, it returns the oldest. */
+function idlestOf(claims: Iterable<Claim>): Claim | undefined {
+  let idlest: Claim | undefined;
+  for (const claim of claims) {
+    if (idlest === undefined || claim.holder.idleSinceMs < idlest.holder.idleSinceMs) idlest = claim;
+  }
+  return idlest;
+}

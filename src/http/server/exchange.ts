@@ -1,0 +1,114 @@
+// One request and its response, whatever the version of HTTP. The runtime's `Request` and `Response` would double the cost of a read.
+import type { Holder, Release } from "../pool.ts";
+import type { HttpRequest, RequestHeaders } from "../requests.ts";
+import type { HttpResponse } from "../responses.ts";
+import { OTHERS } from "../shares.ts";
+
+/** A long body is written in pieces of this size, so that its progress shows. */
+const PIECE_BYTES = 65_536;
+
+/** Never rejects. */
+export type Handler = (exchange: Exchange) => HttpResponse | Promise<HttpResponse>;
+
+/** A client's connection, as the protocol sees it. */
+export interface Link {
+  readonly address: Deno.NetAddr;
+  /** Since when it has waited for the client; `Infinity` while the node works on a request. */
+  idleSinceMs: number;
+  /** Ends the connection once its requests are answered. The protocol sets it. */
+  drain: () => void;
+  /** Charges the connection to a user. Returns `false` if that one may not have another. */
+  assign(user: string): boolean;
+}
+
+/** What an exchange needs of its protocol. */
+export interface Carrier {
+  readonly link: Link;
+  /** Has `Exchange.disconnected` called when the client leaves. */
+  watch?(): void;
+  /** Breaks the exchange off. */
+  reset(): void;
+}
+
+export class Exchange implements HttpRequest, Holder {
+  user: string = OTHERS;
+  idleSinceMs = Infinity;
+  body: AsyncIterable<Uint8Array> | null = null;
+  /** Called when the response has been sent, or never will be. */
+  onEnd: Release | null = null;
+  #abort: AbortController | null = null;
+  #isOver = false;
+
+  constructor(
+    readonly method: string,
+    readonly url: string,
+    readonly headers: RequestHeaders,
+    readonly carrier: Carrier,
+  ) {}
+
+  /** Only long polls and late uploads need it, so it is created on demand. */
+  get signal(): AbortSignal {
+    if (this.#abort === null) {
+      this.#abort = new AbortController();
+      if (this.#isOver) this.#abort.abort();
+      else this.carrier.watch?.();
+    }
+    return this.#abort.signal;
+  }
+
+  get isWatched(): boolean {
+    return this.#abort !== null && !this.#isOver;
+  }
+
+  giveWay(): void {
+    this.carrier.reset();
+  }
+
+  disconnected(): void {
+    this.#isOver = true;
+    this.#abort?.abort();
+  }
+
+  end(): void {
+    this.disconnected();
+    this.onEnd?.();
+  }
+
+  /** Awaits something that only the client can bring about. */
+  async awaitClient<T>(promise: Promise<T>): Promise<T> {
+    this.idleSinceMs = performance.now();
+    try {
+      return await promise;
+    } finally {
+      this.idleSinceMs = Infinity;
+    }
+  }
+
+  /** Rejects if a stream fails, or the client leaves before its end. */
+  async sendBody(
+    body: Uint8Array | ReadableStream<Uint8Array>,
+    write: (piece: Uint8Array) => Promise<unknown>,
+  ): Promise<void> {
+    if (body instanceof Uint8Array) {
+      for (let at = 0; at < body.length; at += PIECE_BYTES) {
+        await this.awaitClient(write(body.subarray(at, at + PIECE_BYTES)));
+      }
+      return;
+    }
+    const [reader, { signal }] = [body.getReader(), this];
+    const cancel = (): void => void reader.cancel().catch(() => {});
+    signal.addEventListener("abort", cancel);
+    if (signal.aborted) cancel();
+    for (let part; (part = (await reader.read()).value) !== undefined;) await this.sendBody(part, write);
+    signal.throwIfAborted();
+  }
+}
+
+let date = { second: 0, text: "" };
+
+/** Returns the value of the Date header. */
+export function currentDate(): string {
+  const second = Math.floor(Date.now() / 1000);
+  if (second !== date.second) date = { second, text: new Date().toUTCString() };
+  return date.text;
+}

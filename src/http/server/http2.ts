@@ -1,0 +1,97 @@
+// Serves HTTP/2 on one connection, with `node:http2`. It is loaded for the first client that needs it.
+import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import { encodeText } from "../../platform/bytes.ts";
+import type { ByteStream } from "../../platform/platform.ts";
+import { RequestError } from "../requests.ts";
+import { currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
+import { Fields } from "./http1_head.ts";
+
+const OPTIONS = {
+  settings: { maxConcurrentStreams: 200 },
+  /** In megabytes. Each stream may have one piece of its response queued. */
+  maxSessionMemory: 64,
+};
+const INTERNAL_ERROR = 2;
+
+/** Resolves when the connection should be closed. */
+export async function serveHttp2(
+  stream: ByteStream,
+  input: AsyncIterator<Uint8Array>,
+  link: Link,
+  handler: Handler,
+): Promise<void> {
+  const { Duplex } = globalThis.process.getBuiltinModule("node:stream");
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const end = (): void => resolve();
+  const open = new Set<Exchange>();
+  const socket = new Duplex({
+    // The read buffer is reused.
+    read: () => void input.next().then(({ value }) => value ? socket.push(value.slice()) : end(), end),
+    write: (bytes, _, done) => void stream.write(bytes).then(() => done(), end),
+  });
+  const session = globalThis.process.getBuiltinModule("node:http2").performServerHandshake(socket, OPTIONS);
+  socket.on("error", end).on("close", end).on("finish", end);
+  session.on("error", end).on("stream", (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+    const exchange = exchangeOf(request, headers, link);
+    open.add(exchange);
+    link.idleSinceMs = Infinity;
+    answer(request, exchange, handler).catch(() => exchange.giveWay()).finally(() => {
+      exchange.end();
+      open.delete(exchange);
+      if (open.size === 0) link.idleSinceMs = performance.now();
+    });
+  });
+  link.drain = () => session.close();
+  await promise;
+  for (const exchange of open) exchange.disconnected();
+  session.destroy();
+}
+
+function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link: Link): Exchange {
+  const headers = new Fields();
+  for (const [name, value] of Object.entries(given)) headers.add(name, `${value}`);
+  const url = `http://${given[":authority"] ?? given.host}${given[":path"] ?? "/"}`;
+  const reset = (): void => request.close(INTERNAL_ERROR);
+  const exchange = new Exchange(given[":method"]!, url, headers, { link, reset });
+  request.on("error", () => {}).on("close", () => exchange.disconnected());
+  if (!request.endAfterHeaders) exchange.body = partsOf(request, exchange);
+  return exchange;
+}
+
+async function* partsOf(request: ServerHttp2Stream, exchange: Exchange): AsyncGenerator<Uint8Array> {
+  const parts = request.iterator({ destroyOnReturn: false });
+  try {
+    for (let part; (part = (await exchange.awaitClient(parts.next())).value);) yield part;
+    // A stream that is reset ends like a complete one.
+    if (!request.closed) return;
+  } catch {
+    // The same goes for a failed connection.
+  } finally {
+    await parts.return?.();
+  }
+  throw new RequestError("the client disconnected", 503);
+}
+
+async function answer(request: ServerHttp2Stream, exchange: Exchange, handler: Handler): Promise<void> {
+  const response = await handler(exchange);
+  const { status, headers } = response;
+  if (request.closed || request.destroyed) return response.discard();
+  // The client may not read the response before it has sent everything.
+  request.resume();
+  const body = typeof response.body === "string" ? encodeText(response.body) : response.body;
+  if (headers.get("connection") === "close") exchange.carrier.link.drain();
+  headers.delete("connection");
+  if (!(body instanceof ReadableStream) && status !== 304) headers.set("content-length", `${body?.length ?? 0}`);
+  const endStream = body === null || exchange.method === "HEAD";
+  request.respond({ ":status": status, ...Object.fromEntries(headers), date: currentDate() }, { endStream });
+  if (endStream) return;
+  // A write to a stream that is reset meanwhile may never finish.
+  let fail = (_: unknown): void => {};
+  request.on("close", () => fail(new Error("the stream was reset")));
+  await exchange.sendBody(body, (piece) =>
+    new Promise((resolve, reject) => {
+      fail = reject;
+      request.write(piece, (error) => error ? reject(error) : resolve(null));
+    }));
+  request.end();
+}

@@ -1,0 +1,52 @@
+// The one list of what a node or its cluster lacks. The log, `status`, `doctor`, `/ui` and the metrics all show it.
+import type { ShortageReport } from "../protocol/diagnostic.ts";
+import type { StatusResult } from "../protocol/requests.ts";
+import { MAX_KEYS } from "../state/limits.ts";
+import { describeNoRoom, fullness, nearlyFull, shortagesOf } from "./capacity.ts";
+
+/** The fraction of the limits on leases and keys from which they are reported. */
+const WARN_FROM = 0.8;
+/** The code of a write that the store has refused although no limit is near, because it is large. */
+export const WRITE_REFUSED = "write_refused";
+
+export interface ShortageFinding extends ShortageReport {
+  /** A notice is no problem yet. */
+  readonly level: "warning" | "notice";
+  /** `store` findings are the same on all nodes. */
+  readonly source: "store" | "host" | "refusals";
+}
+
+export type Levels = Pick<StatusResult, "usage" | "noRoom" | "capacity" | "refusals">;
+
+/** `name` is that of the node which has reported the status. */
+export function shortageFindings(name: string, status: Levels): ShortageFinding[] {
+  const store = storeShortages(status);
+  const refusals = (status.refusals ?? []).filter(({ code }) => code !== WRITE_REFUSED || store.length === 0);
+  return [
+    ...shortagesOf(name, status.capacity).map(({ resource, isNear, text, next }): ShortageFinding => (
+      { code: `low_${resource}`, level: isNear ? "warning" : "notice", source: "host", text, next }
+    )),
+    ...store.map((report): ShortageFinding => ({ ...report, level: "warning", source: "store" })),
+    ...refusals.map((report): ShortageFinding => ({ ...report, level: "warning", source: "refusals" })),
+  ];
+}
+
+function storeShortages({ usage, noRoom }: Levels): ShortageReport[] {
+  if (usage === undefined) return [];
+  const [full, { keys, leaseBytes, maxLeaseBytes }] = [nearlyFull(usage), usage];
+  return [
+    ...noRoom === undefined ? [] : [{ code: "no_room", ...describeNoRoom(noRoom) }],
+    ...full === null ? [] : [{ code: "full_store", ...full }],
+    ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
+      code: "full_leases",
+      text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
+      next: "find unused leases with `paxos lease list` and end them with `paxos lease revoke ID` or " +
+        "`paxos lease revoke --granted-by TOKEN`, or let keys share one",
+    }],
+    ...keys < (1 + WARN_FROM) / 2 * MAX_KEYS ? [] : [{
+      code: "full_keys",
+      text: `the store has ${keys} of ${MAX_KEYS} keys; at the limit, new ones are refused`,
+      next: "delete keys, or combine small values",
+    }],
+  ];
+}
