@@ -1,7 +1,8 @@
 // The Consul API, without third-party programs.
 import { CONSUL_API } from "../../src/consul/api.ts";
-import { MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
 import { responseTo } from "../../src/http/requests.ts";
+import { text } from "../../src/http/responses.ts";
+import { MAX_LONG_POLLS } from "../../src/http/shares.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
@@ -10,6 +11,7 @@ import Counter from "../support/counter.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
 import { fullAccess } from "../http/access.ts";
+import { received, requestTo } from "../http/messages.ts";
 
 const txn = (...operations: object[]) => operations.map((KV) => ({ KV }));
 
@@ -215,7 +217,7 @@ longTest("blocking queries count towards the limit on long polls", async () => {
   const options = pollsOf(new VirtualCluster().node("A"), client, stopping.signal);
   const block = (path: string) => {
     const url = new URL(`http://localhost/v1/${path}?index=1`);
-    return Promise.try(CONSUL_API.route, fullAccess(options), new Request(url), url).catch(responseTo);
+    return Promise.try(CONSUL_API.route, fullAccess(options), requestTo(url), url).catch(responseTo).then(received);
   };
   const waiting = Array.from({ length: MAX_LONG_POLLS }, () => block("kv/k"));
   for (const path of ["kv/k", "session/list"]) assertStringIncludes(await (await block(path)).text(), "the limit");
@@ -235,13 +237,12 @@ Deno.test("an unknown outcome or a busy node is a 500, never false", async () =>
     });
     for (const [method = "", path] of requests) {
       const url = new URL(`http://localhost/v1/${path}`);
-      const response = await Promise.try(CONSUL_API.route, fullAccess(options), new Request(url, { method }), url)
-        .catch(
-          responseTo,
-        );
+      const response = await Promise.try(CONSUL_API.route, fullAccess(options), requestTo(url, { method }), url).catch(
+        responseTo,
+      ).then(received);
       assertEquals(response.status, 500);
       assertStringIncludes(await response.text(), "no quorum");
     }
   }
-  assertEquals(CONSUL_API.translate(new Response("busy", { status: 503 })).status, 500);
+  assertEquals(CONSUL_API.translate(text(503, "busy")).status, 500);
 });

@@ -4,12 +4,14 @@ import { redirectToCleanPath } from "../../src/consul/paths.ts";
 import { readAs } from "../../src/consul/stale.ts";
 import { targetOf } from "../../src/http/request_target.ts";
 import { responseTo } from "../../src/http/requests.ts";
+import { withBody } from "../../src/http/responses.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask, until } from "./programs.ts";
 import { fullAccess } from "../http/access.ts";
+import { requestTo } from "../http/messages.ts";
 
 systemTest("the cluster routes show the members, and the master as their leader", async () => {
   await using http = await HttpCluster.start({ master: true });
@@ -75,7 +77,7 @@ Deno.test("a node without data never answers a stale read from its own copy", as
       ? { outcome: "value", entries: [], revision: 1, nodeInstanceNumber: 0 }
       : { outcome: "unknown", reason: "no quorum" };
   const url = new URL("http://localhost/v1/kv/k?stale");
-  const reading = Promise.try(CONSUL_API.route, fullAccess(pollsOf(node, { kv: { get } })), new Request(url), url);
+  const reading = Promise.try(CONSUL_API.route, fullAccess(pollsOf(node, { kv: { get } })), requestTo(url), url);
   assertEquals((await reading.catch(responseTo)).status, 500);
 });
 
@@ -86,7 +88,7 @@ Deno.test("a node that is outvoted while a stale query waits does not answer fro
     const node = { health, stateChecksums, state: { store: {}, members: { quorumSize: 2 } } };
     const silence = () => Promise.resolve(null);
     const options = pollsOf(node as never, { status: silence, kv: { get: silence } });
-    const wait = { after: 1, timeoutMs: 60_000, signal: new AbortController().signal };
+    const wait = { user: "a", after: 1, timeoutMs: 60_000, signal: new AbortController().signal };
     const response = await readAs(options, new URLSearchParams("stale"), wait, async (_, local) => {
       if (stateChecksums.outvotedAt === undefined) {
         [health.isInTouch, stateChecksums.outvotedAt] = [false, 1];
@@ -94,9 +96,9 @@ Deno.test("a node that is outvoted while a stale query waits does not answer fro
         // The first wait for a quorum never ends.
         if (!local) await new Promise(() => {});
       }
-      return new Response(local ? "own copy" : "other nodes");
+      return withBody(200, local ? "own copy" : "other nodes", {});
     });
-    assertEquals(await response.text(), "other nodes");
+    assertEquals(response.body, "other nodes");
   }
 });
 
@@ -113,7 +115,7 @@ Deno.test("an unclean path leads to the clean one, but never out of the API", ()
     "kv/../../values/a": null,
   };
   for (const [path, expected] of Object.entries(cases)) {
-    const request = { url: `http://localhost/v1/${path}` } as Request;
+    const request = requestTo(`http://localhost/v1/${path}`);
     assertEquals(redirectToCleanPath(request, targetOf(request).pathname)?.headers.get("location") ?? null, expected);
   }
 });

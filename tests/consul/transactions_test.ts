@@ -8,6 +8,7 @@ import { longTest, systemTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ask } from "./programs.ts";
 import { fullAccess } from "../http/access.ts";
+import { received, requestTo } from "../http/messages.ts";
 
 async function transact(url: string, ...operations: object[]) {
   const { status, text, json } = await ask(url, "PUT", "txn", operations.map((KV) => ({ KV })));
@@ -77,8 +78,10 @@ for (const master of [false, true]) {
 /** Sends a transaction to the route of a node that is not the one that the client reaches. */
 async function transactAt(node: ReplicatedValue, client: object, ...operations: object[]): Promise<Response> {
   const url = new URL("http://localhost/v1/txn");
-  const request = new Request(url, { method: "PUT", body: JSON.stringify(operations.map((KV) => ({ KV }))) });
-  return await Promise.try(transactionRoute, fullAccess(pollsOf(node, client)), request, url).catch(responseTo);
+  const request = requestTo(url, { method: "PUT", body: JSON.stringify(operations.map((KV) => ({ KV }))) });
+  return await Promise.try(transactionRoute, fullAccess(pollsOf(node, client)), request, url).catch(responseTo).then(
+    received,
+  );
 }
 
 function emptyNode(): ReplicatedValue {

@@ -1,7 +1,7 @@
 import { Access } from "../../src/http/access/access.ts";
 import { Gate } from "../../src/http/access/gate.ts";
 import type { StoreOptions } from "../../src/http/store.ts";
-import type { Token, TokenSource } from "../../src/security/token.ts";
+import type { NamedToken, Token, TokenSource } from "../../src/security/token.ts";
 
 /** For a test that calls a route directly. */
 export function fullAccess(store: StoreOptions): Access {
@@ -24,6 +24,12 @@ export class TestTokens implements TokenSource {
   find(secret: string) {
     this.lookups++;
     return Object.hasOwn(this.tokens, secret) ? { name: secret, read: [], write: [], ...this.tokens[secret] } : null;
+  }
+
+  named(): NamedToken[] {
+    const all = Object.entries(this.tokens).map(([name, token]): Token => ({ name, read: [], write: [], ...token }));
+    const named = all.filter((token): token is NamedToken => token.name !== null);
+    return [...new Map(named.map((token) => [token.name, token])).values()];
   }
 
   onChange(listener: () => void) {

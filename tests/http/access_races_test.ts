@@ -12,6 +12,7 @@ import { Values } from "../../src/state/values.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../assert.ts";
 import { TestTokens } from "./access.ts";
 import { pollsOf } from "./service.ts";
+import { received, requestTo } from "./messages.ts";
 
 const TOKENS = { a: { write: ["a/"] }, b: { write: ["b/"] }, twin: { write: ["b/"] } };
 const LEASES = [
@@ -47,7 +48,8 @@ function lagging({ isTooLarge = false } = {}) {
   const as = (secret: string) => new Access(gate, { secret, from: null, path: "", mayBeStale: false });
   const get = async (secret: string, path: string) => {
     const url = new URL(path, "http://localhost");
-    return await (path.startsWith("/v1/") ? CONSUL_API.route : leaseRoute)(as(secret), new Request(url), url);
+    const route = path.startsWith("/v1/") ? CONSUL_API.route : leaseRoute;
+    return received(await route(as(secret), requestTo(url), url));
   };
   return { tokens, as, get, log };
 }
@@ -128,7 +130,7 @@ Deno.test("the errors of a custom state machine reach neither health checks nor 
   );
   for (const response of [await health.healthz(), await health.readyz(false)]) {
     assertMatch(
-      await response.text(),
+      await received(response).text(),
       /^the state machine of node A cannot be upgraded to version 2: the node's log says why\n$/,
     );
   }

@@ -2,7 +2,9 @@ import { createPrivateKey } from "node:crypto";
 import { liveStream, parseAttach } from "../../src/cli/lab/live.ts";
 import { expiryWarning } from "../../src/cli/serve/certificate.ts";
 import { Credentials } from "../../src/cli/serve/credentials.ts";
-import { type Certificate, HttpsListener } from "../../src/http/https_listener.ts";
+import { bodyOf } from "../../src/http/requests.ts";
+import { HttpResponse, withBody } from "../../src/http/responses.ts";
+import type { Certificate } from "../../src/http/server/listener.ts";
 import { ConfigurationError } from "../../src/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { paxos } from "../cli/fake_terminal.ts";
@@ -10,9 +12,10 @@ import { systemTest } from "../permissions.ts";
 import { Authority, DAY_MS, servedCertificate } from "../support/certificates.ts";
 import { Cluster } from "../support/cluster.ts";
 import { until } from "../support/until.ts";
+import { hostname, listen } from "./port.ts";
 
 const authority = new Authority();
-const hostname = "127.0.0.1";
+const ok = (body = "") => withBody(200, body, {});
 
 function filesOf(first: Certificate) {
   const directory = Deno.makeTempDirSync();
@@ -30,15 +33,15 @@ for (const http2 of [false, true]) {
     `HTTP/${http2 ? 2 : 1} requests outlast a new certificate and a shutdown`,
     async () => {
       const certificate = authority.issue();
-      const held: ((response: Response) => void)[] = [];
-      const internal: Deno.NetAddr[] = [];
-      const listener = new HttpsListener(
-        { hostname, port: 0, onListen: (address) => internal.push(address) },
+      const held: ((response: HttpResponse) => void)[] = [];
+      const listener = listen(
+        async (request) =>
+          request.body
+            ? ok(new TextDecoder().decode(await bodyOf(request)))
+            : new Promise((resolve) => held.push(resolve)),
         certificate,
-        (request) => request.body ? new Response(request.body) : new Promise((resolve) => held.push(resolve)),
-        () => {},
       );
-      const { port } = listener.addr;
+      const { port } = listener;
       const url = `https://${hostname}:${port}`;
       const newClient = () => Deno.createHttpClient({ caCerts: [authority.cert], http1: !http2, http2 });
       {
@@ -47,12 +50,10 @@ for (const http2 of [false, true]) {
         await until("the request has arrived", () => held.length);
         Object.assign(certificate, authority.issue());
         assertEquals(await servedCertificate(port, authority.cert), certificate.cert);
-        held.pop()!(new Response("late"));
+        held.pop()!(ok("late"));
         assertEquals(await (await pending).text(), "late");
         const body = Array.from({ length: 100_000 }, (_, index) => index).join();
         assertEquals(await (await fetch(url, { client, method: "PUT", body })).text(), body);
-        const direct = await fetch(`http://${hostname}:${internal[0]!.port}`, { client });
-        assertEquals(direct.status, 403, await direct.text());
       }
       assertThrows(() => Deno.listen({ hostname, port, reusePort: Deno.build.os === "linux" }), Deno.errors.AddrInUse);
 
@@ -60,7 +61,7 @@ for (const http2 of [false, true]) {
       const last = fetch(url, { client });
       await until("the request has arrived", () => held.length);
       const closed = listener.close();
-      held.pop()!(new Response("drained"));
+      held.pop()!(ok("drained"));
       assertEquals(await (await last).text(), "drained");
       await closed;
     },
@@ -69,16 +70,11 @@ for (const http2 of [false, true]) {
 
 systemTest("an HTTPS handler sees the client's own address, and notices when it leaves", async () => {
   const { promise, resolve } = Promise.withResolvers<[Deno.Addr, AbortSignal]>();
-  const listener = new HttpsListener(
-    { hostname, port: 0, onListen: () => {} },
-    authority.issue(),
-    ({ signal }, info) => {
-      resolve([info.remoteAddr, signal]);
-      return new Promise((answer) => signal.onabort = () => answer(new Response()));
-    },
-    () => {},
-  );
-  const client = await Deno.connectTls({ hostname, port: listener.addr.port, caCerts: [authority.cert] });
+  const listener = listen(({ signal, carrier }) => {
+    resolve([carrier.link.address, signal]);
+    return new Promise((answer) => signal.onabort = () => answer(ok()));
+  }, authority.issue());
+  const client = await Deno.connectTls({ hostname, port: listener.port, caCerts: [authority.cert] });
   await client.write(new TextEncoder().encode("GET / HTTP/1.1\r\nhost: a\r\n\r\n"));
   const [address, signal] = await promise;
   assertEquals(address, client.localAddr);
@@ -90,13 +86,16 @@ systemTest("an HTTPS handler sees the client's own address, and notices when it 
 systemTest("HTTPS stops reading from one side while the other does not read", async () => {
   const chunk = new Uint8Array(65_536);
   let bytes = 0;
-  const listener = new HttpsListener(
-    { hostname, port: 0, onListen: () => {} },
+  const listener = listen(
+    () =>
+      new HttpResponse(
+        200,
+        new ReadableStream({ pull: (stream) => (bytes += chunk.length, stream.enqueue(chunk)) }),
+        {},
+      ),
     authority.issue(),
-    () => new Response(new ReadableStream({ pull: (stream) => (bytes += chunk.length, stream.enqueue(chunk)) })),
-    () => {},
   );
-  const client = await Deno.connectTls({ hostname, port: listener.addr.port, caCerts: [authority.cert] });
+  const client = await Deno.connectTls({ hostname, port: listener.port, caCerts: [authority.cert] });
   await client.write(new TextEncoder().encode("PUT / HTTP/1.1\r\nhost: a\r\ncontent-length: 999999999\r\n\r\n"));
   await until("the response has begun", () => bytes);
   (async () => {
@@ -112,13 +111,8 @@ systemTest("HTTPS stops reading from one side while the other does not read", as
 });
 
 systemTest("an HTTPS port closes connections with plain, damaged or truncated input, and goes on serving", async () => {
-  const listener = new HttpsListener(
-    { hostname, port: 0, onListen: () => {} },
-    authority.issue(),
-    () => new Response("ok"),
-    () => {},
-  );
-  const { port } = listener.addr;
+  const listener = listen(() => ok("ok"), authority.issue());
+  const { port } = listener;
   const request = new TextEncoder().encode("GET / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n");
   const exchange = (connection: Deno.Conn) =>
     connection.write(request).then(() => new Response(connection.readable).text()).catch(() => "");
@@ -145,13 +139,11 @@ systemTest("an HTTPS port closes connections with plain, damaged or truncated in
 });
 
 systemTest("the lab follows a node over HTTPS, and says when it lacks the issuer or a token", async () => {
-  const listener = new HttpsListener(
-    { hostname, port: 0, onListen: () => {} },
+  const listener = listen(
+    ({ headers }) => withBody(headers.get("authorization") === "Bearer t" ? 200 : 401, "event", {}),
     authority.issue(),
-    ({ headers }) => new Response("event", { status: headers.get("authorization") === "Bearer t" ? 200 : 401 }),
-    () => {},
   );
-  const [origin] = parseAttach(`https://${hostname}:${listener.addr.port}`);
+  const [origin] = parseAttach(`https://${hostname}:${listener.port}`);
   for (
     const [expected, ca, token] of [["--ca-file"], ["--token-file", authority.cert], ["^event", authority.cert, "t"]]
   ) {
@@ -210,8 +202,8 @@ systemTest("every layout of PEM files that Deno.serve accepts is served", async 
   for (const text of layouts) {
     using files = filesOf({ cert: text, key: text });
     const { certificate } = new Credentials(files.flags, { warn() {}, reloaded() {} });
-    const listener = new HttpsListener({ hostname, onListen() {} }, certificate!, () => new Response(), () => {});
-    assertEquals(await servedCertificate(listener.addr.port, authority.cert).finally(() => listener.close()), cert);
+    const listener = listen(() => ok(), certificate!);
+    assertEquals(await servedCertificate(listener.port, authority.cert).finally(() => listener.close()), cert);
   }
 });
 

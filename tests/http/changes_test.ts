@@ -6,6 +6,7 @@ import { Scheduler } from "../support/scheduler.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { pollsOf } from "./service.ts";
 import { fullAccess } from "./access.ts";
+import { received, requestTo } from "./messages.ts";
 
 /** The client of node A never finds a change, so any in an answer comes straight from the node. */
 function setUp(nodes = ["A", "B", "C"]) {
@@ -26,10 +27,10 @@ function setUp(nodes = ["A", "B", "C"]) {
   };
   const poll = async (meanwhile: () => void) => {
     const url = new URL(`http://localhost/changes?key=k&after=${after}`);
-    const response = Promise.resolve(changesRoute(fullAccess(pollsOf(node, client)), new Request(url), url));
+    const response = Promise.resolve(changesRoute(fullAccess(pollsOf(node, client)), requestTo(url), url));
     await time.run(time.sleep(1));
     meanwhile();
-    const { changes } = await (await time.run(response)).json();
+    const { changes } = await received(await time.run(response)).json();
     return { value: changes[0]?.written[0].value, requests };
   };
   return { node, client, write, poll, [Symbol.dispose]: () => time[Symbol.dispose]() };

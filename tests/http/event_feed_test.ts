@@ -1,6 +1,12 @@
 import { EventFeed } from "../../src/http/event_feed.ts";
+import { Monitoring } from "../../src/http/monitoring.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { assert, assertEquals } from "../assert.ts";
+import { until } from "../support/until.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
+import { fullAccess } from "./access.ts";
+import { received, requestTo } from "./messages.ts";
+import { pollsOf } from "./service.ts";
 
 /** Reads and parses the next `count` events. */
 async function take(reader: ReadableStreamDefaultReader<string>, count: number): Promise<Record<string, unknown>[]> {
@@ -18,7 +24,7 @@ Deno.test("an event stream starts with the state, relays events, and ends when t
   feed.extraFields = () => ({ master: "B" });
   assertEquals(feed.showsMessages, false);
   feed.event({ kind: "trouble", text: "before anybody reads" });
-  const reader = feed.open({ instance_number: 3 })!.getReader();
+  const reader = feed.open({ instance_number: 3 }).getReader();
   assertEquals(feed.showsMessages, true);
   feed.sent("B", { type: "sync", instanceNumber: 3 });
   feed.event({ kind: "saved", state: bootstrappedStates(["A"]).get("A")!, saveMs: 0.25 });
@@ -53,8 +59,8 @@ Deno.test("an event stream starts with the state, relays events, and ends when t
 
 Deno.test("a slow event reader gets a count of missed events and does not affect other readers", async () => {
   const feed = new EventFeed("A");
-  const slow = feed.open({})!.getReader();
-  const fast = feed.open({})!.getReader();
+  const slow = feed.open({}).getReader();
+  const fast = feed.open({}).getReader();
   await take(fast, 1);
   const events = 5000;
   for (let number = 0; number < events; number++) {
@@ -72,12 +78,15 @@ Deno.test("a slow event reader gets a count of missed events and does not affect
   feed.close();
 });
 
-Deno.test("the event feed admits 16 readers and frees a slot when one disconnects", async () => {
-  const feed = new EventFeed("A");
-  const readers = Array.from({ length: 16 }, () => feed.open({}));
-  assertEquals(readers.includes(null), false);
-  assertEquals(feed.open({}), null);
-  await readers[0]!.cancel();
-  assert(feed.open({}) !== null);
+Deno.test("/events admits 16 readers and frees a slot when one disconnects", async () => {
+  const [feed, node] = [new EventFeed("A"), new VirtualCluster().node("A")];
+  const store = pollsOf(node);
+  const monitoring = new Monitoring({ name: "A", feed, observed: { node } as never }, store.client, store.shares, null);
+  const open = () => received(monitoring.events(fullAccess(store), requestTo("http://localhost/events")));
+  const readers = Array.from({ length: 17 }, open);
+  assertEquals(readers.map(({ status }) => status), [...Array(16).fill(200), 503]);
+  await readers[0]!.body!.cancel();
+  await until("another reader is admitted", () => open().ok);
+  assertEquals(open().status, 503);
   feed.close();
 });

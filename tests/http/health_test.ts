@@ -38,7 +38,7 @@ function healthOf(
   );
 }
 
-const statuses = (answers: readonly Response[]) => answers.map(({ status }) => status);
+const statuses = (answers: readonly { status: number }[]) => answers.map(({ status }) => status);
 
 Deno.test("health checks pass without waiting for a dead peer if a quorum responds", async () => {
   for (const C of ["votes", "waits", "is down"] as const) {
@@ -53,20 +53,20 @@ Deno.test("non-voting peers do not count towards the health check's quorum", asy
   const health = healthOf({ B: "waits", C: "is down" }, [], 0);
   const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz(false)]);
   assertEquals(statuses([healthz, readyz]), [503, 503]);
-  assertEquals(await healthz.text(), "this node reaches no quorum: no answer from C, and no vote of B\n");
+  assertEquals(healthz.body, "this node reaches no quorum: no answer from C, and no vote of B\n");
 });
 
 Deno.test("a node that reaches a quorum is not ready until it votes", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "node A has no vote yet" }], 0, false);
   const answer = await health.readyz(false);
-  assertEquals([answer.status, await answer.text()], [503, "node A has no vote yet\n"]);
+  assertEquals([answer.status, answer.body], [503, "node A has no vote yet\n"]);
 });
 
 Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "the disk is slow" }]);
   const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
   assertEquals(statuses(answers), [503, 200, 200]);
-  assertEquals(await answers[0]!.text(), "the disk is slow\n");
+  assertEquals(answers[0]!.body, "the disk is slow\n");
   const stopping = await health.readyz(true);
   assert(stopping.status === 503, "a node that stops gets no more requests");
 });
@@ -75,7 +75,7 @@ Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", 
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", code: "stalled", text: "updates wait" }]);
   const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
   assertEquals(statuses(answers), [503, 200, 503]);
-  assertEquals(await answers[2]!.text(), "updates wait\n");
+  assertEquals(answers[2]!.body, "updates wait\n");
 });
 
 Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {

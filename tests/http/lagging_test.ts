@@ -7,6 +7,7 @@ import { Scheduler } from "../support/scheduler.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { pollsOf } from "./service.ts";
 import { fullAccess } from "./access.ts";
+import { received, requestTo } from "./messages.ts";
 
 /** Node A has missed the creation of the value. */
 function setUp() {
@@ -43,8 +44,8 @@ function setUp() {
   const ended: [number, string][] = [];
   const poll = async (after: number) => {
     const url = new URL(`http://localhost/value?local&after=${after}`);
-    const response = await service.answer(new Request(url), url, fullAccess(service.options));
-    ended.push([response.status, await response.text()]);
+    const response = await service.answer(requestTo(url), url, fullAccess(service.options));
+    ended.push([response.status, await received(response).text()]);
   };
   const heal = () => {
     cluster.heal();

@@ -1,9 +1,10 @@
-import { Admission, MAX_BODY_BYTES, MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
-import { MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
-import { text } from "../../src/http/responses.ts";
+import { admit } from "../../src/http/admission.ts";
+import { type HttpResponse, text } from "../../src/http/responses.ts";
+import { createShares, MAX_LONG_POLLS } from "../../src/http/shares.ts";
 import { assertEquals } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { pollsOf } from "./service.ts";
+import { requestTo } from "./messages.ts";
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
@@ -15,7 +16,7 @@ Deno.test("long polls are bounded, released on disconnect, and share one read af
   let reads = 0;
   const read = () => Promise.resolve({ read: ++reads });
   const poll = ({ signal } = new AbortController()) =>
-    polls.until({ key: "k", from, readId: "k", read, isNew: () => true, timeoutMs: 60_000, signal });
+    polls.until({ user: "a", key: "k", from, readId: "k", read, isNew: () => true, timeoutMs: 60_000, signal });
   const client = new AbortController();
   const abandoned = poll(client);
   const waiting = Array.from({ length: MAX_LONG_POLLS - 1 }, () => poll());
@@ -43,16 +44,18 @@ Deno.test("a caller never shares a read that began before its call", async () =>
 });
 
 Deno.test("large responses wait for earlier ones, and requests beyond the limit get 503", async () => {
-  const admission = new Admission();
-  const { promise: completed, resolve } = Promise.withResolvers<void>();
-  const request = new Request("http://localhost/value");
-  const get = (response: Response) => admission.handle(request, { completed }, () => Promise.resolve(response));
-  const [small, large] = [text(200, "x"), text(200, "x".repeat(MAX_BODY_BYTES))];
-  await get(large);
+  const shares = createShares("A", { add() {} });
+  const get = async (response: HttpResponse) => {
+    const request = requestTo("http://localhost/value");
+    return await admit(shares, request, () => response).finally(() => request.end());
+  };
+  const [small, large] = [text(200, "x"), text(200, "x".repeat(shares.download_bytes.limit))];
+  const unread = requestTo("http://localhost/value");
+  await admit(shares, unread, () => large);
   assertEquals((await get(small)).status, 200);
-  const waiting = Array.from({ length: MAX_HTTP_REQUESTS }, () => get(large));
+  const waiting = Array.from({ length: shares.requests.limit }, () => get(large));
   await settle();
   assertEquals((await get(small)).status, 503);
-  resolve();
+  unread.end();
   assertEquals((await Promise.all(waiting)).every(({ ok }) => ok), true);
 });

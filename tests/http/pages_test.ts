@@ -1,6 +1,7 @@
 // A store that is too large for one answer, through the library, the command line and both HTTP APIs.
 import type { KvStep } from "../../src/client/client.ts";
-import { MAX_STREAMS, streamList } from "../../src/consul/streams.ts";
+import { streamList } from "../../src/consul/streams.ts";
+import { createShares } from "../../src/http/shares.ts";
 import { LiveCluster } from "../../src/lab/model/live.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
@@ -8,6 +9,7 @@ import { ask } from "../consul/programs.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 import { fullAccess } from "./access.ts";
+import { received } from "./messages.ts";
 
 async function start() {
   const http = await HttpCluster.start();
@@ -109,13 +111,15 @@ longTest("a store above 2 MB is listed in pages or refused, and can be emptied",
 });
 
 Deno.test("a streamed list breaks off if a page fails, and gives its place to the next", async () => {
-  const options = { quorum: { isCutOff: false }, stopping: new AbortController().signal } as never;
+  const shares = createShares("A", { add() {} });
+  const options = { shares, quorum: { isCutOff: false }, stopping: new AbortController().signal } as never;
   async function* pages() {
     yield { outcome: "value", revision: 1, node: "A" } as const;
     yield { outcome: "unknown", reason: "no answer" } as const;
   }
-  const open = () => streamList(fullAccess(options), { pages: pages(), itemsOf: () => [1], indexOf: () => 1 });
-  const [first, ...others] = await Promise.all(Array.from({ length: MAX_STREAMS }, open));
+  const open = () =>
+    streamList(fullAccess(options), { pages: pages(), itemsOf: () => [1], indexOf: () => 1 }).then(received);
+  const [first, ...others] = await Promise.all(Array.from({ length: shares.lists.limit }, open));
   await assertRejects(open, Error, "which is the limit");
   await assertRejects(() => first!.text(), Error, "incomplete");
   for (const { body } of [...others, await open()]) await body!.cancel();

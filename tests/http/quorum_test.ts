@@ -24,7 +24,7 @@ function setUp() {
     ...{ cluster, remote, calls, ended, quorum },
     async park({ local = false, read = answer("read") } = {}) {
       const poll = { key: "k", from: node.instanceNumber, readId: "k", local, read, timeoutMs: 60_000, signal };
-      polls.until({ ...poll, isNew: ({ value }) => value !== "old" })
+      polls.until({ ...poll, user: "a", isNew: ({ value }) => value !== "old" })
         .then((found) => ended.push(typeof found === "string" ? found : found.value));
       await settle();
     },

@@ -1,11 +1,12 @@
-import { Admission, MAX_BODY_BYTES } from "../../src/http/admission.ts";
-import { MAX_LONG_POLLS } from "../../src/http/long_polls.ts";
+import { admit } from "../../src/http/admission.ts";
 import { relayRoute } from "../../src/http/relay_route.ts";
 import { RequestCounts } from "../../src/http/request_counts.ts";
+import { MAX_LONG_POLLS, OTHERS } from "../../src/http/shares.ts";
 import { assertEquals } from "../assert.ts";
 import { until } from "../support/until.ts";
 import { fullAccess } from "./access.ts";
 import { pollsOf } from "./service.ts";
+import { received, requestTo } from "./messages.ts";
 
 const POLL = { operation: "watch", from: 0, timeoutMs: 30_000 };
 const GET = { operation: "get", local: false, timeoutMs: 1000 };
@@ -13,7 +14,7 @@ const WRITE = { operation: "propose", update: { value: "v", session: [0, "s", 1]
 
 /** Node A without peers. It gives the `answer` that is set, or none until the clients leave. */
 function setUp() {
-  const [counts, admission, clients] = [new RequestCounts(), new Admission(), new AbortController()];
+  const [counts, clients] = [new RequestCounts(), new AbortController()];
   const node = {
     ...{ name: "A", health: { isInTouch: true }, leaseStatus: () => ({ master: null }) },
     state: { members: { names: ["A"], find() {} }, machine: {}, runner: { program: null } },
@@ -29,31 +30,33 @@ function setUp() {
         else signal.addEventListener("abort", () => resolve(null));
       }),
   });
-  const post = (fields: object, { target = "A", bytes = 0, completed = Promise.resolve() } = {}) => {
+  const post = async (fields: object, { target = "A", bytes = 0, completed = Promise.resolve() } = {}) => {
     const [url, body] = [new URL(`http://localhost/rpc?node=${target}`), JSON.stringify({ ...fields, requestId: "1" })];
     const headers = { "content-length": `${bytes || body.length}` };
-    const request = new Request(url, { method: "POST", body, headers, signal: clients.signal });
-    return admission.handle(request, { completed }, () => relayRoute(fullAccess(store), request, url, counts));
+    const request = requestTo(url, { method: "POST", body, headers, signal: clients.signal });
+    const response = await admit(store.shares, request, () => relayRoute(fullAccess(store), request, url, counts));
+    completed.then(() => request.end());
+    return received(response);
   };
   return { node, store, counts, post, leave: () => clients.abort() };
 }
 
 Deno.test("/rpc shares the limit on long polls, and frees a place when its client leaves", async () => {
   const { node, store, post, leave } = setUp();
-  for (let count = 1; count < MAX_LONG_POLLS; count++) store.polls.admit(() => {});
+  for (let count = 1; count < MAX_LONG_POLLS; count++) store.polls.admit(OTHERS, () => {}, () => {});
   const last = post({ ...POLL, timeoutMs: 7000 });
   assertEquals([(await (await post(POLL)).json()).response.cause, node.holds], ["busy", [7000]]);
   leave();
   await last;
-  assertEquals(typeof store.polls.admit(() => {}), "function");
+  assertEquals(typeof store.polls.admit(OTHERS, () => {}, () => {}), "function");
 });
 
 Deno.test("/rpc frees the memory of a waiting poll's body, and large answers to reads take turns", async () => {
-  const { node, post, leave } = setUp();
+  const { node, store, post, leave } = setUp();
   const polls = Array.from({ length: 10 }, () => post(POLL, { bytes: 1e6 }));
   await until("all polls are admitted", () => node.holds.length === polls.length);
   const { promise: completed, resolve } = Promise.withResolvers<void>();
-  node.answer = { result: "value", value: "x".repeat(MAX_BODY_BYTES) };
+  node.answer = { result: "value", value: "x".repeat(store.shares.download_bytes.limit) };
   await post(GET, { completed });
   const [read, write] = [post(GET).then(() => "read"), post(WRITE).then(() => "write")];
   assertEquals(await Promise.race([read, write]), "write");

@@ -2,6 +2,7 @@ import { auditLog } from "../../src/cli/serve/audit_log.ts";
 import { BURST_LINES } from "../../src/cli/serve/log_budget.ts";
 import type { AuditRecord } from "../../src/http/access/audit.ts";
 import { makeLinksRelative } from "../../src/http/links.ts";
+import { HttpResponse } from "../../src/http/responses.ts";
 import { LiveCluster } from "../../src/lab/model/live.ts";
 import { revisionAt } from "../../src/state/store/steps.ts";
 import { Values } from "../../src/state/values.ts";
@@ -27,7 +28,8 @@ systemTest("a removed or narrowed token loses its open watches, and other watche
   const watch = (token: string) => Promise.all(paths.map(async (path) => (await http.ask("GET", path, as(token)))[0]));
   const lookups = tokens.lookups;
   const [removed, narrowed, kept] = [watch("a"), watch("narrowed"), watch("kept")];
-  await until("all watches are open", () => tokens.lookups === lookups + 3 * paths.length);
+  // A request looks its token up twice: for its share of the node, and for its rights.
+  await until("all watches are open", () => tokens.lookups === lookups + 2 * 3 * paths.length);
   const streams = await Promise.all(
     ["a", "narrowed"].map((token) =>
       fetch(http.url("/events"), { headers: as(token), signal: AbortSignal.timeout(HANG_MS) })
@@ -149,7 +151,7 @@ systemTest("links and redirects stay under a proxy's path", async () => {
 
 Deno.test("a relative link allows for the dot segments that a client resolves", () => {
   for (const path of ["/v1/kv/a/../b", "/v1/kv/./b", "/v1/kv//a/./b/"]) {
-    const response = new Response(null, { headers: { location: "/v1/kv/b" } });
+    const response = new HttpResponse(301, null, { location: "/v1/kv/b" });
     makeLinksRelative(response, path);
     assertEquals(new URL(response.headers.get("location")!, `https://proxy.test/p${path}`).pathname, "/p/v1/kv/b");
   }

@@ -4,6 +4,7 @@ import { type HttpOptions, HttpService } from "../../src/http/http_service.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { LongPolls } from "../../src/http/long_polls.ts";
 import { QuorumMonitor } from "../../src/http/quorum_monitor.ts";
+import { createShares } from "../../src/http/shares.ts";
 import type { StoreOptions } from "../../src/http/store.ts";
 import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
@@ -27,7 +28,9 @@ export function pollsOf(
   const client = fake as PaxosClient;
   const quorum = new QuorumMonitor(node, client, stopping);
   const reads = { entry: async (key: string, local: boolean) => await client.kv.get(key, { local }) } as never;
-  return { client, reads, name: node.name, node, polls: new LongPolls(node, quorum, stopping), quorum, stopping };
+  const shares = createShares(node.name, { add() {} });
+  const polls = new LongPolls(node, quorum, stopping, shares.polls);
+  return { client, reads, name: node.name, node, polls, shares, quorum, stopping };
 }
 
 /** The nodes share the test's event loop. With real clocks, they would take a busy test for a pause, and refuse its writes. */

@@ -8,6 +8,7 @@ import { read } from "../support/documents.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "./service.ts";
 import { fullAccess } from "./access.ts";
+import { received, requestTo } from "./messages.ts";
 
 systemTest("GET, PUT and DELETE of values honour ETag preconditions", async () => {
   await using http = await HttpCluster.start();
@@ -88,10 +89,8 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
       { client, node, name: "A", stopping: new AbortController().signal } as StoreOptions,
     );
     const url = new URL("http://localhost/value");
-    const response = await service.answer(
-      new Request(url, { method: "PUT", body: "x" }),
-      url,
-      fullAccess(service.options),
+    const response = received(
+      await service.answer(requestTo(url, { method: "PUT", body: "x" }), url, fullAccess(service.options)),
     );
     assertEquals([response.status, response.headers.get("retry-after")], [status, retryAfter], JSON.stringify(result));
     assertMatch(read("src/docs/reference/http.md").text, new RegExp(`^\\| ${status} `, "m"));

@@ -112,6 +112,8 @@ const LONG_FILE_LINES = 300;
 
 /** The only files in `src/service` that may import Chain. The others use ChainView. */
 const CHAIN_IMPORTERS: readonly string[] = ["src/service/chain_view.ts", "src/service/replicated_value.ts"];
+/** The only part of `src/http` that handles sockets, and so may import `node:` modules. */
+const HTTP_SERVER = "src/http/server/";
 /** The only file in `src/http` that may import the node, or more of the server than its events and counters. */
 const NODE_VIEW = "src/http/node_view.ts";
 const NODE_INTERNALS = /^src\/(node|service|server(?!\/(log|messenger)\.ts))\//;
@@ -189,7 +191,7 @@ function targetsOf(path: string, source: string): string[] {
 
 function checkImport(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
-    return [...SYSTEM, "storage", "server", "backup", "cli"].includes(layerOf(path))
+    return [...SYSTEM, "storage", "server", "backup", "cli"].includes(layerOf(path)) || path.startsWith(HTTP_SERVER)
       ? null
       : `it imports ${specifier}, which only the system layers and the command line may use`;
   }

@@ -13,7 +13,7 @@ import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
-import { MAX_HTTP_REQUESTS } from "../../src/http/admission.ts";
+import { createShares } from "../../src/http/shares.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -37,7 +37,7 @@ const GROWTH_MIB = 64;
 /** The HTTP connections that write during the overload by datagrams. */
 const BYSTANDERS = 60;
 /** More connections than a node takes requests. */
-const HTTP_CONNECTIONS = MAX_HTTP_REQUESTS + 2000;
+const HTTP_CONNECTIONS = createShares("", { add() {} }).requests.limit + 2000;
 /** The most that a connection with a request in progress may add to a node's memory. */
 const CONNECTION_KIB = 50;
 /** Shorter than the HTTP service's timeout. */
