@@ -7,7 +7,7 @@ import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { withDivergence } from "./divergence.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
 import { quoted } from "../shared/self.ts";
-import { shortages } from "./usage.ts";
+import { shortageFindingsOf } from "./usage.ts";
 
 export interface Finding {
   /** Stable identifier, printed by `doctor --json`. */
@@ -48,14 +48,7 @@ export type Notice = Omit<Finding, "kind"> & {
 
 /** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
-  return [...credentialNotices(answersOf(reports)), ...lacks(reports, "notice") as Notice[]];
-}
-
-const SHORTAGE_KINDS = { store: "full_store", host: "low_capacity", refusals: "shortage" } as const;
-
-function lacks(reports: readonly NodeReport[], wanted: "warning" | "notice"): Finding[] {
-  return shortages(answersOf(reports)).filter(({ level }) => level === wanted)
-    .map(({ source, level: _, node, ...finding }) => ({ kind: SHORTAGE_KINDS[source], node, ...finding }));
+  return [...credentialNotices(answersOf(reports)), ...shortageFindingsOf(answersOf(reports), "notice") as Notice[]];
 }
 
 /** Options of the current command that suggested commands must repeat. */
@@ -107,7 +100,7 @@ export function findingsOf(
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
     // Peers ignore the probes of an empty node until it has the store, and with it the cluster ID.
     ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
-    ...lacks(reports, "warning"),
+    ...shortageFindingsOf(answersOf(reports), "warning"),
   ]);
 }
 

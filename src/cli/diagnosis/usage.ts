@@ -1,4 +1,5 @@
 // Reports how full the store is, for `status` and `doctor`.
+import type { ShortageReport } from "../../protocol/diagnostic.ts";
 import type { StoreUsage } from "../../protocol/requests.ts";
 import { fullness } from "../../service/capacity.ts";
 import { type ShortageFinding, shortageFindings } from "../../service/shortages.ts";
@@ -26,4 +27,15 @@ export function shortages(answers: readonly Answer[]): (ShortageFinding & { read
       .map((finding) => ({ ...finding, node: answer.name }))
   );
   return [...own, ...shortageFindings("", store).map((finding) => ({ ...finding, node: null }))];
+}
+
+const KINDS = { store: "full_store", host: "low_capacity", refusals: "shortage" } as const;
+
+/** Returns the shortages of one level, with the kinds that `doctor --json` prints. */
+export function shortageFindingsOf(
+  answers: readonly Answer[],
+  wanted: ShortageFinding["level"],
+): (ShortageReport & { kind: typeof KINDS[keyof typeof KINDS]; node: string | null })[] {
+  return shortages(answers).filter(({ level }) => level === wanted)
+    .map(({ source, level: _, node, ...finding }) => ({ kind: KINDS[source], node, ...finding }));
 }
