@@ -198,7 +198,8 @@ export class Http1Connection implements Carrier {
   }
 
   /** Short responses, which are the most, leave in one write and without an `await`. */
-  #send(exchange: Exchange, version: string, { status, headers, body }: HttpResponse): Promise<unknown> {
+  #send(exchange: Exchange, version: string, response: HttpResponse): Promise<unknown> {
+    const { status, headers, body } = response;
     const isStream = body instanceof ReadableStream;
     const isChunked = isStream && version === "1.1";
     this.#isLast ||= headers.get("connection") === "close" || (isStream && !isChunked);
@@ -210,7 +211,7 @@ export class Http1Connection implements Carrier {
     }
     const connection = this.#isLast ? "connection: close\r\n" : version === "1.0" ? "connection: keep-alive\r\n" : "";
     head += `date: ${currentDate()}\r\n${connection}\r\n`;
-    if (body === null || exchange.method === "HEAD") return this.#write(encodeText(head));
+    if (body === null || exchange.method === "HEAD") return response.discard(), this.#write(encodeText(head));
     if (typeof body === "string") return this.#write(encodeText(head + body));
     // The stream joins writes that begin in the same turn, and the next one reports a failure.
     const written = this.#write(encodeText(head)).catch(() => {});

@@ -11,7 +11,6 @@ const OPTIONS = {
   /** In megabytes. Each stream may have one piece of its response queued. */
   maxSessionMemory: 64,
 };
-const INTERNAL_ERROR = 2;
 
 /** Resolves when the connection should be closed. */
 export async function serveHttp2(
@@ -30,6 +29,8 @@ export async function serveHttp2(
     write: (bytes, _, done) => void stream.write(bytes).then(() => done(), end),
   });
   const session = globalThis.process.getBuiltinModule("node:http2").performServerHandshake(socket, OPTIONS);
+  // The windows of the streams bound the memory. One as small for the whole connection would slow uploads down.
+  session.setLocalWindowSize(2 ** 24);
   socket.on("error", end).on("close", end).on("finish", end);
   session.on("error", end).on("stream", (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
     const exchange = exchangeOf(request, headers, link);
@@ -51,7 +52,8 @@ function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link
   const headers = new Fields();
   for (const [name, value] of Object.entries(given)) headers.add(name, `${value}`);
   const url = `http://${given[":authority"] ?? given.host}${given[":path"] ?? "/"}`;
-  const reset = (): void => request.close(INTERNAL_ERROR);
+  // `close` would end the stream first, and a client would take a part of the response for the whole.
+  const reset = (): void => void request.destroy(new Error("the exchange was broken off"));
   const exchange = new Exchange(given[":method"]!, url, headers, { link, reset });
   request.on("error", () => {}).on("close", () => exchange.disconnected());
   if (!request.endAfterHeaders) exchange.body = partsOf(request, exchange);
@@ -84,7 +86,7 @@ async function answer(request: ServerHttp2Stream, exchange: Exchange, handler: H
   if (!(body instanceof ReadableStream) && status !== 304) headers.set("content-length", `${body?.length ?? 0}`);
   const endStream = body === null || exchange.method === "HEAD";
   request.respond({ ":status": status, ...Object.fromEntries(headers), date: currentDate() }, { endStream });
-  if (endStream) return;
+  if (endStream) return response.discard();
   // A write to a stream that is reset meanwhile may never finish.
   let fail = (_: unknown): void => {};
   request.on("close", () => fail(new Error("the stream was reset")));

@@ -90,6 +90,8 @@ export class HttpListener {
     const close = (): void => {
       link.giveWay();
       this.#connections.delete(link);
+      // Gives the read buffer back to the budget that all connections share.
+      raw.input[Symbol.asyncIterator]().return?.();
     };
     // An error ends only that connection.
     this.#connections.set(link, serve().then(close, close));
