@@ -55,6 +55,27 @@ systemTest("a running node follows add, rotate, set, retire and remove", async (
   if (Deno.build.os !== "windows") assertEquals(Deno.statSync(it.file).mode! & 0o777, 0o640);
 });
 
+systemTest("limits are added, changed and lifted one by one, and a running node follows", async () => {
+  using it = setUp();
+  const added = await it.run("add", "app", "--write", "a/", "--max-bytes", "10MB", "--max-leases", "1");
+  assertStringIncludes(added.noted.join(), "cannot read a file with limits");
+  const after = async (...options: string[]) => {
+    if (options.length > 0) assertEquals((await it.run("set", "app", ...options)).code, 0);
+    it.node.poll();
+    const token = it.find(added.printed[0]!)!;
+    assertEquals(it.node.tokens!.named!().at(-1), token);
+    return [token.maxBytes, token.maxLeases, (await it.run("list")).printed[1]];
+  };
+  assertEquals(await after(), [1e7, 1, 'app writes "a/", up to 10 MB and 1 lease']);
+  assertEquals(await after("--write", "b/"), [1e7, 1, 'app writes "b/", up to 10 MB and 1 lease']);
+  assertEquals(await after("--max-leases", "0"), [1e7, 0, 'app writes "b/", up to 10 MB and 0 leases']);
+  for (const command of ["rotate", "retire"]) assertEquals((await it.run(command, "shop")).code, 0);
+  assertStringIncludes((await it.run("list", "--json")).printed.join(), '"maxBytes":10000000,"maxLeases":0');
+  assertEquals(await after("--max-bytes", "none"), [undefined, 0, 'app writes "b/", up to 0 leases']);
+  assertEquals(await after("--max-leases", "none"), [undefined, undefined, 'app writes "b/"']);
+  assert(!Deno.readTextFileSync(it.file).includes("max"), "older nodes can read the file again");
+});
+
 systemTest("a mistaken token command explains itself and leaves the file as it was", async () => {
   using it = setUp();
   const mistakes = {
@@ -64,6 +85,11 @@ systemTest("a mistaken token command explains itself and leaves the file as it w
     "already has shop": ["add", "shop", "--read-all"],
     'no "app"': ["rotate", "app"],
     "no older token": ["retire", "shop"],
+    "the rights are missing": ["add", "app", "--max-leases", "1"],
+    '--max-bytes is "10M"': ["set", "shop", "--max-bytes", "10M"],
+    '--max-bytes is ""': ["set", "shop", "--max-bytes="],
+    "from 1kB to 1GB": ["add", "app", "--read-all", "--max-bytes", "0"],
+    "--max-leases is": ["set", "shop", "--max-leases", "1.5"],
   };
   for (const [expected, args] of Object.entries(mistakes)) {
     const { code, printed, noted } = await it.run(...args);
@@ -127,6 +153,7 @@ Deno.test("a token file with unknown, repeated or mistyped fields is refused", (
   }];
   const lists = [
     ...changes.map((change) => [{ ...ENTRY, ...change }]),
+    ...[-1, 0.5, "1", null].flatMap((limit) => [[{ ...ENTRY, maxBytes: limit }], [{ ...ENTRY, maxLeases: limit }]]),
     [ENTRY, { ...ENTRY, name: "b" }],
     [ENTRY, { ...ENTRY, sha256: [] }],
     [null],

@@ -38,7 +38,7 @@ export class Ledger {
   #cursor: string | null = "";
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(readonly contents: Contents, tokens: readonly NamedToken[]) {
+  constructor(readonly contents: Contents, tokens: readonly NamedToken[], private now = () => performance.now()) {
     this.accounts = new Map(tokens.map(({ name }) => [name, { stored: nothing(), fromReserve: nothing() }]));
     for (const { name, write } of tokens) {
       const outermost = write.filter((one) => !write.some((other) => other !== one && one.startsWith(other)));
@@ -69,11 +69,11 @@ export class Ledger {
   }
 
   #scan(): void {
-    const untilMs = performance.now() + SCAN_MS;
     const rows = this.contents.rows.from(this.#cursor!);
+    const untilMs = this.now() + SCAN_MS;
     this.#cursor = null;
     for (const row of rows) {
-      if (performance.now() >= untilMs) {
+      if (this.now() >= untilMs) {
         [this.#cursor, this.#timer] = [row[0], setTimeout(() => this.#scan())];
         return;
       }
