@@ -50,8 +50,3 @@ export async function writeOf(request: HttpRequest, query: URLSearchParams): Pro
   }
   return Object.keys(store).length === 0 ? { value, store: null } : { value, store };
 }
-
-function isMissingBefore(instanceNumber: number, found: Found | string): boolean {
-  return typeof found !== "string" && found.outcome === "value" && found.value === null &&
-    found.nodeInstanceNumber <= instanceNumber;
-}

@@ -262,3 +262,8 @@ export class ValueService {
     }
   }
 }
+
+function isMissingBefore(instanceNumber: number, found: Found | string): boolean {
+  return typeof found !== "string" && found.outcome === "value" && found.value === null &&
+    found.nodeInstanceNumber <= instanceNumber;
+}
