@@ -163,11 +163,11 @@ scaledTest("a pool accounts for exactly the claims that are held, in any order o
       const [before, user, action] = [held(), random.pick(users), random.below(6)];
       const isEntitled = pool.used < limit || pool.usedBy(user) < limit / users.length;
       if (action < 3) {
-        const mayGrow = pool.usedBy(user) < limit;
-        const ceiling = Math.max(pool.used, limit - 1 + maxAmount);
+        const usedBefore = pool.used;
         const claim = (preempts || action === 0 ? world.take : world.wait)(user, 1 + random.below(maxAmount));
         check(claim.state !== "refused" || !isEntitled, "a user below its share was refused");
-        check(mayGrow || pool.used <= ceiling, "a user with the whole limit has added to the total");
+        const mayGrow = pool.usedBy(user) - claim.amount < limit;
+        check(mayGrow || pool.used <= usedBefore, "a user with the whole limit has added to the total");
         claims.push(claim);
       } else if (action === 3) claims[random.below(claims.length)]?.release();
       else if (before.length > 0) random.pick(before).idleSinceMs = random.pick([time.nowMs, Infinity]);
