@@ -26,6 +26,9 @@ export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
 export const OMITTED: Readonly<Record<string, string>> = {
   "src/docs/internals/contributing.md": "its commands run the project's tests",
   "src/docs/internals/testing.md": "its commands run the fault tests",
+  "tests/http/https_limits_test.ts": "the internal HTTPS listener and its connection limit were replaced",
+  "tests/http/relay_route_test.ts": "its set-up uses the deleted class Admission; today's suite has the same tests",
+  "tests/http/responses_test.ts": "it uses the deleted wrapper of Deno.serve; today's suite has the same test",
 };
 
 /**
@@ -136,6 +139,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   ],
   "0.5": [
     {
+      file: "tests/cli/run_test.ts",
+      test: "commands.md matches the output of `deno task generate commands`",
+      reason: "the help describes the limits of tokens and lease revoke --granted-by, and one open file per connection",
+    },
+    {
       file: "tests/cli/reports_test.ts",
       test: "an older node that arrives late is the only finding, even if it alone was asked",
       reason: "a new cluster has protocol version 5; today's suite has the same test",
@@ -150,5 +158,41 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test,
       reason: "clocks, random numbers and module variables split no replicas; today's suite has it with everyNode",
     })),
+    ...[
+      "HTTP/1 requests outlast a new certificate and a shutdown",
+      "HTTP/2 requests outlast a new certificate and a shutdown",
+      "an HTTPS handler sees the client's own address, and notices when it leaves",
+      "HTTPS stops reading from one side while the other does not read",
+      "an HTTPS port closes connections with plain, damaged or truncated input, and goes on serving",
+      "the lab follows a node over HTTPS, and says when it lacks the issuer or a token",
+      "every layout of PEM files that Deno.serve accepts is served",
+    ].map((test) => ({
+      file: "tests/http/certificate_test.ts",
+      test,
+      reason: "it constructs the deleted class HttpsListener; today's suite has the same test",
+    })),
+    ...([
+      ["event_feed", "the event feed admits 16 readers and frees a slot when one disconnects"],
+      ["limits", "large responses wait for earlier ones, and requests beyond the limit get 503"],
+      ["pages", "a streamed list breaks off if a page fails, and gives its place to the next"],
+    ] as const).map(([file, test]) => ({
+      file: `tests/http/${file}_test.ts`,
+      test,
+      reason: "the same limit has moved to an internal pool; today's suite tests it there",
+    })),
+    ...([
+      ["consul/api", "an unknown outcome or a busy node is a 500, never false"],
+      ["http/rights", "a relative link allows for the dot segments that a client resolves"],
+      ["http/values", "every write outcome maps to a documented status code, with Retry-After only when busy"],
+    ] as const).map(([file, test]) => ({
+      file: `tests/${file}_test.ts`,
+      test,
+      reason: "internal routes no longer use the runtime's Response; today's suite has the same test",
+    })),
+    {
+      file: "tests/consul/cluster_test.ts",
+      test: "a node that is outvoted while a stale query waits does not answer from its own copy",
+      reason: "internal routes no longer use the runtime's Response; today's suite has the same test",
+    },
   ],
 };

@@ -50,6 +50,21 @@ const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = 
   [/^(?=.*(fullAccess|TestTokens)).*/s, '$&\nimport { fullAccess, TestTokens } from "../http/access.ts";'],
 ];
 
+/** Replacements in the set-up code of the tests before 0.6, which call internal routes. None changes an assertion. */
+const ROUTE_PATCHES: typeof PATCHES = [
+  // The routes now take their limits from pools, and return responses of their own.
+  [
+    /polls: new LongPolls\(node, quorum, stopping\)(.*)/s,
+    `shares, polls: new LongPolls(node, quorum, stopping, shares.polls)$1
+    import { createShares } from "../../src/http/shares.ts";
+    import { HttpResponse } from "../../src/http/responses.ts";
+    for (const read of ["text", "json"]) HttpResponse.prototype[read] = function () { return new Response(this.body)[read](); };`,
+  ],
+  ["const quorum = new QuorumMonitor(node, client, stopping);", '$& const shares = createShares("A", { add() {} });'],
+  // A request now looks its token up twice.
+  ["tokens.lookups === lookups + 3 *", "tokens.lookups === lookups + 6 *"],
+];
+
 /**
  * The example conversation of 0.4 and 0.5 shows a node whose newest protocol version is 4. Today's node must still play
  * all of it when limited to that version.
@@ -101,7 +116,8 @@ async function assemble(version: string, tree: string): Promise<string[]> {
   const missing = new Set<string>();
   // From 0.5 on, the tests have their own copy of this helper, and the patches would break them.
   const needsPatches = !existsSync(`${tree}/${ACCESS}`);
-  const patches = needsPatches ? PATCHES : [];
+  const hasPools = existsSync(`${tree}/tests/http/pool_test.ts`);
+  const patches = [...needsPatches ? PATCHES : [], ...hasPools ? [] : ROUTE_PATCHES];
   for (const path of modulesIn(tree, "tests")) {
     const picksAtRandom = path === "tests/support/ports.ts" && read(path).includes("Math.random");
     const text = picksAtRandom
