@@ -15,6 +15,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/network/high_latency_test.ts",
     "tests/network/small_hosts_test.ts",
     "tests/long/rotation_test.ts",
+    "tests/consul/leaks_test.ts",
   ],
   "third-party": [
     "tests/consul/vault_test.ts",
@@ -25,6 +26,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/third_party_test.ts",
     "tests/long/env_tools_test.ts",
     "tests/long/cron_test.ts",
+    "tests/http/java_test.ts",
   ],
   "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts", "tests/project/linked_project_test.ts"],
   "containers": ["tests/containers/containers_test.ts"],
