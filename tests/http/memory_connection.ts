@@ -3,10 +3,13 @@ import { Buffer } from "node:buffer";
 import { responseTo } from "../../src/http/requests.ts";
 import type { Handler } from "../../src/http/server/exchange.ts";
 import { Http1Connection } from "../../src/http/server/http1.ts";
+import { Scheduler } from "../support/scheduler.ts";
 import { requestTo } from "./messages.ts";
 
 /** Returns the server's output without the Date headers. Each piece, in Latin-1, is one read. Then the input ends. */
 export async function serveInMemory(pieces: readonly string[], handler: Handler): Promise<string> {
+  // With a real clock, a pause would make a request late, and the end of the input would then cancel it.
+  using _time = new Scheduler(1);
   const { link } = requestTo("http://localhost/").carrier;
   let output = "";
   async function* input() {

@@ -50,7 +50,7 @@ Deno.test("the plotted counter of writes includes every update of a chosen entry
 
 Deno.test("/ui says why its files cannot be loaded", async () => {
   const response = await uiResponse(() => Promise.reject(new Error("no permission")), "/ui/");
-  assertEquals([response.status, await response.text()], [503, "no permission\n"]);
+  assertEquals([response.status, response.body], [503, "no permission\n"]);
 });
 
 Deno.test("the page shows a holder as running only after a recent renewal", () => {
