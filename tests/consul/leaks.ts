@@ -5,8 +5,8 @@ import { HANG_MS, sleep } from "../support/until.ts";
 /** Other programs on the host can cause this, and it rightly fails `/healthz` and `status`. */
 export const SLOW_DISK = /the disk of node \w is slow.*/;
 
-/** How many connections open or close before the node has caught up. Thousands at once would delay its probes of its peers. */
-const BATCH = 50;
+/** A leak grows and ends in this many steps, and waits for the node after each. A burst would delay its probes of its peers. */
+const STEPS = 100;
 
 export interface SocketLeak {
   readonly count: number;
@@ -27,6 +27,7 @@ export async function leakSockets(port: number, token: string, leak: SocketLeak)
   const headers = `host: 127.0.0.1\r\nauthorization: Bearer ${token}\r\ncontent-length: ${bodyBytes}`;
   const bytes = new TextEncoder().encode(`${request} HTTP/1.1\r\n${headers}\r\n\r\n${body}`.repeat(copies));
   const [sockets, uses, buffer]: [Deno.Conn[], Promise<void>[], Uint8Array] = [[], [], new Uint8Array(4096)];
+  const batch = Math.ceil(count / STEPS);
   let isOver = false;
   const use = async (socket: Deno.Conn) => {
     await socket.write(bytes);
@@ -47,7 +48,7 @@ export async function leakSockets(port: number, token: string, leak: SocketLeak)
   };
   while (sockets.length < count) {
     await open();
-    if (sockets.length % BATCH === 0) await awaitNode();
+    if (sockets.length % batch === 0) await awaitNode();
   }
   const trickle = (async () => {
     while (!isOver) await Promise.all([open(), sleep(500)]);
@@ -57,7 +58,7 @@ export async function leakSockets(port: number, token: string, leak: SocketLeak)
       isOver = true;
       await trickle;
       while (sockets.length > 0) {
-        for (const socket of sockets.splice(0, BATCH)) socket.close();
+        for (const socket of sockets.splice(0, batch)) socket.close();
         await awaitNode();
       }
       await Promise.all(uses);

@@ -111,12 +111,6 @@ function phasesOf(scene: Scene, revision: number): Phase[] {
   const grant = () => ({ op: "grant", lease: crypto.randomUUID(), name: text, note: text });
   const phases: [name: string, node: string, codes: string, leak: Phase["leak"]][] = [
     [
-      "connections",
-      "A",
-      "out_of_connections",
-      scene.withFewFiles(scene.sockets({ count: 400, request: "GET /token" })),
-    ],
-    [
       "native polls",
       "A",
       "out_of_polls",
@@ -133,6 +127,13 @@ function phasesOf(scene: Scene, revision: number): Phase[] {
     ],
     ["streamed lists", "C", "out_of_lists", scene.sockets({ count: 36, request: "GET /v1/kv/a/big/?recurse" })],
     ["/events readers", "A", "out_of_redacted_event_readers", scene.sockets({ count: 20, request: "GET /events" })],
+    // The node notices only after a second that it has its files back, so no other leak of sockets follows.
+    [
+      "connections",
+      "A",
+      "out_of_connections",
+      scene.withFewFiles(scene.sockets({ count: 400, request: "GET /token" })),
+    ],
     [
       ...["keys with a TTL", "B", "token_reserve full_store"] as const,
       scene.filling([1e6, 30_000, 1000, 1], (size) => [
