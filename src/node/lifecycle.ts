@@ -42,7 +42,7 @@ export function dispatchTimer(node: Parts, name: string): void {
     node.expectReplies(node.proposals[LINKS]?.silentPeers ?? []);
     node.offerSoon();
   }
-  if (name === RESERVATION_ENDS) node[EXECUTION].reservation.end();
+  if (name === RESERVATION_ENDS) node[EXECUTION].reservation.expire();
   if (name === TIMER_DUE || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;

@@ -177,6 +177,18 @@ Deno.test("a node that catches up by a snapshot waits for no reservation that ha
   assert(cluster.runUntil(() => answers.length > 0, 2000));
 });
 
+Deno.test("a node gives its reservation up if it no longer has the command", () => {
+  const cluster = new MachineCluster(Keyed);
+  for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
+  cluster.run(2000);
+  cluster.propose("A", '["add",0]');
+  assert(cluster.runUntil(() => cluster.node("A").paxos.proposer.accept !== null));
+  cluster.node("A").proposals.handOver();
+  assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
+  const answers = cluster.propose("C", '["add",0]');
+  assert(cluster.runUntil(() => answers.length > 0, 1000));
+});
+
 Deno.test("refusals without a run do not make a command count as quick", () => {
   const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
   for (let call = 0; call < 40; call++) cluster.command("add", null);

@@ -123,8 +123,8 @@ export class Execution {
 
   /** Takes a peer's slow run. Of two, it keeps the one from the later instance, because the other may be stale. */
   receive(run: CommandRun): void {
-    if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
     this.reservation.end();
+    if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
     if (run.instanceNumber >= (this.#waiting?.instanceNumber ?? 0)) this.#keep(run, true);
   }
 

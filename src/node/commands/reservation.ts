@@ -4,8 +4,9 @@ import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import { fnv1a } from "../peers/checksum.ts";
 import { HOLDS } from "../pending_updates.ts";
+import { tellPeers } from "./time_limit.ts";
 
-/** The name of the timer that ends a peer's reservation. */
+/** The name of the timer that ends a reservation. */
 export const RESERVATION_ENDS = "reservation";
 
 /** Up to this time limit, a command can run twice, with an election between, before its client gives up. */
@@ -16,6 +17,8 @@ const QUICK_CALLS = 10;
 const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */
 const GRACE_MS = 500;
+/** How long a node may take to begin its reserved command, on top of a few retransmission timeouts. */
+const BEGIN_MS = 200;
 const MAX_NAMES = 1000;
 
 /**
@@ -59,7 +62,8 @@ export class Reservation {
     if (reservedBy === undefined && !outputs?.some((output) => output !== null)) return;
     this.end();
     this.#isOwn = reservedBy === name;
-    if (reservedBy === undefined || this.#isOwn) return;
+    if (reservedBy === undefined) return;
+    if (this.#isOwn) return out.setTimer(RESERVATION_ENDS, BEGIN_MS + 4 * this.node.resendMs);
     proposals[HOLDS] = this.isCommand;
     // The peer may crash, so clients must not wait for much longer than they do by default.
     out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
@@ -71,7 +75,14 @@ export class Reservation {
     return this.#isOwn || this.node.paxos.proposer.accept?.value.reservedBy === this.node.name;
   }
 
-  /** Call this when a peer reports a slow command, when a snapshot may have skipped the command, and when the timer expires. */
+  /** Call this when the timer expires. This node may have lost the command meanwhile, to a timeout or to another leader. */
+  expire(): void {
+    const { instanceNumber, state: { now } } = this.node;
+    if (this.#isOwn) tellPeers(this.node, { run: { instanceNumber, now, updates: [], outputs: [] } });
+    this.end();
+  }
+
+  /** Call this when a peer reports a run, and when a snapshot may have skipped one. */
   end(): void {
     this.#isOwn = false;
     if (this.node.proposals[HOLDS] === null) return;
