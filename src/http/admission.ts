@@ -1,3 +1,4 @@
+import { ReadPacer, TURN_BYTES } from "../net/read_pacer.ts";
 import { MAX_COMMAND_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { MAX_WAIT_MS, type Release } from "./pool.ts";
 import type { HttpRequest } from "./requests.ts";
@@ -11,6 +12,10 @@ const FREE_BYTES = 2048;
 /** How to give up each request's share of the memory for uploads. */
 const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
+
+/** A user with more connections is a crowd. Together, crowds get this many responses per turn of the event loop. */
+const [CROWD, RESPONSES_PER_TURN] = [256, 8];
+const pacers = new Map<string, ReadPacer>();
 
 type Answer = () => HttpResponse | Promise<HttpResponse>;
 
@@ -29,6 +34,7 @@ export async function admit(shares: Shares, exchange: Exchange, answer: Answer):
   try {
     const uploadBytes = method === "GET" ? 0 : expectedBytes(exchange);
     const response = await (uploadBytes > FREE_BYTES ? upload(shares, exchange, uploadBytes, answer) : answer());
+    if (shares.connections.usedBy(user) > CROWD) await pace(user);
     const bytes = response.body instanceof Uint8Array && method !== "HEAD" ? response.body.length : 0;
     // Only a read's response may be replaced by a refusal, because a write has taken effect by then.
     // Consul's read-only transactions use PUT. Like all its reads, they return an index.
@@ -53,6 +59,16 @@ async function upload(shares: Shares, exchange: Exchange, bytes: number, answer:
   } finally {
     release?.();
   }
+}
+
+/**
+ * Deno serves ready sockets from one queue. With thousands of busy connections in it, the peers' messages would wait there for seconds. So
+ * a crowd gets its responses more slowly than that queue moves, and waits here instead.
+ */
+function pace(user: string): Promise<void> | null {
+  if (!pacers.has(user)) pacers.set(user, new ReadPacer());
+  const crowds = [...pacers].filter(([name, { isBusy }]) => isBusy || name === user).length;
+  return pacers.get(user)!.admit(crowds * TURN_BYTES / RESPONSES_PER_TURN);
 }
 
 /** Most bodies of unknown length are small. At the full limit, two of them would hold up all others. */

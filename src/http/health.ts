@@ -15,8 +15,16 @@ export class Health {
   constructor(readonly client: PaxosClient, readonly name: string) {}
 
   /** Returns the node's status after it has probed its peers; `null` on timeout. */
-  status(): Promise<StatusResult | null> {
-    return this.client.status(this.name, { reach: true, timeoutMs: STATUS_TIMEOUT_MS });
+  async status(): Promise<StatusResult | null> {
+    const ask = (reach: boolean) => this.client.status(this.name, { reach, timeoutMs: STATUS_TIMEOUT_MS });
+    const [beganMs, first] = [performance.now(), await ask(true)];
+    if (first === null || hasQuorum(first)) return first;
+    // A burst of requests can keep the node from reading its peers' answers in time.
+    const silent = first.peers.filter(({ answers }) => answers === false).map(({ name }) => name);
+    const wasLate = (await ask(false))?.peers.some(({ name, heardMs }) =>
+      silent.includes(name) && (heardMs ?? Infinity) < performance.now() - beganMs
+    );
+    return wasLate ? await ask(true) : first;
   }
 
   /** Passes if the node reaches a quorum and has no diagnostics about itself. */

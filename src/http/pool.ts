@@ -23,7 +23,11 @@ export interface PoolOptions {
 }
 
 type Claim = { readonly amount: number; readonly holder: Holder; readonly release: Release };
-type Waiter = { readonly take: () => Release | null; readonly resolve: (release: Release | null) => void };
+type Waiter = {
+  readonly untilMs: number;
+  readonly take: () => Release | null;
+  readonly resolve: (release: Release | null) => void;
+};
 type Account = { readonly user: string; used: number; readonly claims: Set<Claim>; readonly waiting: Waiter[] };
 
 /**
@@ -58,14 +62,18 @@ export class Pool {
     return this.#take(this.#accountOf(user), holder, amount) ?? this.report();
   }
 
-  /** Like `take`, but waits behind the user's other claims for as long as claims keep ending. */
-  wait(user: string, holder: Holder, amount: number): Promise<Release | null> | Release {
+  /** Like `take`, but waits behind the user's other claims for as long as claims keep ending, or at most about `maxMs`. */
+  wait(user: string, holder: Holder | null, amount: number, maxMs = Infinity): Promise<Release | null> | Release {
     const account = this.#accountOf(user);
     const take = (): Release | null => this.#take(account, holder, amount);
     return (account.waiting.length === 0 && take()) || new Promise((resolve) => {
-      account.waiting.push({ take, resolve });
+      account.waiting.push({ take, resolve, untilMs: this.#now() + maxMs });
       this.#waitTimer ??= setTimeout(() => this.#admitWaiting(true), MAX_WAIT_MS);
     });
+  }
+
+  #now(): number {
+    return this.options.now?.() ?? performance.now();
   }
 
   #accountOf(user: string): Account {
@@ -93,7 +101,7 @@ export class Pool {
 
   /** Returns whether that has made room. */
   #endStalled(amount: number): boolean {
-    const nowMs = this.options.now?.() ?? performance.now();
+    const nowMs = this.#now();
     const targetUsed = Math.max(this.#used - amount, this.limit - 1);
     while (this.#used > targetUsed && nowMs >= this.#noStallBeforeMs) {
       const idlest = idlestOf(this.#accounts.values().flatMap(({ claims }) => claims));
@@ -129,6 +137,7 @@ export class Pool {
     this.#waitTimer = undefined;
     const accounts = [...this.#accounts.values()].filter(({ waiting }) => waiting.length > 0);
     for (const { waiting } of accounts.sort((a, b) => a.used - b.used)) {
+      while (waiting.length > 0 && waiting[0]!.untilMs < this.#now()) waiting.shift()!.resolve(this.report());
       for (let release; (release = waiting[0]?.take());) waiting.shift()!.resolve(release);
       if (isLastTry) { for (const { resolve } of waiting.splice(0)) resolve(this.report()); }
       if (waiting.length > 0) this.#waitTimer ??= setTimeout(() => this.#admitWaiting(true), MAX_WAIT_MS);
@@ -139,10 +148,10 @@ export class Pool {
     return [...this.#accounts.values()].sort((a, b) => b.used - a.used)[0];
   }
 
-  /** Reports a shortage. */
-  report(): null {
-    const largest = this.#largest();
-    this.options.onShortage?.(largest?.used ? largest.user : null, largest?.used ?? 0);
+  /** Reports a shortage. It names no user that has less than `unowned`, which is what is in use beside the claims. */
+  report(unowned = 0): null {
+    const { user = null, used = 0 } = this.#largest() ?? {};
+    this.options.onShortage?.(used > unowned ? user : null, used);
     return null;
   }
 }

@@ -1,4 +1,5 @@
 // What the callers of a node's HTTP service share, and how much there is of it.
+import { MAX_OUTSTANDING } from "../client/sessions.ts";
 import type { RecentRefusals } from "./node_view.ts";
 import { Pool } from "./pool.ts";
 
@@ -22,6 +23,12 @@ const RESOURCES = {
   /** Requests in progress, including long polls. */
   requests: { limit: 10_000, what: "room for requests", next: FIND_LEAK },
   polls: { limit: MAX_LONG_POLLS, preempts: true, what: "long polls", next: FIND_LEAK },
+  /** The node's own client sends this many at once, and would queue the others in their order of arrival. */
+  writes: {
+    limit: MAX_OUTSTANDING,
+    what: "room for writes in progress",
+    next: "find out why that application writes so much, or what slows the cluster",
+  },
   upload_bytes: { limit: 4_000_000, what: "bytes for uploads", next: FIND_STALL },
   download_bytes: { limit: 4_000_000, what: "bytes for downloads", next: FIND_STALL },
   /** Each streamed list holds one page. */

@@ -1,10 +1,14 @@
 /** How many bytes from clients a node processes per turn of the event loop. */
-const TURN_BYTES = 128 * 1024;
+export const TURN_BYTES = 128 * 1024;
 
 /** Lets client connections take turns, so that timers and peers are served however much clients send. */
 export class ReadPacer {
   #bytes = 0;
   readonly #waiting: { readonly bytes: number; readonly resolve: () => void }[] = [];
+
+  get isBusy(): boolean {
+    return this.#waiting.length > 0;
+  }
 
   /** Returns a promise if these bytes must wait for a later turn. */
   admit(bytes: number): Promise<void> | null {

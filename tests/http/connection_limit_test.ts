@@ -86,3 +86,17 @@ Deno.test("a connection is charged to the user of its latest request, until it i
   link.giveWay();
   assertEquals(pool.used, 0);
 });
+
+Deno.test("a backlog of silent connections passes ever faster, and the grace returns after it", () => {
+  const world = setUp(100 + RESERVED);
+  world.fill("a");
+  const timeOf = (count: number) => {
+    const beganMs = world.nowMs;
+    while (count > 0) world.accept() === null ? world.nowMs++ : count--;
+    return world.nowMs - beganMs;
+  };
+  assert(timeOf(500) < 2000);
+  world.nowMs += 5000;
+  for (const link of [...world.open].slice(100)) link.giveWay();
+  assertEquals(timeOf(17), 500);
+});

@@ -45,6 +45,36 @@ for (const transport of TRANSPORTS) {
     }));
   });
 
+  test("takes a path in UTF-8 without escapes, and refuses other bytes", async () => {
+    const paths: string[] = [];
+    await using port = openPort(transport, ({ url }) => (paths.push(url.slice(-2)), text(200, "ok")));
+    const client = await port.connect("h2");
+    await client.send(PREFACE + request(1, "GET", "/\xe9") + request(3, "GET", "/\xc3\xa9"));
+    await client.receive(() => framesOf(client.received, 1).length && framesOf(client.received, 3).length);
+    assertEquals(paths, ["/é"]);
+  });
+
+  test("holds a response's claim while a client with large windows reads nothing", async () => {
+    const [body, exchanges] = [new Uint8Array(100_000_000), [] as Exchange[]];
+    await using port = openPort(transport, (exchange) => (exchanges.push(exchange), withBody(200, body, {})));
+    using client = await port.connect("h2");
+    const windows = frame(WINDOW_UPDATE, 0, 0, "\x70\0\0\0") + frame(WINDOW_UPDATE, 0, 1, "\x70\0\0\0");
+    await client.send(PREFACE + request(1, "GET") + windows);
+    let before = Infinity;
+    const isStuck = () => before === (before = exchanges[0]?.idleSinceMs ?? Infinity) && before < Infinity;
+    await until("the response is stuck", isStuck, { intervalMs: 200 });
+    assert(!exchanges[0]!.signal.aborted);
+  });
+
+  test("receives many large uploads at once, for which it narrows the windows", async () => {
+    await using port = openPort(transport, async (exchange) => text(200, `${(await bodyOf(exchange)).length}`));
+    const [client, body] = [port.http2Client(), "x".repeat(300_000)];
+    const put = async () => await (await fetch(port.url, { client, method: "PUT", body })).text();
+    for (const count of [1, 12, 1, 12]) {
+      assertEquals(await Promise.all(Array.from({ length: count }, put)), Array(count).fill("300000\n"));
+    }
+  });
+
   test("answers HEAD with the length and without content", async () => {
     const stream = streamed();
     await using port = openPort(transport, ({ url }) => url.endsWith("/stream") ? stream.response : text(200, "four"));

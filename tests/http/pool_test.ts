@@ -188,3 +188,17 @@ scaledTest("a pool accounts for exactly the claims that are held, in any order o
   }
   assertEquals([...seen].sort(), ["ended", "held", "refused", "released", "waiting"]);
 });
+
+Deno.test("a claim with a deadline is refused although the queue before it keeps moving", async () => {
+  using world = setUp({ limit: 1 });
+  let held = world.pool.wait("a", null, 1) as Release;
+  const waiting = [1, 2, 3].map(() => world.pool.wait("a", null, 1, 5000));
+  for (const next of waiting.slice(0, 2)) {
+    await world.pass(2000);
+    held();
+    held = (await next)!;
+  }
+  await world.pass(2000);
+  held();
+  assertEquals([await waiting[2], world.shortages.length], [null, 1]);
+});

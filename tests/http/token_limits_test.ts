@@ -139,3 +139,26 @@ systemTest("a concurrent leak through all nodes leaves room for another token's 
   await until("A has learned of that", () => it.states()[0]!.store!.rows.size === 3);
   assertEquals((await it.ask("a", "PUT /values/a/more?ttl=1h", LARGE)).status, 200);
 });
+
+systemTest("a token at its limit can replace a folder, and its finding ends with the limit", async () => {
+  await using it = await startWithTokens({ a: { ...TOKEN_A, maxBytes: 5000 }, b: TOKEN_B });
+  const replace = JSON.stringify([{ op: "delete", key: "a/", prefix: true }, { op: "set", key: "a/2", value: LARGE }]);
+  const requests = { "PUT /values/a/1": LARGE, "POST /txn": replace, "PUT /values/a/3": LARGE };
+  assertEquals(await statusesOf(it, "a")(requests), [200, 200, 507]);
+  const isReported = async () => (await it.ask("a", "GET /status")).text.includes("token_bytes");
+  assert(await isReported());
+  it.tokens.replace({ a: TOKEN_A, b: TOKEN_B });
+  assert(!await isReported());
+});
+
+systemTest("a leak gets no new part of the reserve when a node counts its store again", async () => {
+  await using it = await startWithTokens();
+  await it.setQuota(QUOTA);
+  for (let round = 0; round < 6; round++) {
+    await leakKeys(it, "A");
+    it.tokens.replace({ a: TOKEN_A, b: { write: ["b/", `c${round}/`] } });
+    await it.ask("a", "GET /status");
+  }
+  assert(it.states()[0]!.stateBytes < QUOTA + LEASED_RESERVE_BYTES / 2);
+  assertEquals((await it.ask("b", "PUT /values/b/lock?ttl=1m", "held")).status, 200);
+});

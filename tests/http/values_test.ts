@@ -1,6 +1,7 @@
 import { assertEquals, assertMatch } from "../assert.ts";
 import type { PaxosClient, ProposeOutcome } from "../../src/client/client.ts";
 import type { StoreOptions } from "../../src/http/store.ts";
+import { createShares } from "../../src/http/shares.ts";
 import { ValueService } from "../../src/http/value_service.ts";
 import type { Command } from "../../src/state/state_machine.ts";
 import { Values } from "../../src/state/values.ts";
@@ -86,7 +87,13 @@ systemTest("every write outcome maps to a documented status code, with Retry-Aft
     const client = { propose: () => Promise.resolve(result) } as unknown as PaxosClient;
     const node = { state: { machine: {}, runner: { program: null } } };
     const service = new ValueService(
-      { client, node, name: "A", stopping: new AbortController().signal } as StoreOptions,
+      {
+        client,
+        node,
+        name: "A",
+        shares: createShares("A", { add() {} }),
+        stopping: new AbortController().signal,
+      } as StoreOptions,
     );
     const url = new URL("http://localhost/value");
     const response = received(

@@ -3,19 +3,18 @@ import { isCommand, isQuery } from "../../state/keyed/program.ts";
 import type { Command } from "../../state/state_machine.ts";
 import type { KeyLease, KeyLeaseDetails, Step } from "../../state/store/steps.ts";
 import { isCustomized } from "../../state/values.ts";
-import { MAX_NOTE_UNITS } from "../../wire/store_shapes.ts";
 import type { Target } from "../node_view.ts";
 import type { RequestTarget } from "../request_target.ts";
 import { type HttpRequest, RequestError } from "../requests.ts";
 import { type HttpResponse, TRY_AGAIN } from "../responses.ts";
-import type { Release } from "../pool.ts";
-import { NoRoom } from "./token_limits.ts";
+import { MAX_WAIT_MS, type Release } from "../pool.ts";
+import { NotSent } from "./token_limits.ts";
 import { OTHERS } from "../shares.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
 import { keysOfCalls, takesCalls } from "./calls.ts";
 import { type Gate, unauthorized } from "./gate.ts";
-import { noteWithOwner } from "../../security/lease_owner.ts";
+import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
@@ -36,8 +35,6 @@ export interface LeaseViewer {
   readonly shown: (leases: Leases) => Leases;
 }
 
-type LeaseStep = Step & { readonly lease: string };
-
 interface Written {
   readonly outcome: "chosen" | "not_chosen" | "unknown" | "redirected";
   readonly reason?: string | null;
@@ -45,7 +42,6 @@ interface Written {
   readonly revision?: number | undefined;
 }
 
-export const STAND_IN = /missing-[0-9a-f]{32}/;
 const NO_TARGETS: readonly Target[] = [];
 const NO_KEYS: ReadonlySet<string> = new Set();
 const NEEDS_HTTP_WRITE =
@@ -56,6 +52,8 @@ const NEEDS_HTTP_WRITE =
  * `RequestError` unless the caller may do that.
  */
 export class Access {
+  /** Whether its writes have a session of the caller, and so need none of the node's own client. */
+  bringsSession = false;
   readonly #gate: Gate;
   readonly #caller: Caller;
   #token: Token | null = null;
@@ -167,6 +165,9 @@ export class Access {
     // Another token could grant a missing lease before the step is applied. With an ID that nobody knows, the step is
     // sure to fail. It is still sent, because a repeated update must get the outcome of its first copy.
     const checked = steps.map((step) => step === missing ? { ...step, lease: missingLease() } : withOwner(name, step));
+    const turn = this.bringsSession ? undefined : this.#gate.store.shares.writes.wait(this.user, null, 1, MAX_WAIT_MS);
+    const endTurn = turn instanceof Promise ? await turn : turn;
+    if (endTurn === null) throw new NotSent("too many writes wait at this node: try again later", 503, TRY_AGAIN);
     let written: T;
     let release: Release | null | undefined;
     try {
@@ -175,10 +176,11 @@ export class Access {
       this.#isWriting = true;
       written = await send(this.#gate.store, checked);
     } catch (error) {
-      if (error instanceof NoRoom) this.#log("not_chosen", steps.map(describe));
+      if (error instanceof NotSent) this.#log("not_chosen", steps.map(describe));
       throw error;
     } finally {
       release?.();
+      endTurn?.();
     }
     if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(describe), written.revision, written.update);
     return missing && written.reason
@@ -280,21 +282,4 @@ export class Access {
     const { from, path } = this.#caller;
     this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps, ...(update && { update }) });
   }
-}
-
-/** Returns an ID that no lease has, and that matches `STAND_IN`. */
-export function missingLease(): string {
-  return `missing-${crypto.randomUUID().replaceAll("-", "")}`;
-}
-
-function namesLease(step: Step): step is LeaseStep {
-  return "lease" in step && step.lease !== undefined;
-}
-
-function withOwner(name: string | null, step: Step): Step {
-  if (name === null || step.op !== "grant") return step;
-  const note = noteWithOwner(name, step.note);
-  if (note.length <= MAX_NOTE_UNITS) return { ...step, note };
-  const room = MAX_NOTE_UNITS - noteWithOwner(name).length;
-  throw new RequestError(`the note of a lease also records its token: shorten it to ${room} characters`);
 }

@@ -36,6 +36,7 @@ export class Ledger {
   readonly #prefixLengths: readonly number[];
   /** The first key that is not counted yet; `null` once all are. */
   #cursor: string | null = "";
+  #hasInherited = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(readonly contents: Contents, tokens: readonly NamedToken[], private now = () => performance.now()) {
@@ -61,6 +62,13 @@ export class Ledger {
       for (const { fromReserve } of this.accounts.values()) fromReserve[measure] = 0;
     }
     this.#thresholds = thresholds;
+    if (this.#cursor !== null || this.#hasInherited) return;
+    // Nobody knows who has used the reserves before this ledger began. Without a suspect, each restart would renew a leak's part.
+    for (const measure of MEASURES) {
+      const [largest] = [...this.accounts.values()].sort((a, b) => b.stored[measure] - a.stored[measure]);
+      if (largest) largest.fromReserve[measure] = Math.max(this.totals[measure] - thresholds[measure], 0);
+    }
+    this.#hasInherited = true;
   }
 
   close(): void {

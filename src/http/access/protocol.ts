@@ -4,8 +4,9 @@ import type { SessionTag } from "../../state/entry.ts";
 import { isQuery, MACHINE_PREFIX } from "../../state/keyed/program.ts";
 import type { Step } from "../../state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
-import { type Access, missingLease, STAND_IN } from "./access.ts";
-import { NoRoom } from "./token_limits.ts";
+import type { Access } from "./access.ts";
+import { missingLease, STAND_IN } from "./lease_steps.ts";
+import { NotSent } from "./token_limits.ts";
 import { splitNote } from "../../security/lease_owner.ts";
 import { shownLeasePage, shownStatus } from "./redaction.ts";
 import { EVERY_KEY } from "./rights.ts";
@@ -52,6 +53,7 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
 async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
   const { steps: given, quota, restores, session: tag, ...command } = request.update;
   const { name } = access.authenticate();
+  access.bringsSession = true;
   if (quota !== undefined) access.forbid("set the quota", NEEDS_SECRET, { op: "quota" });
   const session = await sessionOf(name, tag);
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
@@ -72,7 +74,7 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
       forward(store)));
     return response?.result === "proposed" ? { ...response, text: reason } : response;
   } catch (error) {
-    if (!(error instanceof NoRoom)) throw error;
+    if (!(error instanceof NotSent)) throw error;
     // An earlier copy may have been admitted. Its session decides between that one and a step that is sure to fail.
     const { response } = await forward(access.cluster(), [{ op: "renew", lease: missingLease() }]);
     if (response?.result !== "proposed" || response.outcome !== "not_chosen") return response;

@@ -6,7 +6,7 @@ import { leaseBytes } from "../../state/sizes.ts";
 import { attributesOf, pickAttributes, rowBytes, storedBytes } from "../../state/store/row.ts";
 import type { KeyAttributes, Step } from "../../state/store/steps.ts";
 import type { Store } from "../../state/store/store.ts";
-import { RESERVED_KEYS } from "../../state/store/transactions.ts";
+import { RESERVED_KEYS, usesLease } from "../../state/store/transactions.ts";
 import type { NodeView, RecentRefusals } from "../node_view.ts";
 import type { Release } from "../pool.ts";
 import { RequestError } from "../requests.ts";
@@ -17,11 +17,11 @@ const RESERVE_SHARE = 1 / 4;
 /** The last part of the table of leases is a reserve too, because a lock needs a lease. */
 const LEASE_RESERVE = 1 / 50;
 
-/** The write has not been sent. */
-export class NoRoom extends RequestError {
-  constructor(readonly reason: string) {
+/** Refuses a write before it is sent, in the form of its outcome. */
+export class NotSent extends RequestError {
+  constructor(readonly reason: string, status: number, headers: Readonly<Record<string, string>> = {}) {
     const body = { outcome: "not_chosen", instance_number: null, value: null, node: null, reason };
-    super(JSON.stringify(body), 507, { "content-type": "application/json" });
+    super(JSON.stringify(body), status, { ...headers, "content-type": "application/json" });
   }
 }
 
@@ -60,10 +60,10 @@ export class TokenLimits {
     return this.#tokens.map((token) => ({ ...token, ...ledger?.accounts.get(token.name)?.stored ?? nothing() }));
   }
 
-  /** Throws `NoRoom`, or returns what to call when the write has an outcome. Only growth is refused. */
+  /** Throws `NotSent`, or returns what to call when the write has an outcome. Only growth is refused. */
   admit(token: Token, steps: readonly Step[]): Release | null {
     const [{ name, maxBytes = Infinity, maxLeases = Infinity }, { store }] = [token, this.node.state];
-    const mayUseReserve = this.#hasSeveralWriters && steps.some(isForLease);
+    const mayUseReserve = this.#hasSeveralWriters && steps.some((step) => step.op === "grant" || usesLease(step));
     if (name === null || store === null || (!mayUseReserve && maxBytes === Infinity && maxLeases === Infinity)) {
       return null;
     }
@@ -118,17 +118,17 @@ export class TokenLimits {
   }
 
   #refuse(code: string, token: string, text: string, next: string): never {
-    this.refusals.add({ code, token, text: `${text}, so node ${this.node.name} refuses its writes`, next });
-    throw new NoRoom(`${text}: ${next}`);
+    const storedNow = () => this.#ledger?.accounts.get(token)?.stored ?? nothing();
+    const [tokens, before, { quota }] = [this.#tokens, { ...storedNow() }, this.node.state];
+    const isOver = () =>
+      this.#tokens !== tokens || this.node.state.quota !== quota ||
+      MEASURES.some((measure) => storedNow()[measure] < before[measure] / 2);
+    this.refusals.add({ code, token, text: `${text}, so node ${this.node.name} refuses its writes`, next, isOver });
+    throw new NotSent(`${text}: ${next}`, 507);
   }
 }
 
-/** The store refuses all other growth at the quota. */
-function isForLease(step: Step): boolean {
-  return step.op === "grant" || (step.op === "set" && (step.lease ?? step.ifLease) !== undefined);
-}
-
-/** Assumes that all steps succeed. The deletion of a prefix counts as freeing nothing. */
+/** Assumes that all steps succeed. It counts the keys of a deleted prefix only until they make up for the rest. */
 function growthOf(steps: readonly Step[], store: Store): Amounts {
   const growth = nothing();
   const written = new Map<string, Step>();
@@ -152,6 +152,13 @@ function growthOf(steps: readonly Step[], store: Store): Amounts {
     const isKept = isSet && (step.keepLease || step.lease === lease);
     if (!isKept && store.lease(lease)?.endsWhenEmpty && store.contents.keysByLease.get(lease)?.size === 1) {
       ended.add(lease);
+    }
+  }
+  for (const step of steps) {
+    for (const row of step.op === "delete" && step.prefix ? store.rows.withPrefix(step.key) : []) {
+      if (growth.bytes <= 0) break;
+      if (!written.has(row[0])) growth.bytes -= rowBytes(row);
+      written.set(row[0], step);
     }
   }
   for (const lease of ended.values().map((id) => store.lease(id))) {

@@ -8,8 +8,8 @@ import type { Link } from "./exchange.ts";
 const NEW_CONNECTIONS = 16;
 /** Left for those, and for the node's files and peers. */
 const RESERVED_FILES = NEW_CONNECTIONS + 40;
-/** How long a new connection has for its handshake and first request, when others wait. */
-const GRACE_MS = 500;
+/** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
+const [GRACE_MS, MIN_GRACE_MS] = [500, 20];
 /** How many more connections one measurement can allow. */
 const STEP = 64;
 const MEASURE_INTERVAL_MS = 1000;
@@ -21,6 +21,8 @@ export type Admitted = Link & Pick<Holder, "giveWay">;
 export class ConnectionLimit {
   /** The connections without a user, oldest first, with the times at which they were accepted. */
   readonly #new = new Map<Admitted, number>();
+  #graceMs = GRACE_MS;
+  #evictedAtMs = -Infinity;
   #isExact = false;
   #measuredAtMs = -Infinity;
 
@@ -42,8 +44,10 @@ export class ConnectionLimit {
     }
     if (size < this.pool.limit || this.#new.size < NEW_CONNECTIONS) return true;
     const [oldest, acceptedAtMs] = this.#new.entries().next().value!;
-    if (nowMs < acceptedAtMs + GRACE_MS) return false;
-    this.pool.report();
+    if (nowMs - this.#evictedAtMs > 2 * GRACE_MS) this.#graceMs = GRACE_MS;
+    if (nowMs < acceptedAtMs + this.#graceMs) return false;
+    [this.#graceMs, this.#evictedAtMs] = [Math.max(0.9 * this.#graceMs, MIN_GRACE_MS), nowMs];
+    this.pool.report(this.#new.size);
     oldest.giveWay();
     return true;
   }

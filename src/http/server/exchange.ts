@@ -7,6 +7,9 @@ import { OTHERS } from "../shares.ts";
 /** A long body is written in pieces of this size, so that its progress shows. */
 const PIECE_BYTES = 65_536;
 
+/** Shared, because thousands of long polls can end at once, and each default reason would capture a stack. */
+const OVER = new Error("the exchange is over");
+
 /** Never rejects. */
 export type Handler = (exchange: Exchange) => HttpResponse | Promise<HttpResponse>;
 
@@ -50,7 +53,7 @@ export class Exchange implements HttpRequest, Holder {
   get signal(): AbortSignal {
     if (this.#abort === null) {
       this.#abort = new AbortController();
-      if (this.#isOver) this.#abort.abort();
+      if (this.#isOver) this.#abort.abort(OVER);
       else this.carrier.watch?.();
     }
     return this.#abort.signal;
@@ -66,7 +69,7 @@ export class Exchange implements HttpRequest, Holder {
 
   disconnected(): void {
     this.#isOver = true;
-    this.#abort?.abort();
+    this.#abort?.abort(OVER);
   }
 
   end(): void {

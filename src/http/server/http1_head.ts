@@ -43,7 +43,7 @@ export function parseHead(lines: readonly string[]): RequestHead {
   }
   const [host, connection] = [headers.get("host") ?? "localhost", headers.get("connection") ?? ""];
   if (host.includes(", ")) malformed("it has two Host headers");
-  const path = /[\x80-\xff]/.test(target!) ? decodeTarget(target!) : target!;
+  const path = decodeTarget(target!) ?? malformed("its path is not UTF-8");
   return {
     method: method!,
     url: /^https?:\/\//i.test(path) ? path : `http://${host}${path[0] === "/" ? "" : "/"}${path}`,
@@ -62,11 +62,13 @@ function trimmed(line: string, start: number): string {
   return line.slice(start, end);
 }
 
-function decodeTarget(target: string): string {
+/** Clients such as curl send a path in UTF-8 without escapes. Returns `null` if it is not that. */
+export function decodeTarget(target: string): string | null {
+  if (!/[\x80-\xff]/.test(target)) return target;
   try {
     return new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(target, "latin1"));
   } catch {
-    return malformed("its path is not UTF-8");
+    return null;
   }
 }
 

@@ -4,10 +4,12 @@ import { encodeText } from "../../platform/bytes.ts";
 import type { ByteStream } from "../../platform/platform.ts";
 import { RequestError } from "../requests.ts";
 import { currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
-import { Fields } from "./http1_head.ts";
+import { decodeTarget, Fields } from "./http1_head.ts";
 
+/** An upload that waits for its turn buffers a whole window. So a connection with more than a few large ones gets narrow windows. */
+const [WIDE_BYTES, NARROW_BYTES, FEW_UPLOADS] = [2 ** 20, 2 ** 16, 4];
 const OPTIONS = {
-  settings: { maxConcurrentStreams: 200 },
+  settings: { maxConcurrentStreams: 200, initialWindowSize: WIDE_BYTES },
   /** In megabytes. Each stream may have one piece of its response queued. */
   maxSessionMemory: 64,
 };
@@ -23,22 +25,41 @@ export async function serveHttp2(
   const { promise, resolve } = Promise.withResolvers<void>();
   const end = (): void => resolve();
   const open = new Set<Exchange>();
+  // `node:http2` ignores the socket's backpressure, so reads and responses wait for this instead.
+  let sent: Promise<unknown> = Promise.resolve();
+  let turn: Promise<unknown> | null = null;
   const socket = new Duplex({
     // The read buffer is reused.
-    read: () => void input.next().then(({ value }) => value ? socket.push(value.slice()) : end(), end),
-    write: (bytes, _, done) => void stream.write(bytes).then(() => done(), end),
+    read: () => void sent.then(() => input.next()).then(({ value }) => value ? socket.push(value.slice()) : end(), end),
+    write(bytes, _, done) {
+      // Frames that leave apart would meet Nagle's algorithm, which `Deno.TlsConn` cannot turn off.
+      turn ??= new Promise((next) => setImmediate(() => next(turn = null)));
+      sent = turn.then(() => stream.write(bytes)).catch(end);
+      done();
+    },
   });
   const session = globalThis.process.getBuiltinModule("node:http2").performServerHandshake(socket, OPTIONS);
-  // The windows of the streams bound the memory. One as small for the whole connection would slow uploads down.
-  session.setLocalWindowSize(2 ** 24);
+  session.setLocalWindowSize(WIDE_BYTES);
+  let [uploads, isNarrow] = [0, false];
+  const countUploads = (change: number): void => {
+    uploads += change;
+    const mustChange = isNarrow ? uploads === 0 && !session.pendingSettingsAck : uploads > FEW_UPLOADS;
+    if (!mustChange || session.closed || session.destroyed) return;
+    isNarrow = !isNarrow;
+    session.settings({ initialWindowSize: isNarrow ? NARROW_BYTES : WIDE_BYTES });
+  };
   socket.on("error", end).on("close", end).on("finish", end);
   session.on("error", end).on("stream", (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
-    const exchange = exchangeOf(request, headers, link);
+    const exchange = exchangeOf(request.on("error", () => {}), headers, link);
+    if (exchange === null) return;
+    const isLarge = exchange.body !== null && !(Number(headers["content-length"]) <= NARROW_BYTES);
+    countUploads(Number(isLarge));
     open.add(exchange);
     link.idleSinceMs = Infinity;
-    answer(request, exchange, handler).catch(() => exchange.giveWay()).finally(() => {
+    answer(request, exchange, handler, () => sent).catch(() => exchange.giveWay()).finally(() => {
       exchange.end();
       open.delete(exchange);
+      countUploads(-isLarge);
       if (open.size === 0) link.idleSinceMs = performance.now();
     });
   });
@@ -46,16 +67,21 @@ export async function serveHttp2(
   await promise;
   for (const exchange of open) exchange.disconnected();
   session.destroy();
+  await sent;
 }
 
-function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link: Link): Exchange {
+function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link: Link): Exchange | null {
+  const path = decodeTarget(given[":path"] ?? "/");
+  if (request.closed || request.destroyed) return null;
+  if (path === null) return request.respond({ ":status": 400 }, { endStream: true }), null;
+  if (given.expect?.toLowerCase() === "100-continue") request.additionalHeaders({ ":status": 100 });
   const headers = new Fields();
   for (const [name, value] of Object.entries(given)) headers.add(name, `${value}`);
-  const url = `http://${given[":authority"] ?? given.host}${given[":path"] ?? "/"}`;
+  const url = `http://${given[":authority"] ?? given.host}${path}`;
   // `close` would end the stream first, and a client would take a part of the response for the whole.
   const reset = (): void => void request.destroy(new Error("the exchange was broken off"));
   const exchange = new Exchange(given[":method"]!, url, headers, { link, reset });
-  request.on("error", () => {}).on("close", () => exchange.disconnected());
+  request.on("close", () => exchange.disconnected());
   if (!request.endAfterHeaders) exchange.body = partsOf(request, exchange);
   return exchange;
 }
@@ -74,7 +100,12 @@ async function* partsOf(request: ServerHttp2Stream, exchange: Exchange): AsyncGe
   throw new RequestError("the client disconnected", 503);
 }
 
-async function answer(request: ServerHttp2Stream, exchange: Exchange, handler: Handler): Promise<void> {
+async function answer(
+  request: ServerHttp2Stream,
+  exchange: Exchange,
+  handler: Handler,
+  sent: () => Promise<unknown>,
+): Promise<void> {
   const response = await handler(exchange);
   const { status, headers } = response;
   if (request.closed || request.destroyed) return response.discard();
@@ -87,13 +118,14 @@ async function answer(request: ServerHttp2Stream, exchange: Exchange, handler: H
   const endStream = body === null || exchange.method === "HEAD";
   request.respond({ ":status": status, ...Object.fromEntries(headers), date: currentDate() }, { endStream });
   if (endStream) return response.discard();
+  if (typeof response.body === "string") return void request.end(body as Uint8Array);
   // A write to a stream that is reset meanwhile may never finish.
   let fail = (_: unknown): void => {};
   request.on("close", () => fail(new Error("the stream was reset")));
   await exchange.sendBody(body, (piece) =>
     new Promise((resolve, reject) => {
       fail = reject;
-      request.write(piece, (error) => error ? reject(error) : resolve(null));
+      request.write(piece, (error) => error ? reject(error) : sent().then(resolve));
     }));
   request.end();
 }

@@ -1,7 +1,7 @@
 // Accepts connections, and serves HTTP/1.1 or HTTP/2 on them, with or without TLS.
 import { ACCEPTS_PER_TURN, BACKLOG } from "../../net/connection_listener.ts";
 import { ALPN_PROTOCOLS, secureContext, type SecureStream, terminateTls } from "../../net/tls_termination.ts";
-import { isNamed } from "../../platform/errors.ts";
+import { isNamed, isOutOfDescriptors } from "../../platform/errors.ts";
 import { streamOf } from "../../platform/platform.ts";
 import type { Admitted, ConnectionLimit } from "./connection_limit.ts";
 import type { Handler } from "./exchange.ts";
@@ -61,14 +61,16 @@ export class HttpListener {
   async #accept(): Promise<void> {
     const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
     for (let count = 1; !this.#isClosed; count++) {
-      if (count % ACCEPTS_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
+      // Unlike `setImmediate`, a timer lets the runtime serve its other sockets.
+      if (count % (2 * ACCEPTS_PER_TURN) === 0) await new Promise((resolve) => setTimeout(resolve));
       try {
         const accepted = await this.#listener.accept();
         while (!this.limit.makeRoom() && !this.#isClosed) await pause();
         this.#open(accepted);
       } catch (error) {
         if (isNamed(error, "BadResource", "Interrupted")) return;
-        // The client has left already, or something else has used up the descriptors.
+        // Otherwise the client has left already.
+        if (!isOutOfDescriptors(error)) continue;
         this.limit.makeRoom();
         await pause();
       }

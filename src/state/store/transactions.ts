@@ -115,7 +115,7 @@ export function applyExpiry(
   store.commit(writer.revision);
 }
 
-function usesLease(step: Step): boolean {
+export function usesLease(step: Step): boolean {
   return step.op === "set" && (step.lease !== undefined || step.ifLease !== undefined);
 }
 
