@@ -1,5 +1,6 @@
 // What the callers of a node's HTTP service share, and how much there is of it.
 import { MAX_OUTSTANDING } from "../client/sessions.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
 import type { RecentRefusals } from "./node_view.ts";
 import { Pool } from "./pool.ts";
 
@@ -29,8 +30,8 @@ const RESOURCES = {
     what: "room for writes in progress",
     next: "find out why that application writes so much, or what slows the cluster",
   },
-  upload_bytes: { limit: 4_000_000, what: "bytes for uploads", next: FIND_STALL },
-  download_bytes: { limit: 4_000_000, what: "bytes for downloads", next: FIND_STALL },
+  upload_bytes: { limit: 4_000_000, what: "memory for uploads", next: FIND_STALL },
+  download_bytes: { limit: 4_000_000, what: "memory for downloads", next: FIND_STALL },
   /** Each streamed list holds one page. */
   lists: { limit: 32, what: "room for large lists", next: FIND_STALL },
   /** Each one scans a whole log, and may hold megabytes. */
@@ -49,7 +50,10 @@ export function createShares(node: string, refusals: Pick<RecentRefusals, "add">
     const onShortage = (user: string | null, amount: number): void => {
       const isToken = user !== null && user !== OTHERS && user !== MONITORING;
       const who = isToken ? `token ${user}` : user === OTHERS ? "clients without a named token" : "monitoring";
-      const held = user === null ? "" : `, and ${amount} of ${Math.max(pool.used, pool.limit)} are held by ${who}`;
+      const [own, all] = [amount, Math.max(pool.used, pool.limit)].map(
+        resource.endsWith("_bytes") ? formatBytes : String,
+      );
+      const held = user === null ? "" : `, and ${own} of ${all} are held by ${who}`;
       const text = `node ${node} has run out of ${what}${held}`;
       refusals.add({ code: `out_of_${resource}`, ...(isToken && { token: user }), text, next });
     };

@@ -10,6 +10,7 @@ import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { refusalsOf } from "./recent_refusals.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
+import { TIME_LIMIT, type TimeLimit } from "../node/commands/time_limit.ts";
 import { ROOM, type Room } from "../node/room/room.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
@@ -20,6 +21,9 @@ export const SILENT_INTERVALS = 4;
 
 /** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
 const MAX_PENDING = 64;
+
+/** The status must fit in a datagram. */
+const MAX_SUSPENDED = 8;
 
 interface PendingStatus {
   readonly asker: Asker;
@@ -146,7 +150,15 @@ export class Health {
     const room = (this.node as { [ROOM]?: Room })[ROOM];
     const noRoom = room?.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES) ??
       [];
-    const refusals = refusalsOf(this.node).list();
+    const suspended = (this.node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT]?.suspended.slice(0, MAX_SUSPENDED) ?? [];
+    const refusals = [
+      ...refusalsOf(this.node).list(),
+      ...suspended.map((name) => ({
+        code: "call_suspended",
+        text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
+        next: "check it for an endless loop, or raise the machine's timeLimitMs",
+      })),
+    ];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     return { usage, ...(transfer !== null && { transfer }), ...lacks };
   }

@@ -223,7 +223,10 @@ Deno.test("a command that is overlong with argument after argument is suspended 
   const cluster = new MachineCluster(defineMachine({ ...Keyed.definition, timeLimitMs: 300 }));
   const texts = [1001, 1002, 0, 1003, 1004, 0].map((ms) => cluster.command("add", ms).text?.split(" ")[3]);
   assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
+  const codes = () => cluster.node("B").health.status(null).refusals?.map(({ code }) => code);
+  assertEquals(codes(), ["call_suspended"]);
   cluster.run(3500);
+  assertEquals(codes(), undefined);
   assertEquals([cluster.command("add", 0).outcome, cluster.everywhere("count")], ["chosen", 2]);
 });
 

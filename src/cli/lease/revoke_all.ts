@@ -35,7 +35,10 @@ export async function revokeAll(
   if (json) terminal.print(JSON.stringify({ token, revoked: count, complete: failure === null }));
   const done = `revoked ${counted(count, "lease")} of token ${token}`;
   if (failure !== null) terminal.note(`${failure}\n${done} so far: run the command again`);
-  else if (count === 0) terminal.note(`token ${token} has no leases that \`paxos lease list\` shows with its name`);
-  else if (!quiet) terminal.note(done);
+  else if (count === 0) {
+    terminal.note(
+      `found no leases of token ${token}: check the name, and use the cluster's secret or another token with --write-all`,
+    );
+  } else if (!quiet) terminal.note(done);
   return failure !== null ? EXIT.unknown : count === 0 ? EXIT.no : EXIT.done;
 }

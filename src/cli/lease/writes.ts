@@ -91,7 +91,7 @@ export const revoke: Command = command({
     const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
     return withClient(terminal, given, (client) => revokeAll(client, token, options, given, terminal));
   }
-  if (given.ID === undefined) throw new UsageError("ID is missing");
+  if (given.ID === undefined) throw new UsageError("ID is missing: name a lease, or use --granted-by TOKEN");
   const lease = checkLease("ID", given.ID);
   const send: Send = async ({ kv }, call) => withLease(await kv.revoke(lease, call), lease);
   return write(given, terminal, send, (outcome) => given.quiet ? undefined : terminal.note(deletedText(outcome)));

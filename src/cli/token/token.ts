@@ -193,7 +193,9 @@ function withLimits(entry: TokenEntry, given: Given<typeof WITH_RIGHTS>, termina
   if (count === "none") delete limited.maxLeases;
   else if (count !== undefined) limited.maxLeases = integerInRange("--max-leases", count, 0, 1_000_000);
   const hasLimits = ({ maxBytes, maxLeases }: TokenEntry) => (maxBytes ?? maxLeases) !== undefined;
-  if (hasLimits(limited) && !hasLimits(entry)) terminal.note("nodes of 0.5 and earlier cannot read a file with limits");
+  if (hasLimits(limited) && !hasLimits(entry)) {
+    terminal.note("upgrade all nodes first: an earlier release cannot read a file with limits");
+  }
   return limited;
 }
 

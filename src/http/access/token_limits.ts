@@ -74,7 +74,8 @@ export class TokenLimits {
     const [growth, inFlight] = [growthOf(steps, store), this.#inFlight.get(name)!];
     const exceeds = (measure: Measure, limit: number) =>
       growth[measure] > 0 && account.stored[measure] + inFlight[measure] + growth[measure] > limit;
-    const set = (option: string) => `or raise its limit: paxos token set ${name} --${option}`;
+    const set = (option: string) =>
+      `or raise its limit in every node's token file: paxos token set ${name} --${option}`;
     if (exceeds("bytes", maxBytes)) {
       const text = `token ${name} has ${formatBytes(account.stored.bytes)} stored, and may not exceed ${
         formatBytes(maxBytes)
@@ -123,7 +124,7 @@ export class TokenLimits {
     const isOver = () =>
       this.#tokens !== tokens || this.node.state.quota !== quota ||
       MEASURES.some((measure) => storedNow()[measure] < before[measure] / 2);
-    this.refusals.add({ code, token, text: `${text}, so node ${this.node.name} refuses its writes`, next, isOver });
+    this.refusals.add({ code, token, text: `${text}, so node ${this.node.name} has refused a write`, next, isOver });
     throw new NotSent(`${text}: ${next}`, 507);
   }
 }

@@ -104,13 +104,13 @@ export class TimeLimit {
 
   /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
   isSuspended(kind: Kind, call: string): boolean {
-    for (const [name, { count, atMs }] of this.#strikes) {
-      if (
-        count >= STRIKES && this.node.env.now() < atMs + SUSPENDED_LIMITS * this.#limitMs &&
-        name === `the ${kind} ${nameOf(call)}`
-      ) return true;
-    }
-    return false;
+    return this.#strikes.size > 0 && this.suspended.some((name) => name === `the ${kind} ${nameOf(call)}`);
+  }
+
+  /** The kinds and names of the calls that are suspended now. */
+  get suspended(): string[] {
+    const sinceMs = this.node.env.now() - SUSPENDED_LIMITS * this.#limitMs;
+    return [...this.#strikes].filter(([, { count, atMs }]) => count >= STRIKES && atMs > sinceMs).map(([name]) => name);
   }
 
   #suspension(name: string): string {
