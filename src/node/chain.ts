@@ -237,7 +237,7 @@ export class Chain extends Components {
     const { clusterId } = this.state;
     super.catchUp(from, message);
     this.stateChecksums.clear();
-    this[EXECUTION].reservation.end();
+    this[EXECUTION].reservation.expire();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);

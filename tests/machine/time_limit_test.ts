@@ -6,6 +6,8 @@ import { runWithin } from "../../src/platform/run_within.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { SortedMap } from "../../src/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { KEYED_SUBJECTS } from "../sim/keyed_subjects.ts";
+import { assertStormsPass } from "../sim/storms.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 
 let onRun = () => {};
@@ -189,6 +191,10 @@ Deno.test("a node gives its reservation up if it no longer has the command", () 
   assert(cluster.runUntil(() => answers.length > 0, 1000));
 });
 
+Deno.test("a node that catches up by a snapshot tells its peers that it has given its reservation up", () => {
+  assertStormsPass(KEYED_SUBJECTS["a keyed machine"]!, 1, 1177739);
+});
+
 Deno.test("refusals without a run do not make a command count as quick", () => {
   const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
   for (let call = 0; call < 40; call++) cluster.command("add", null);
@@ -214,8 +220,9 @@ Deno.test("only a command that may be slow, under a high time limit, costs an in
     return [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy).length;
   };
   assertEquals(reservations(5000, "with a master", 30), 10);
-  assertEquals(reservations(5000, "with a master", 30, 60), 30);
-  assertEquals(reservations(1000, "with a master", 30, 60), 0);
+  assertEquals(reservations(5000, "with a master", 30, 60), 10);
+  assertEquals(reservations(5000, "with a master", 30, 600), 30);
+  assertEquals(reservations(1000, "with a master", 30, 600), 0);
   assertEquals(reservations(5000, "without a master", 30), 0);
 });
 

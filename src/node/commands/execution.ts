@@ -183,7 +183,7 @@ export class Execution {
     if (running !== undefined) {
       done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "", running.timer) }]);
     }
-    for (const update of ran) this.reservation.ran(update, tookMs >= SLOW_MS && update === ran.at(-1));
+    for (const update of ran) this.reservation.ran(update, update === ran.at(-1) ? tookMs : 0);
     if (done.length > 0) done.push(this.#fitted(...done.pop()!));
     return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs, reserves };
   }

@@ -11,8 +11,8 @@ export const RESERVATION_ENDS = "reservation";
 
 /** Up to this time limit, a command can run twice, with an election between, before its client gives up. */
 const REPEATABLE_MS = 1000;
-/** A command needs no reservation after this many quick calls in a row. */
-const QUICK_CALLS = 10;
+/** A command needs no reservation after this many calls in a row that each took less than this many milliseconds. */
+const [QUICK_CALLS, QUICK_MS] = [10, 500];
 /** Before this instance, a cluster is taken to be someone's first steps, in which each command should take one instance. */
 const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */
@@ -50,9 +50,9 @@ export class Reservation {
   }
 
   /** Records a call that this node has run. */
-  ran(update: Update, isSlow: boolean): void {
+  ran(update: Update, tookMs: number): void {
     const name = nameHashOf(update);
-    const count = isSlow ? 0 : (this.#quickCalls.get(name) ?? 0) + 1;
+    const count = tookMs >= QUICK_MS ? 0 : (this.#quickCalls.get(name) ?? 0) + 1;
     if (count <= QUICK_CALLS) setBounded(this.#quickCalls, name, count, MAX_NAMES);
   }
 
@@ -75,16 +75,16 @@ export class Reservation {
     return this.#isOwn || this.node.paxos.proposer.accept?.value.reservedBy === this.node.name;
   }
 
-  /** Call this when the timer expires. This node may have lost the command meanwhile, to a timeout or to another leader. */
+  /** Call this when the timer expires, and after a snapshot. This node may have lost its command meanwhile, as to another leader. */
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
     if (this.#isOwn) tellPeers(this.node, { run: { instanceNumber, now, updates: [], outputs: [] } });
+    this.#isOwn = false;
     this.end();
   }
 
-  /** Call this when a peer reports a run, and when a snapshot may have skipped one. */
+  /** Call this when a peer reports a run. */
   end(): void {
-    this.#isOwn = false;
     if (this.node.proposals[HOLDS] === null) return;
     this.node.proposals[HOLDS] = null;
     this.node.offerSoon();
