@@ -13,8 +13,8 @@ const FREE_BYTES = 2048;
 const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
 
-/** A user with more connections is a crowd. Together, crowds get this many responses per turn of the event loop. */
-const [CROWD, RESPONSES_PER_TURN] = [256, 8];
+/** A user with more connections is a crowd. Together, crowds get this many responses per tick of a timer. */
+const [CROWD, RESPONSES_PER_TURN] = [256, 16];
 const pacers = new Map<string, ReadPacer>();
 
 type Answer = () => HttpResponse | Promise<HttpResponse>;
@@ -34,7 +34,6 @@ export async function admit(shares: Shares, exchange: Exchange, answer: Answer):
   try {
     const uploadBytes = method === "GET" ? 0 : expectedBytes(exchange);
     const response = await (uploadBytes > FREE_BYTES ? upload(shares, exchange, uploadBytes, answer) : answer());
-    if (shares.connections.usedBy(user) > CROWD) await pace(user);
     const bytes = response.body instanceof Uint8Array && method !== "HEAD" ? response.body.length : 0;
     // Only a read's response may be replaced by a refusal, because a write has taken effect by then.
     // Consul's read-only transactions use PUT. Like all its reads, they return an index.
@@ -45,6 +44,7 @@ export async function admit(shares: Shares, exchange: Exchange, answer: Answer):
     return exchange.onEnd === null ? busy("is sending too many large values") : response;
   } finally {
     release();
+    if (shares.connections.usedBy(user) > CROWD) await pace(user);
   }
 }
 
@@ -63,10 +63,10 @@ async function upload(shares: Shares, exchange: Exchange, bytes: number, answer:
 
 /**
  * Deno serves ready sockets from one queue. With thousands of busy connections in it, the peers' messages would wait there for seconds. So
- * a crowd gets its responses more slowly than that queue moves, and waits here instead.
+ * a crowd gets its responses more slowly than that queue moves, and waits here instead. Turns of `setImmediate` would not let it move.
  */
 function pace(user: string): Promise<void> | null {
-  if (!pacers.has(user)) pacers.set(user, new ReadPacer());
+  if (!pacers.has(user)) pacers.set(user, new ReadPacer((next) => setTimeout(next)));
   const crowds = [...pacers].filter(([name, { isBusy }]) => isBusy || name === user).length;
   return pacers.get(user)!.admit(crowds * TURN_BYTES / RESPONSES_PER_TURN);
 }

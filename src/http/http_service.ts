@@ -212,7 +212,13 @@ export class HttpService {
       if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {
         return text(404, `there is no ${url.pathname} here, but ${pathsFor(onlyProbes)}`);
       }
-      const caller = { secret, from, path: url.pathname, mayBeStale: this.#pauseDetector.hasStaleRequests };
+      const caller = {
+        secret,
+        from,
+        path: url.pathname,
+        mayBeStale: this.#pauseDetector.hasStaleRequests,
+        requester: request,
+      };
       return this.#answer(entry, new Access(this.#gate, caller), request, url);
     };
     const finish = (given: HttpResponse) => {

@@ -6,6 +6,9 @@ export class ReadPacer {
   #bytes = 0;
   readonly #waiting: { readonly bytes: number; readonly resolve: () => void }[] = [];
 
+  /** `later` begins the next turn. */
+  constructor(private readonly later: (next: () => void) => void = (next) => setImmediate(next)) {}
+
   get isBusy(): boolean {
     return this.#waiting.length > 0;
   }
@@ -16,7 +19,7 @@ export class ReadPacer {
       this.#bytes += bytes;
       return null;
     }
-    if (this.#waiting.length === 0) setImmediate(() => this.#nextTurn());
+    if (this.#waiting.length === 0) this.later(() => this.#nextTurn());
     return new Promise((resolve) => this.#waiting.push({ bytes, resolve }));
   }
 
@@ -27,6 +30,6 @@ export class ReadPacer {
       this.#bytes += bytes;
       resolve();
     }
-    if (this.#waiting.length > 0) setImmediate(() => this.#nextTurn());
+    if (this.#waiting.length > 0) this.later(() => this.#nextTurn());
   }
 }

@@ -91,6 +91,6 @@ export async function terminateTls(client: ByteStream, secureContext: SecureCont
   };
 }
 
-function nextTurn(): Promise<void> {
+export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

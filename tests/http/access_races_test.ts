@@ -10,6 +10,7 @@ import { leaseRoute } from "../../src/http/store_routes.ts";
 import { MachineVersions } from "../../src/node/versions/machine_versions.ts";
 import { Values } from "../../src/state/values.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../assert.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
 import { pollsOf } from "./service.ts";
 import { received, requestTo } from "./messages.ts";
@@ -135,4 +136,22 @@ Deno.test("the errors of a custom state machine reach neither health checks nor 
     );
   }
   assert(!JSON.stringify(withoutValues("trouble", { text: upgradeFailure })).includes("swordfish"));
+});
+
+Deno.test("a write that has waited for its turn is not sent once its token or its client is gone", async () => {
+  for (const loss of ["token", "client", "nothing"]) {
+    const [tokens, store] = [new TestTokens({ a: { write: [""] } }), pollsOf(new VirtualCluster().node("A"))];
+    const gate = new Gate(store, { isLocal: true, isEncrypted: false, mayWrite: true, tokens });
+    const held = Array.from({ length: store.shares.writes.limit }, () => store.shares.writes.take("a")!);
+    const client = new AbortController();
+    const requester = { user: "a", signal: client.signal };
+    const access = new Access(gate, { secret: "a", from: null, path: "", mayBeStale: false, requester });
+    const send = () => Promise.resolve({ outcome: "chosen" } as const);
+    const writing = access.write([{ op: "delete", key: "k" }], send, true).catch(({ status }) => ({ outcome: status }));
+    if (loss === "token") tokens.replace({});
+    if (loss === "client") client.abort();
+    held[0]!();
+    assertEquals((await writing).outcome, { token: 401, client: 503, nothing: "chosen" }[loss]);
+    assertEquals(store.shares.writes.used, held.length - 1);
+  }
 });

@@ -66,6 +66,19 @@ for (const transport of TRANSPORTS) {
     assert(!exchanges[0]!.signal.aborted);
   });
 
+  test("survives a GOAWAY right after its uploads were reset", async () => {
+    await using port = openPort(transport, async (exchange) => text(200, `${(await bodyOf(exchange)).length}`));
+    for (let round = 0; round < 5; round++) {
+      using client = await port.connect("h2");
+      const ids = Array.from({ length: 20 }, (_, index) => 2 * index + 1);
+      await client.send(PREFACE + ids.map((id) => request(id, "PUT") + frame(DATA, 0, id, "ab")).join(""));
+      await ping(client);
+      await client.send(ids.map((id) => reset(id, INTERNAL_ERROR)).join("") + frame(7, 0, 0, "\0".repeat(8)));
+      await client.rest();
+    }
+    assertEquals(await (await fetch(port.url, { client: port.http2Client() })).text(), "0\n");
+  });
+
   test("receives many large uploads at once, for which it narrows the windows", async () => {
     await using port = openPort(transport, async (exchange) => text(200, `${(await bodyOf(exchange)).length}`));
     const [client, body] = [port.http2Client(), "x".repeat(300_000)];

@@ -5,7 +5,7 @@ import type { KeyLease, KeyLeaseDetails, Step } from "../../state/store/steps.ts
 import { isCustomized } from "../../state/values.ts";
 import type { Target } from "../node_view.ts";
 import type { RequestTarget } from "../request_target.ts";
-import { type HttpRequest, RequestError } from "../requests.ts";
+import { type HttpRequest, type Requester, RequestError } from "../requests.ts";
 import { type HttpResponse, TRY_AGAIN } from "../responses.ts";
 import { MAX_WAIT_MS, type Release } from "../pool.ts";
 import { NotSent } from "./token_limits.ts";
@@ -25,6 +25,7 @@ export interface Caller extends Pick<AuditRecord, "from" | "path"> {
   readonly secret: string | null;
   /** Whether it may have waited out a pause of this process. As a write, it could then overwrite a later one. */
   readonly mayBeStale: boolean;
+  readonly requester?: Requester;
 }
 
 export type Leases = readonly (KeyLease & KeyLeaseDetails)[];
@@ -166,11 +167,15 @@ export class Access {
     // sure to fail. It is still sent, because a repeated update must get the outcome of its first copy.
     const checked = steps.map((step) => step === missing ? { ...step, lease: missingLease() } : withOwner(name, step));
     const turn = this.bringsSession ? undefined : this.#gate.store.shares.writes.wait(this.user, null, 1, MAX_WAIT_MS);
+    const signal = turn instanceof Promise ? this.#caller.requester?.signal : undefined;
     const endTurn = turn instanceof Promise ? await turn : turn;
     if (endTurn === null) throw new NotSent("too many writes wait at this node: try again later", 503, TRY_AGAIN);
     let written: T;
     let release: Release | null | undefined;
     try {
+      if (turn instanceof Promise) this.#requireKeys(steps);
+      // The client may have retried elsewhere, and this copy could overwrite a later write.
+      if (signal?.aborted) throw new NotSent("the client disconnected", 503);
       // Only running a command shows what it writes.
       if (!isCall) release = this.#gate.rules.limits?.admit(this.authenticate(), checked);
       this.#isWriting = true;

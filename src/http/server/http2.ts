@@ -1,6 +1,7 @@
 // Serves HTTP/2 on one connection, with `node:http2`. It is loaded for the first client that needs it.
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { encodeText } from "../../platform/bytes.ts";
+import { nextTurn } from "../../net/tls_termination.ts";
 import type { ByteStream } from "../../platform/platform.ts";
 import { RequestError } from "../requests.ts";
 import { currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
@@ -33,12 +34,15 @@ export async function serveHttp2(
     read: () => void sent.then(() => input.next()).then(({ value }) => value ? socket.push(value.slice()) : end(), end),
     write(bytes, _, done) {
       // Frames that leave apart would meet Nagle's algorithm, which `Deno.TlsConn` cannot turn off.
-      turn ??= new Promise((next) => setImmediate(() => next(turn = null)));
+      turn ??= nextTurn().then(() => turn = null);
       sent = turn.then(() => stream.write(bytes)).catch(end);
       done();
     },
   });
   const session = globalThis.process.getBuiltinModule("node:http2").performServerHandshake(socket, OPTIONS);
+  // Deno 2.9 calls these while nghttp2 is reading a GOAWAY. Freeing the session there can abort the process.
+  const [close, destroy] = [session.close.bind(session), session.destroy.bind(session)];
+  Object.assign(session, { close: () => void setImmediate(() => close()), destroy: end });
   session.setLocalWindowSize(WIDE_BYTES);
   let [uploads, isNarrow] = [0, false];
   const countUploads = (change: number): void => {
@@ -49,8 +53,11 @@ export async function serveHttp2(
     session.settings({ initialWindowSize: isNarrow ? NARROW_BYTES : WIDE_BYTES });
   };
   socket.on("error", end).on("close", end).on("finish", end);
-  session.on("error", end).on("stream", (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
-    const exchange = exchangeOf(request.on("error", () => {}), headers, link);
+  session.on("error", end).on("stream", async (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
+    request.on("error", () => {});
+    // Nor may anything be sent from within nghttp2's callbacks, in which Deno runs microtasks too.
+    await nextTurn();
+    const exchange = exchangeOf(request, headers, link);
     if (exchange === null) return;
     const isLarge = exchange.body !== null && !(Number(headers["content-length"]) <= NARROW_BYTES);
     countUploads(Number(isLarge));
@@ -66,7 +73,8 @@ export async function serveHttp2(
   link.drain = () => session.close();
   await promise;
   for (const exchange of open) exchange.disconnected();
-  session.destroy();
+  await nextTurn();
+  destroy();
   await sent;
 }
 
@@ -107,6 +115,7 @@ async function answer(
   sent: () => Promise<unknown>,
 ): Promise<void> {
   const response = await handler(exchange);
+  if (exchange.body !== null) await nextTurn();
   const { status, headers } = response;
   if (request.closed || request.destroyed) return response.discard();
   // The client may not read the response before it has sent everything.
