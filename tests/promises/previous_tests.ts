@@ -61,10 +61,6 @@ const ROUTE_PATCHES: typeof PATCHES = [
     for (const read of ["text", "json"]) HttpResponse.prototype[read] = function () { return new Response(this.body)[read](); };`,
   ],
   ["const quorum = new QuorumMonitor(node, client, stopping);", '$& const shares = createShares("A", { add() {} });'],
-  [
-    '{ client, node, name: "A", stopping',
-    '{ client, node, name: "A", shares: (await import("../../src/http/shares.ts")).createShares("A", { add() {} }), stopping',
-  ],
   // A request now looks its token up twice.
   ["tokens.lookups === lookups + 3 *", "tokens.lookups === lookups + 6 *"],
 ];
