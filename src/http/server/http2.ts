@@ -82,7 +82,6 @@ function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link
   const path = decodeTarget(given[":path"] ?? "/");
   if (request.closed || request.destroyed) return null;
   if (path === null) return request.respond({ ":status": 400 }, { endStream: true }), null;
-  if (given.expect?.toLowerCase() === "100-continue") request.additionalHeaders({ ":status": 100 });
   const headers = new Fields();
   for (const [name, value] of Object.entries(given)) headers.add(name, `${value}`);
   const url = `http://${given[":authority"] ?? given.host}${path}`;
@@ -97,6 +96,7 @@ function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link
 async function* partsOf(request: ServerHttp2Stream, exchange: Exchange): AsyncGenerator<Uint8Array> {
   const parts = request.iterator({ destroyOnReturn: false });
   try {
+    if (exchange.headers.get("expect")?.toLowerCase() === "100-continue") request.additionalHeaders({ ":status": 100 });
     for (let part; (part = (await exchange.awaitClient(parts.next())).value);) yield part;
     // A stream that is reset ends like a complete one.
     if (!request.closed) return;
