@@ -6,8 +6,6 @@ import { runWithin } from "../../src/platform/run_within.ts";
 import type { Update } from "../../src/state/entry.ts";
 import { SortedMap } from "../../src/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { KEYED_SUBJECTS } from "../sim/keyed_subjects.ts";
-import { assertStormsPass } from "../sim/storms.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 
 let onRun = () => {};
@@ -192,7 +190,24 @@ Deno.test("a node gives its reservation up if it no longer has the command", () 
 });
 
 Deno.test("a node that catches up by a snapshot tells its peers that it has given its reservation up", () => {
-  assertStormsPass(KEYED_SUBJECTS["a keyed machine"]!, 1, 1177739);
+  const cluster = new MachineCluster(Keyed);
+  for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
+  cluster.run(2000);
+  cluster.propose("A", '["add",0]');
+  const [a, b] = [cluster.node("A"), cluster.node("B")];
+  assert(cluster.runUntil(() => a.paxos.proposer.accept !== null));
+  a.proposals.handOver();
+  const { instanceNumber } = a;
+  assert(cluster.runUntil(() => a.instanceNumber > instanceNumber && b.proposals[HOLDS] !== null, 1000));
+  cluster.isolate("A");
+  for (let count = 0; count < 3; count++) {
+    const answers = cluster.propose("B", "2", { key: "other" });
+    cluster.runUntil(() => answers.length > 0);
+  }
+  cluster.heal();
+  cluster.propose("A", "3", { key: "other" });
+  const answers = cluster.propose("B", '["add",0]');
+  assert(cluster.runUntil(() => answers.length > 0, 1000));
 });
 
 Deno.test("refusals without a run do not make a command count as quick", () => {

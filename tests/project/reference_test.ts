@@ -91,11 +91,19 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
     restore: await ask("restore", `${steps}.backup`, "--dry-run"),
     remove: await ask("remove", "Z"),
     version: await json("version"),
-    lease: [await ask("lease", "grant", "1h"), await ask("lease", "list"), await ask("lease", "revoke", "l")],
+    lease: [
+      await ask("lease", "grant", "1h"),
+      await ask("lease", "list"),
+      await ask("lease", "revoke", "l"),
+      await ask("lease", "revoke", "--granted-by", "app"),
+    ],
     jobs: await ask("kv", "put", "k", "over 1 h 2026-01-31T03:00:00Z 5f3a91c2").then(() => ask("jobs")),
     explain: explained,
     quota: [await ask("quota"), await ask("quota", "256MB")],
-    doctor: [healthy, { notices: [], findings: [{ kind: "other", node: "A", text: "", next: "" }] }],
+    doctor: [healthy, {
+      notices: [],
+      findings: [{ kind: "shortage", code: "", token: "", node: "A", text: "", next: "" }],
+    }],
     sim: await json("sim", "--bug", "own-value-wins", "--seed", "0"),
     check: await json("check", "--bug", "proposes-before-admission"),
     bench: reportToJson({
