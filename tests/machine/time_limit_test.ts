@@ -362,6 +362,14 @@ Deno.test("runWithin passes errors on, and tells a loop from a sleep", () => {
   assert([1, 2, 3, 4, 5].some(() => runWithin(200, sleep) === null));
 });
 
+Deno.test("runWithin waits for its timer when the code ends after the limit, so that the caller is not interrupted", () => {
+  const startMs = performance.now();
+  runWithin(250, (elapsedMs) => {
+    while (elapsedMs() < 250);
+  });
+  assert(performance.now() - startMs >= 255);
+});
+
 Deno.test("a sorted map stays correct when a search is interrupted", () => {
   const map = new SortedMap<number>(() => 0);
   const keyOf = (index: number) => String(index).padStart(5, "0");

@@ -1,5 +1,5 @@
 import { cpuUsage } from "node:process";
-import { runInNewContext } from "node:vm";
+import { runWithin } from "../../platform/run_within.ts";
 
 /** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
 const SLACK = 1.25;
@@ -22,15 +22,11 @@ export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => num
   let idleAttempts = 0;
   for (let timeoutMs = SLACK * limitMs;;) {
     const startMs = cpuMs();
-    try {
-      const result: T = runInNewContext("run()", { run }, { timeout: Math.ceil(timeoutMs), displayErrors: false });
-      return cpuMs() - startMs > limitMs ? null : result;
-    } catch (error) {
-      // It is an `Error` of the new context, which `instanceof` does not recognize.
-      if ((error as { code?: unknown } | null)?.code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-    }
+    const results: T[] = [];
+    runWithin(timeoutMs, () => results.push(run()));
     const usedMs = cpuMs() - startMs;
     if (usedMs > limitMs) return null;
+    if (results.length > 0) return results[0]!;
     if (usedMs >= IDLE_SHARE * timeoutMs) timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
     else if (++idleAttempts === 2) return null;
   }
