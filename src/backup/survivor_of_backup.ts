@@ -22,7 +22,7 @@ import { REFUSALS } from "../state/refusals.ts";
 
 /** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
 export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
-  const { instance: instanceNumber = 0, quota: oldQuota, prefix } = backup.origin;
+  const { instance: instanceNumber = 0, quota: oldQuota, prefix, cluster_id: id = "" } = backup.origin;
   if (prefix) warn(`warning: ${backup.source} has only the keys that begin with ${prefix}`);
   const refuse = (problem: string | null | undefined) => {
     if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
@@ -36,6 +36,8 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
       `warning: the new cluster runs no state machine, unless you add "backup_machine": "${runs.name}" to the backup`,
     );
   }
+  // The header can be edited, and peers would drop heartbeats with a malformed ID.
+  const origin = { instanceNumber, predecessors: /^\w{1,32}$/.test(id) ? [[id, instanceNumber] as const] : [] };
   const segments = () => segmentsOf(backup.items(), writtenAt);
   let [sum, keys, bytes, longestKey, next] = [0, 0, 0, 0, 0];
   for (const { page } of segments()) {
@@ -58,7 +60,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
     const steps = Array.from(backup.items(), (item) => ({ op: "set", ...item } as const));
     const [result] = state.apply({ updates: [{ value: null, steps, session: [0, "recovery", 1] }] }, writtenAt);
     if (!result!.applied) refuse(result!.result);
-    return { instanceNumber, snapshot: { ...state.save(), ...machine } };
+    return { ...origin, snapshot: { ...state.save(), ...machine } };
   }
   const quota = quotaFor(bytes, oldQuota);
   if (quota !== (oldQuota ?? DEFAULT_QUOTA_BYTES)) {
@@ -68,7 +70,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   }
   state.apply({ version: NEWEST_VERSION, quota }, 0);
   const snapshot = { ...state.head(), ...machine, digest: { sum, keys, bytes } };
-  return { instanceNumber, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
+  return { ...origin, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
 }
 
 /** Yields one sweep of pages, without changes. */

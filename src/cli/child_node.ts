@@ -11,5 +11,5 @@ export const childNode: Command = command({
   // The variables describe the user's own cluster.
   const env = (name: string) => name.startsWith("PAXOS_") ? undefined : terminal.env(name);
   // The parent shows this output to the user, so use the interactive log format.
-  return serve.run(given.ARGUMENTS, { ...terminal, env, isInteractive: true });
+  return serve.run(given.ARGUMENTS, { ...terminal, env, isInteractive: true, hasTemporaryState: true });
 });

@@ -17,6 +17,7 @@ const KEYS: Readonly<Record<Key, string>> = {
   nodes:
     'the initial members, 2 to 31, each as "NAME": { "host": HOST, "port": PORT }; also used to find a running cluster',
   join: "true: nodes only join a running cluster, and never bootstrap one (default: false)",
+  waitForAll: "true: a new cluster starts only when every initial member has answered (default: false)",
   stateDir: "the state directory (default: a per-user directory, see `paxos help`)",
   secretFile: "the file with the secret of the cluster (default: no secret)",
   node:
@@ -47,6 +48,8 @@ export const init: Command = command({
   parameters: ["NAME=HOST..."],
   options: {
     secret: `also write ${SECRET_FILE}, the shared secret of all nodes and clients; implied if a HOST is not loopback`,
+    "wait-for-all":
+      "start the cluster only when all nodes run, so that a majority that has lost its disks cannot start an empty one (waitForAll)",
     "state-dir DIR": "the directory in which the nodes will keep their state (stateDir)",
   },
   help: [
@@ -61,7 +64,7 @@ export const init: Command = command({
   },
   examples: {
     "paxos init": "a cluster on this host",
-    "paxos init A=host1 B=host2 C=host3": "a cluster on several hosts",
+    "paxos init A=host1 B=host2 C=host3 --wait-for-all": "a cluster on several hosts",
   },
 }, (given, terminal) => {
   const named = given["NAME=HOST"];
@@ -71,13 +74,15 @@ export const init: Command = command({
   const configuration = {
     cluster: `cluster-${crypto.randomUUID().slice(0, 8)}`,
     nodes: Object.fromEntries(nodes),
+    ...(given["wait-for-all"] && { waitForAll: true }),
     ...(secret && { secretFile: SECRET_FILE }),
     stateDir: given["state-dir"],
   };
   const text = `${JSON.stringify(configuration, null, 2)}\n`;
   parseConfiguration(text, `the new ${FILE}`);
   // Only a bare --secret may add to an existing configuration.
-  if (secret && (!exists(FILE) || (named.length === 0 && configuration.stateDir === undefined))) {
+  const isBare = named.length === 0 && configuration.stateDir === undefined && !configuration.waitForAll;
+  if (secret && (!exists(FILE) || isBare)) {
     if (!write(terminal, SECRET_FILE, newSecret(), 0o600)) return EXIT.no;
     terminal.print(`wrote ${SECRET_FILE}: copy it to all nodes and clients, readable by its owner only (mode 0600)`);
     if (exists(FILE)) {

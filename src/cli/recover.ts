@@ -73,7 +73,7 @@ export const recover: Command = command(
           `${stateDir} has no data of cluster ${cluster}: run this on a host that has some, or name a state file or a backup with --from.`,
         );
       }
-      const state = recoveredState(source, { name, address, nowMs, above: highest });
+      const state = recoveredState(source, { name, address, nowMs, above: highest, replaced: local });
       print(`${source.path} ends at instance ${source.instanceNumber}: what the old cluster chose later is lost`);
       if (named !== null && local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
@@ -91,6 +91,9 @@ export const recover: Command = command(
         note(
           `node ${name} would become the only member of a new cluster with this data, and old state files would be kept`,
         );
+        if (source.acceptor?.acceptedValue?.updates !== undefined) {
+          note("the file has a vote in its last instance, so prefer it to one with the same instance and no vote");
+        }
         if (others.length > 0) note(`${others.join(" and ")} would then join with empty disks`);
         if (running.length > 0) note(`first stop the running nodes: ${running.map((node) => node.name).join(", ")}`);
         if (lacksJoin) note(`first ${setJoin}`);
@@ -120,6 +123,14 @@ export const recover: Command = command(
       );
       print("a client may still hold a lock that was lost: stop such clients, or wait for their leases to end");
       print(`next, with your usual options: ${serve(name)}`);
+      if (others.length > 0) {
+        print(
+          "then take the other hosts one at a time. If one still has its state file, first start its node with that: " +
+            `it exits (stop a node of 0.5 or older yourself), and \`${
+              asTyped("paxos status")
+            }\` says if the file was newer`,
+        );
+      }
       for (const other of others) {
         print(
           `then on the host of ${other}, move ${cluster}/${other}.json away if it still exists, and: ${serve(other)}`,

@@ -34,6 +34,8 @@ export interface ClusterConfiguration {
   readonly cluster: string;
   /** Whether the nodes only join an existing cluster and never bootstrap one. */
   readonly join: boolean;
+  /** Whether a new cluster needs an answer from every initial member. */
+  readonly waitForAll?: boolean;
   /** The addresses of the 2 to 31 initial members. After bootstrap, the chain holds the member list. */
   readonly nodes: ReadonlyMap<string, NodeAddress>;
   /** The directory of the state files. The default depends on the platform (see `defaultStateDir`). */
@@ -127,7 +129,7 @@ function validate(document: JsonDocument, options: LoadOptions): ClusterConfigur
           "secret: name that with --config.",
     );
   }
-  const { cluster, join: joins = false, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
+  const { cluster, join: joins = false, waitForAll, nodes, stateDir, secretFile, node, ...timing } = fieldsOf(
     document,
     "",
     document.value,
@@ -136,13 +138,18 @@ function validate(document: JsonDocument, options: LoadOptions): ClusterConfigur
   return {
     source,
     cluster: parseCluster(document, cluster),
-    join: typeof joins === "boolean" ? joins : refuse(document, "join", joins, "use true or false"),
+    join: parseFlag(document, "join", joins),
+    ...(waitForAll === undefined ? {} : { waitForAll: parseFlag(document, "waitForAll", waitForAll) }),
     nodes: parseNodes(document, nodes, options.allowsOneNode ? 1 : 2),
     ...(stateDir === undefined ? {} : { stateDir: parsePath(document, "stateDir", stateDir) }),
     ...(secretFile === undefined ? {} : { secretFile: parsePath(document, "secretFile", secretFile) }),
     ...(node === undefined ? {} : { node: parsePath(document, "node", node) }),
     settings: parseSettings(document, timing),
   };
+}
+
+function parseFlag(document: JsonDocument, key: string, value: unknown): boolean {
+  return typeof value === "boolean" ? value : refuse(document, key, value, "use true or false");
 }
 
 export function applicationConfiguration(source: string, http: HttpAccess): ClusterConfiguration {

@@ -14,7 +14,7 @@ export const DEFAULT_PORT = 1234;
 
 /** The keys of a cluster's configuration, and of an application's. Each has a variable. */
 export const CLUSTER_KEYS: readonly string[] = [
-  ...["cluster", "join", "nodes", "stateDir", "secretFile", "node"],
+  ...["cluster", "join", "waitForAll", "nodes", "stateDir", "secretFile", "node"],
   ...Object.keys(DEFAULT_SETTINGS),
 ];
 export const APPLICATION_KEYS: readonly string[] = ["urls", "tokenFile", "caFile"];
@@ -25,6 +25,7 @@ const BY_VALUE: readonly string[] = ["PAXOS_SECRET", "PAXOS_TOKEN", "PAXOS_HTTP_
 /** The keys whose value in a file is neither text nor a number. */
 const DECODERS: Readonly<Record<string, (text: string, variable: string) => unknown>> = {
   join: parseSwitch,
+  waitForAll: parseSwitch,
   urls: wordsOf,
   nodes: (text, variable) =>
     Object.fromEntries(parseNodeList(wordsOf(text), (why) => new ConfigurationError(`${variable}: ${why}.`))),

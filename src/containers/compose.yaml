@@ -6,6 +6,7 @@ x-environment: &environment
   PAXOS_NODES: A=paxos-a:1234,B=paxos-b:1234,C=paxos-c:1234
   # Compose would mount a secret file with its owner on the host, so the image's user could not read it.
   PAXOS_SECRET: ${PAXOS_SECRET:?put the output of `openssl rand -hex 32` into .env as PAXOS_SECRET}
+  PAXOS_WAIT_FOR_ALL: "true"
   PAXOS_JOIN: ${PAXOS_JOIN:-false}
   PAXOS_LISTEN: 0.0.0.0
   PAXOS_METRICS: 0.0.0.0:9090

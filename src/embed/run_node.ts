@@ -38,6 +38,8 @@ export interface ClusterDescription extends Partial<Settings> {
   readonly nodes: Readonly<Record<string, NodeAddress>>;
   /** Whether the nodes only join an existing cluster. */
   readonly join?: boolean;
+  /** Whether a new cluster needs an answer from every initial member. */
+  readonly waitForAll?: boolean;
   /** The directory of the state files. */
   readonly stateDir?: string;
   /** The file with the shared secret. */
@@ -85,9 +87,16 @@ const used = new WeakSet<StateMachine>();
 const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
 
 /** Starts a node, with a client that closes when the node ends. Rejects with an error that says what to do if that fails. */
-export async function runNode(
-  options: Partial<RunOptions> = {},
-): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }> {
+export function runNode(
+  options?: Partial<RunOptions>,
+): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
+/** Only for `Parameters<typeof runNode>`: programs of 0.4 read the name as a string, and those of 0.5 may omit it. */
+export function runNode(
+  this: never,
+  // deno-lint-ignore no-explicit-any
+  options: Omit<RunOptions, "name"> & { readonly name?: any },
+): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
+export async function runNode(options: Partial<RunOptions> = {}) {
   // A name from an unset environment variable must not turn a real node into a temporary one.
   const isDefault = !("name" in options || "config" in options);
   const { config = isDefault ? SINGLE_NODE : undefined, master = false, log = () => {} } = options;
@@ -124,6 +133,7 @@ export async function runNode(
     name,
     configuration,
     stateDir,
+    isTemporary: isDefault && options.stateDir === undefined,
     join: options.join ?? false,
     listenOn: options.listen,
     insecure: options.insecure ?? false,

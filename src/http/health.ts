@@ -36,9 +36,9 @@ export class Health {
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
-    // Nor does a restore, which may need a load balancer to keep the node.
+    // Nor does a restore, which may need a load balancer to keep the node, or a file that waits for the operator.
     const isHealthy = status.troubles.every(({ about, code }) =>
-      (about ?? this.name) !== this.name || code === "restoring"
+      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state"
     );
     return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));
   }

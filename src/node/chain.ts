@@ -268,6 +268,7 @@ export class Chain extends Components {
       super.restore(state);
       this.rollbackDetector.restore(state.peers ?? []);
       this.copies.restore(state);
+      this.identity.succession.predecessors = state.predecessors ?? [];
       this.stateChecksums.restore(state);
     });
   }

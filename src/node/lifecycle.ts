@@ -95,7 +95,7 @@ export function auditStateMachine(node: Parts, instanceNumber: number): void {
 
 /** Adds the durable state of the parts to that of the chain. */
 export function saveParts(
-  { voter, rollbackDetector, copies, stateChecksums: { outvotedAt } }: Parts,
+  { voter, rollbackDetector, copies, identity, stateChecksums: { outvotedAt } }: Parts,
   { instanceNumber, snapshot, acceptor }: Pick<NodeState, "instanceNumber" | "snapshot" | "acceptor">,
 ): NodeState {
   const peers = rollbackDetector.save();
@@ -104,7 +104,7 @@ export function saveParts(
   if (peers.length > 0) saved.peers = peers;
   if (voter.hasLeftFounding) saved.hasLeftFounding = true;
   if (outvotedAt !== undefined) saved.outvotedAt = outvotedAt;
-  return Object.assign(saved, copies.save());
+  return Object.assign(saved, copies.save(), identity.succession.tell());
 }
 
 /** Restarts an unfinished bootstrap if the configured initial members have changed since `state` was saved. */

@@ -3,7 +3,7 @@ import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import type { LogState } from "./log/segment.ts";
-import type { PeerProgress } from "../protocol/messages.ts";
+import type { PeerProgress, Predecessor } from "../protocol/messages.ts";
 import { NEWEST_VERSION } from "../state/rules.ts";
 import { sameDurableState } from "../chain/effect_loop.ts";
 import type { DurableState } from "../chain/ports.ts";
@@ -26,6 +26,8 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly move?: { readonly from: string; readonly to: string };
   /** The instance after which a majority had another state. A node with this field neither votes nor serves clients. */
   readonly outvotedAt?: number;
+  /** The clusters that a recovery has replaced with this one. Releases before 0.6 ignore it. */
+  readonly predecessors?: readonly Predecessor[];
   /**
    * Where the keys and leases are, if `snapshot` has only their digest. `ChangeLog` adds it.
    *

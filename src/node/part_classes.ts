@@ -5,6 +5,7 @@ import type { CopyDetector } from "./membership/copy_detector.ts";
 import type { Identity } from "./membership/identity.ts";
 import type { MemberChanges } from "./membership/member_changes.ts";
 import type { RollbackDetector } from "./membership/rollback_detector.ts";
+import type { Succession } from "./membership/succession.ts";
 import type { Voter } from "./membership/voter.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Polls } from "./peers/polls.ts";
@@ -33,6 +34,7 @@ export interface PartClasses {
   readonly MachineVersions?: typeof MachineVersions;
   readonly Bootstrap?: typeof Bootstrap;
   readonly Identity?: typeof Identity;
+  readonly Succession?: typeof Succession;
   readonly Donor?: typeof Donor;
   readonly Transfer?: typeof Transfer;
   readonly CopyDetector?: typeof CopyDetector;

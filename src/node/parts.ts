@@ -18,6 +18,7 @@ import { Identity } from "./membership/identity.ts";
 import { MemberChanges } from "./membership/member_changes.ts";
 import { Retirement } from "./membership/retirement.ts";
 import { RollbackDetector } from "./membership/rollback_detector.ts";
+import { Succession } from "./membership/succession.ts";
 import { Voter } from "./membership/voter.ts";
 import type { ChainMessage, LeaseView, PeerMessage, Slice } from "../protocol/messages.ts";
 import { Outbox } from "./outbox.ts";
@@ -109,7 +110,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
 
   // Peers.
 
-  /** Tracks each peer's version and configuration, and carries the fields of five later parts. */
+  /** Tracks each peer's version and configuration, and carries the fields of later parts. */
   readonly heartbeats: Heartbeats = new (this.#classes.Heartbeats ?? Heartbeats)(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
@@ -118,9 +119,11 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this.copies.tell(to),
       ...this[ROOM].tell(to),
       ...this.machines.code.tell(),
+      ...this.identity.succession.tell(),
     }),
     hear: (from, hello) => {
       this.copies.hear(from, hello);
+      this.identity.succession.hear(from, hello);
       this.rollbackDetector.hear(from, hello);
       this.stateChecksums.compare(from);
     },
@@ -190,6 +193,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     this.#own,
     this.heartbeats,
     this.bootstrap,
+    new (this.#classes.Succession ?? Succession)(this.#node, this.#own, this.heartbeats),
   );
   /**
    * Sends the store to peers in slices.

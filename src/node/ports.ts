@@ -51,6 +51,8 @@ export interface NodeOptions {
   readonly address?: string;
   /** Whether the node joins an existing cluster. It then never bootstraps, and may request admission under a new name. */
   readonly join?: boolean;
+  /** Whether creating a cluster needs an answer from every initial member, instead of a majority after `foundingMs`. */
+  readonly waitForAll?: boolean;
   /** The injected clock and random source. */
   readonly env: Env;
   /** Timing settings. */
@@ -144,8 +146,8 @@ export type Effect =
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }
   /** The lease has changed, as far as this node knows. */
   | LeaseEvent
-  /** A warning for the log. */
-  | { readonly kind: "trouble"; readonly text: string }
+  /** A warning for the log. With `isContradicted`, the node is about to replace a store that may be the only right one. */
+  | { readonly kind: "trouble"; readonly text: string; readonly isContradicted?: boolean }
   /** A valid message that was ignored. These are counted by reason. */
   | { readonly kind: "dropped"; readonly reason: string }
   /** This node is no longer a member and no longer needed, so its process should end. */
@@ -156,6 +158,8 @@ export type Effect =
     readonly isReplaced: boolean;
     /** Whether that storage ID had the same address, so the state file of this node is an older copy. */
     readonly isOldCopy?: boolean;
+    /** Whether a recovery has replaced its whole cluster. */
+    readonly isSuperseded?: boolean;
   };
 
 /** A change of the lease, for the log. */

@@ -26,7 +26,9 @@ export interface Diagnostic {
   /** Names a problem whose repair its kind does not determine. Nodes before 0.5 omit it, and later releases may add codes. */
   readonly code?:
     | "diverged"
+    | "kept_state"
     | "majority_unknown"
+    | "newer_copy"
     | "outdated_release"
     | "outvoted"
     | "restoring"

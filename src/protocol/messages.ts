@@ -23,6 +23,19 @@ export interface Place extends BasePosition {
 /** A message of Paxos together with its instance. */
 export type ChainMessage = PaxosMessage<Entry> & Place;
 
+/** A cluster that a recovery has replaced, and its first instance that the recovery lacked. */
+export type Predecessor = readonly [clusterId: string, instanceNumber: number];
+
+/** A node of a recovered cluster, as it describes itself to another cluster. */
+export interface Successor {
+  /** The clusters that its own has replaced. */
+  readonly predecessors: readonly Predecessor[];
+  /** Its configured address. */
+  readonly address: string;
+  /** The number of members; 0 if it hears no majority of them. */
+  readonly members: number;
+}
+
 /** Tells a peer which instance the sender has reached. Then the one that is behind can catch up. */
 export interface SyncMessage extends Typed<"sync">, Place {
   /** Makes the message a heartbeat. Protocol version 1 nodes drop such messages. */
@@ -45,6 +58,8 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly overlong?: Overlong;
+  /** In a reply to another cluster, if the sender's was recovered. Since 0.6. */
+  readonly successor?: Successor;
   /**
    * Asks for a piece of a store that has a quota.
    *
@@ -105,6 +120,8 @@ export interface Hello {
   readonly holdsQuota?: boolean;
   /** With `echoMs`: the weight of the sender's store, its host's ceiling on that, and the largest entry it can save. Since 0.5. */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
+  /** The clusters that the sender's has replaced. Since 0.6. */
+  readonly predecessors?: readonly Predecessor[];
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;
   /** The last checksum of its state. */

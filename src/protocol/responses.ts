@@ -169,6 +169,8 @@ export interface StatusResult extends Result<"status"> {
   readonly noQuota?: string;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
+  /** The type of the file system that holds the node's state, if that does not outlast a reboot or a container. */
+  readonly volatileFileSystem?: string;
   /** Present if the node has `--http`. */
   readonly credentials?: {
     /** A fingerprint of the named tokens and their rights, or "none"; `null` if the node asks for no token at all. */

@@ -21,6 +21,7 @@ import { Messenger } from "./messenger.ts";
 import { MessageSecurity } from "../security/message_security.ts";
 import { NONE } from "../security/secret.ts";
 import { SecretFile } from "../security/secret_file.ts";
+import { keptStateTroubles } from "../storage/kept_state.ts";
 import { largeStoreOf } from "../storage/saved_state.ts";
 import { statePath, StateStore } from "../storage/state_store.ts";
 import { TimerMarker } from "../storage/timer_marker.ts";
@@ -31,7 +32,7 @@ import { StateSaver } from "./state_saver.ts";
 import { noteLack } from "../service/recent_refusals.ts";
 import { CapacityMonitor } from "./capacity_monitor.ts";
 import { HealthMonitor } from "./health_monitor.ts";
-import { HostGauge } from "./host_gauge.ts";
+import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
 import { DEFAULT_SIZES } from "../node/sizes.ts";
 
 /** The node class and the state machine that a server runs. */
@@ -46,6 +47,8 @@ export interface ServerOptions {
   readonly name: string;
   readonly configuration: ClusterConfiguration;
   readonly stateDir: string;
+  /** Whether the state is not meant to last. */
+  readonly isTemporary?: boolean;
   /** Whether the node only joins an existing cluster. The configuration can also say so. */
   readonly join?: boolean;
   /** Whether to allow a non-loopback address without a secret. */
@@ -114,6 +117,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     founders,
     address: writeAddress(address),
     join: options.join || configuration.join,
+    waitForAll: configuration.waitForAll === true,
     env: systemEnv(clocks),
     settings,
     pid: Deno.pid,
@@ -151,6 +155,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const monitor = new HealthMonitor(name, warn);
   const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
+  capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
+  for (const { text } of keptStateTroubles(name, path)) warn(text);
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
   const listed = (peer: string) => [
@@ -187,6 +193,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     security,
     allowsMixedMode,
     clusterId: () => node.state.clusterId,
+    foreignReply: () => node.identity.reply,
     allEncrypt,
     disconnected,
   });

@@ -14,6 +14,8 @@ type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals">;
 
 /** Compares the store and its quota with the limits of the host, for the status and the log. */
 export class CapacityMonitor {
+  /** See `StatusResult`. */
+  volatileFileSystem: string | undefined;
   #limits: HostLimits | null = null;
   #probedAtMs = 0;
   /** When growth was last refused; `null` once the end of that has been logged. */
@@ -39,7 +41,9 @@ export class CapacityMonitor {
   /** Logs each shortage when it begins. Must be called periodically. */
   check(status: Usage): void {
     const nowMs = this.now();
-    const findings = shortageFindings(this.name, { ...status, capacity: this.report(status) });
+    const { name, volatileFileSystem } = this;
+    const host = { capacity: this.report(status), ...(volatileFileSystem && { volatileFileSystem }) };
+    const findings = shortageFindings(name, { ...status, ...host });
     for (const { code, token = "", level, text, next } of findings) {
       const key = `${level} ${code} ${token}`;
       const isNew = code === "no_room"

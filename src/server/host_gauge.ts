@@ -33,6 +33,18 @@ const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000,
 /** The weight of the segments for the largest value: its change, and a page of twice that size. */
 const OVERWRITE_WEIGHT = 3_300_000;
 
+/** The magic numbers of Linux for file systems that lose their content with a reboot or with their container. */
+const VOLATILE: Readonly<Record<number, string>> = {
+  0x01021994: "tmpfs",
+  0x858458f6: "ramfs",
+  0x794c7630: "overlayfs",
+};
+
+/** Returns the type of the file system that holds a file, if it is one of those. */
+export function volatileFileSystemOf(path: string): string | undefined {
+  return Deno.build.os === "linux" ? VOLATILE[ask("statfs", () => statfsSync(path).type >>> 0) ?? 0] : undefined;
+}
+
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
 export class HostGauge {
   readonly #files: OwnFiles;

@@ -1,4 +1,4 @@
-import { flowOf, type PeerMessage } from "../protocol/messages.ts";
+import { flowOf, type PeerMessage, type SyncMessage } from "../protocol/messages.ts";
 import type { Input } from "../node/ports.ts";
 import {
   ANY_CLUSTER,
@@ -27,6 +27,8 @@ export interface InboundOptions extends TransportOptions {
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
   /** Returns the node's cluster ID, if it has one. */
   readonly clusterId?: () => string | undefined;
+  /** Returns the reply to a node of another cluster. */
+  readonly foreignReply?: () => SyncMessage;
   readonly log: NodeLog;
 }
 
@@ -176,7 +178,8 @@ export class InboundFilter {
       return this.transport.onPeerMessage(peer, origin);
     }
     if (message.type !== "sync" || message.instanceNumber === 0 || origin.connection !== null) return;
-    const answer = encodePeerMessage({ type: "sync", instanceNumber: 0, clusterId }, this.options.sender);
+    const reply = this.options.foreignReply?.() ?? { type: "sync", instanceNumber: 0 };
+    const answer = encodePeerMessage({ ...reply, clusterId }, this.options.sender);
     this.transport.toAddress(origin.from, peer, encodeText(answer));
   }
 

@@ -9,7 +9,8 @@ import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
 import { asError, ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
-import { adviceFor } from "../storage/state_store.ts";
+import { keepState, keptStateTroubles } from "../storage/kept_state.ts";
+import { adviceFor, adviceToJoin } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
 import { EXECUTION } from "../node/commands/execution.ts";
@@ -172,12 +173,31 @@ export class Server {
   }
 
   #announce(event: Announcement): void {
-    const { drops, log } = this.#parts;
+    const { owner: { name }, store: { path }, drops, log } = this.#parts;
     if (event.kind === "dropped") return drops.count(event.reason);
+    if (event.kind === "trouble" && event.isContradicted) return this.#keepState(event.text);
     log.event(event);
     if (event.kind !== "retired") return;
-    const advice = event.isOldCopy ? ` ${adviceFor(this.#parts.store.path)}` : "";
-    this.#shutDown(event.isReplaced ? new ConfigurationError(`${event.text}.${advice}`) : null);
+    if (!event.isReplaced) {
+      const text = `to make node ${name} a member again, start it with --join, which discards its state`;
+      log.event({ kind: "notice", text });
+      return this.#shutDown(null);
+    }
+    const advice = event.isOldCopy ? ` ${adviceFor(path)}` : event.isSuperseded ? ` ${adviceToJoin(path)}` : "";
+    this.#shutDown(new ConfigurationError(`${event.text}.${advice}`));
+  }
+
+  /** The node goes on even without the copy, because a wrong peer must not cost the quorum. */
+  #keepState(reason: string): void {
+    const { owner: { name }, store: { path }, log } = this.#parts;
+    const warn = (text: string) => log.event({ kind: "trouble", text });
+    warn(reason);
+    try {
+      if (!keepState(path)) warn(`node ${name} does not keep its present state, because it has kept an earlier one`);
+      for (const { text } of keptStateTroubles(name, path)) warn(text);
+    } catch (error) {
+      warn(`node ${name} cannot keep a copy of its former state: ${asError(error).message}`);
+    }
   }
 
   /** Measures and reports each save. */

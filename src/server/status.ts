@@ -2,6 +2,7 @@ import type { ClientResponse, PeerReport, StatusResult } from "../protocol/reque
 import { formatAddress } from "../net/addresses.ts";
 import { MIN_RELOAD_INTERVAL_MS } from "../security/secret_file.ts";
 import { SILENT_INTERVALS } from "../service/health.ts";
+import { keptStateTroubles } from "../storage/kept_state.ts";
 import type { ServerParts } from "./assembly.ts";
 import type { SilentPeer } from "./health_monitor.ts";
 
@@ -10,8 +11,12 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   const { messenger: { inbound: { staleClients }, transport }, monitor } = parts;
   // An operator who has just replaced the secret file expects the status to reflect it.
   reloadSecrets(parts);
-  const troubles = [...status.troubles, ...monitor.diagnostics(silentPeers(parts, status))];
-  const capacity = parts.capacity.report(status);
+  const troubles = [
+    ...status.troubles,
+    ...monitor.diagnostics(silentPeers(parts, status)),
+    ...keptStateTroubles(parts.owner.name, parts.store.path),
+  ];
+  const [capacity, { volatileFileSystem }] = [parts.capacity.report(status), parts.capacity];
   const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
   // With the result of a poll, it tells `doctor` that this release understands the request for a test.
   const hasTcp = status.tcp !== undefined || status.peers.some(({ answers }) => answers !== null);
@@ -21,6 +26,7 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
     troubles,
     ...(hasTcp && { tcp }),
     ...(capacity.length > 0 && { capacity }),
+    ...(volatileFileSystem && { volatileFileSystem }),
     ...(credentials && { credentials }),
   };
   if (staleClients === null) return own;

@@ -13,10 +13,10 @@ export interface ShortageFinding extends ShortageReport {
   /** A notice is no problem yet. */
   readonly level: "warning" | "notice";
   /** `store` findings are the same on all nodes. */
-  readonly source: "store" | "host" | "refusals";
+  readonly source: "store" | "host" | "file system" | "refusals";
 }
 
-export type Levels = Pick<StatusResult, "usage" | "noRoom" | "capacity" | "refusals">;
+export type Levels = Pick<StatusResult, "usage" | "noRoom" | "capacity" | "refusals" | "volatileFileSystem">;
 
 /** `name` is that of the node which has reported the status. */
 export function shortageFindings(name: string, status: Levels): ShortageFinding[] {
@@ -26,9 +26,17 @@ export function shortageFindings(name: string, status: Levels): ShortageFinding[
     ...shortagesOf(name, status.capacity).map(({ resource, isNear, text, next }): ShortageFinding => (
       { code: `low_${resource}`, level: isNear ? "warning" : "notice", source: "host", text, next }
     )),
+    ...status.volatileFileSystem === undefined ? [] : [volatileState(name, status.volatileFileSystem)],
     ...store.map((report): ShortageFinding => ({ ...report, level: "warning", source: "store" })),
     ...refusals.map((report): ShortageFinding => ({ ...report, level: "warning", source: "refusals" })),
   ];
+}
+
+function volatileState(name: string, type: string): ShortageFinding {
+  const cause = type === "overlayfs" ? "replacing its container" : "a reboot";
+  const text = `node ${name} keeps its state on ${type}, so ${cause} erases it`;
+  const next = "stop the node, move its state directory to a persistent disk or volume, and set stateDir";
+  return { code: "volatile_state", level: "notice", source: "file system", text, next };
 }
 
 function storeShortages({ usage, noRoom }: Levels): ShortageReport[] {

@@ -3,6 +3,7 @@ import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/i
 import { randomId } from "../node/storage_id.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { type LogState, type Segment, segmentName } from "../node/log/segment.ts";
+import type { Predecessor } from "../protocol/messages.ts";
 import { rulesOf } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {
@@ -21,7 +22,8 @@ import { encodeSegment } from "./segment_format.ts";
 import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
 /** A surviving state file, or a backup in the same form. */
-export interface Survivor extends Pick<NodeState, "instanceNumber" | "snapshot">, Partial<Pick<NodeState, "acceptor">> {
+export interface Survivor
+  extends Pick<NodeState, "instanceNumber" | "snapshot" | "predecessors">, Partial<Pick<NodeState, "acceptor">> {
   readonly log?: Omit<LogState, "directory" | "historyFrom">;
   /** Reads the segments of `log`, one at a time. */
   readonly segments?: () => Iterable<Segment>;
@@ -39,12 +41,31 @@ export interface FirstMember {
   readonly nowMs: number;
   /** The highest instance that the old cluster is known to have reached, if that is beyond the survivor's. */
   readonly above?: number;
+  /** The state files that are set aside. Their clusters are replaced too. */
+  readonly replaced?: readonly Survivor[];
   readonly random?: () => number;
+}
+
+/** Every heartbeat carries them. */
+const MAX_PREDECESSORS = 8;
+
+/** Returns the clusters that end with this recovery, the latest first. */
+function predecessorsOf(survivor: Survivor, replaced: readonly Survivor[]): Predecessor[] {
+  const lineOf = ({ instanceNumber, snapshot: { clusterId, members }, acceptor, predecessors = [] }: Survivor) => {
+    // A repeated recovery reads the file that the first one wrote. Such unused clusters must not push out the real ones.
+    const isUnused = predecessors.length > 0 && members.members.every(({ since }) => since === instanceNumber - 1) &&
+      members.members.length === 1;
+    const reached = acceptor?.acceptedValue ? instanceAfter(acceptor.acceptedValue, instanceNumber) : instanceNumber;
+    return clusterId === undefined || isUnused ? predecessors : [[clusterId, reached] as const, ...predecessors];
+  };
+  const found = new Map(lineOf(survivor));
+  for (const [clusterId] of replaced.flatMap(lineOf)) if (!found.has(clusterId)) found.set(clusterId, 0);
+  return [...found].slice(0, MAX_PREDECESSORS);
 }
 
 /** Returns the first state of a new cluster. It shares no ID with the old one, so no old node can vote in it or overwrite it. */
 export function recoveredState(survivor: Survivor, member: FirstMember): NodeState {
-  const { name, address, nowMs, above = 0, random = Math.random } = member;
+  const { name, address, nowMs, above = 0, replaced = [], random = Math.random } = member;
   // Holders need time to find the new cluster, so key leases start their lifetimes again.
   const { snapshot: { leaseClock: _, ...snapshot }, acceptor, log } = survivor;
   const accepted = acceptor?.acceptedValue;
@@ -57,6 +78,7 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   }
   const storageId = randomId({ random });
   const members = { members: [{ name, address, memory: storageId, since: instanceNumber - 1 }], removed: [] };
+  const predecessors = predecessorsOf(survivor, replaced);
   const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
   // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new cluster.
   const { initial, updates, outputs, now, shortage } = accepted ?? {};
@@ -69,6 +91,7 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   return {
     ...{ memory: storageId, wasMember: true, leaseWindowMs: 0, instanceNumber },
     snapshot: { ...snapshot, members, ...identity },
+    ...(predecessors.length > 0 && { predecessors }),
     acceptor: acceptor === undefined || updates === undefined
       ? { promisedId: null, acceptedId: null, acceptedValue: null }
       : { ...acceptor, acceptedValue: { updates, ...lastVote } },

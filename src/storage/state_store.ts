@@ -286,3 +286,9 @@ export function adviceFor(path: string): string {
     `Its keys stay in a .log directory beside it, if it has one, which paxos doctor then lists for deletion. ` +
     `Never put an older copy in its place.`;
 }
+
+/** For a node whose cluster was replaced by a recovery. */
+export function adviceToJoin(path: string): string {
+  const command = `mv -i ${quoted(path)} ${quoted(`${path}.before-recovery-1`)}`;
+  return `To join the new cluster, move the state file away (${command}), and start the node again.`;
+}

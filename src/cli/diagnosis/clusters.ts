@@ -48,8 +48,12 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
     };
   }
   // Recovery admits its first member far above every instance of the old cluster.
-  const firstAdmission = Math.min(...kept[0].members.map(({ since }) => since));
-  if (maySpanRecovery(stray[0].nodeInstanceNumber, firstAdmission) && stray.every((node) => !seat(kept, node))) {
+  const firstAdmission = ([{ members }]: Cluster) => Math.min(...members.map(({ since }) => since));
+  if (maySpanRecovery(stray[0].nodeInstanceNumber, firstAdmission(kept)) && stray.every((node) => !seat(kept, node))) {
+    // The later recovery is no successor of a cluster that has never had its nodes.
+    if (maySpanRecovery(0, firstAdmission(stray)) && kept.every((node) => !seat(stray, node))) {
+      return { text: `the clusters of ${bad} and of ${good} were recovered separately`, next: COMPARE_CLUSTERS };
+    }
     return {
       text: `the cluster of ${good} was recovered, and ${bad} did not join it`,
       next: `leave ${good} running; stop ${bad}, ${keepFiles}, and start them with --join`,

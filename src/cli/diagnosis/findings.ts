@@ -22,6 +22,7 @@ export interface Finding {
     | "full_store"
     | "low_capacity"
     | "shortage"
+    | "volatile_state"
     | "unwritable_directory"
     | "damaged_state"
     | "agreement_broken"
@@ -43,7 +44,7 @@ export interface Finding {
 
 /** Something to know that is no problem for the cluster yet. It affects no exit code. */
 export type Notice = Omit<Finding, "kind"> & {
-  readonly kind: "low_capacity" | "credentials" | "unused_segments" | "blocked_tcp";
+  readonly kind: "low_capacity" | "credentials" | "unused_segments" | "blocked_tcp" | "volatile_state";
 };
 
 /** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
@@ -70,8 +71,12 @@ export function findingsOf(
 ): Finding[] {
   // All other findings assume one cluster, and would blame whichever side is smaller.
   const split = splitOf(reports);
-  if (split !== null) return [{ kind: "separate_clusters", node: null, text: split.text, next: split.next }];
-  const reported = reportedProblems(reports, options, absentMembers(reports, diagnoseUnresponsive));
+  const reported = reportedProblems(reports, options, split ? [] : absentMembers(reports, diagnoseUnresponsive));
+  if (split !== null) {
+    const losses = diagnosticsOf(reports).flatMap(({ code, text }) => code === "newer_copy" ? text : []);
+    const separate: Finding = { kind: "separate_clusters", node: null, text: split.text, next: split.next };
+    return [separate, ...reported.filter(({ text }) => losses.includes(text))];
+  }
   // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
   const outdated = outdatedNodes(reports, options);
   const incompatible = new Set(
@@ -199,7 +204,7 @@ export function recoverySteps(reports: readonly NodeReport[], options: StartOpti
   return `stop all nodes; set "join": true in every configuration (or PAXOS_JOIN=true); on the host of ${name}, run ` +
     `\`${
       commandLine(`recover ${name}`, options)
-    }\` and start ${name}; move the other nodes' state files away and start them`;
+    }\` and start ${name}; then take the other nodes one at a time: start each, stop it, move its state file away, and start it again`;
 }
 
 /** Returns how to rebuild a cluster of which no state file is left. */
@@ -225,7 +230,9 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions,
     const kind = isStall(problem) ? "stalled" : problem.kind;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
     // A node may wait for several reasons, and only it reports them.
-    const key = `${kind} ${kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text}`;
+    const key = `${kind} ${kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text} ${
+      kind === "other" && problem.code
+    }`;
     if (!found.has(key)) {
       found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options, absent) });
     }
@@ -253,6 +260,7 @@ function nextStep(
       if (isReceiving(name, reports)) {
         return `keep the other members running, and look again: ${commandLine("status", { config: options.config })}`;
       }
+      if (text.includes("waitForAll")) return "start every initial member, also those that have not lost their state";
       return absent.length > 0
         ? "start the other members; a majority of them admits it"
         : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;

@@ -29,7 +29,12 @@ export function shortages(answers: readonly Answer[]): (ShortageFinding & { read
   return [...own, ...shortageFindings("", store).map((finding) => ({ ...finding, node: null }))];
 }
 
-const KINDS = { store: "full_store", host: "low_capacity", refusals: "shortage" } as const;
+const KINDS = {
+  store: "full_store",
+  host: "low_capacity",
+  "file system": "volatile_state",
+  refusals: "shortage",
+} as const;
 
 /** Returns the shortages of one level, with the kinds that `doctor --json` prints. */
 export function shortageFindingsOf(

@@ -146,6 +146,7 @@ async function runNode(
     name,
     configuration,
     stateDir: stateDirectory(given["state-dir"], configuration, terminal),
+    isTemporary: given.dev || terminal.hasTemporaryState === true,
     join: given.join,
     listenOn: given.listen,
     // Release 0.1 used only UDP, so existing setups may serve HTTP on the node's own port number.

@@ -10,6 +10,8 @@ import { renderForTerminal } from "./escape.ts";
 export interface Terminal {
   /** Whether standard output is a terminal. */
   readonly isInteractive: boolean;
+  /** Set for the nodes of `demo`, `bench` and `lab`, whose state is deleted when the command ends. */
+  readonly hasTemporaryState?: boolean;
   /** Whether standard input and standard error are terminals, so that a person can react to a refusal. */
   isAttended?(): boolean;
   env(name: string): string | undefined;

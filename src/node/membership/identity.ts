@@ -1,6 +1,6 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
-import type { Hello, PeerMessage, SnapshotHeader } from "../../protocol/messages.ts";
+import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../protocol/messages.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
 import { rulesOf } from "../../state/rules.ts";
@@ -9,6 +9,7 @@ import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
 import { ClusterSearch } from "./cluster_search.ts";
+import type { Succession } from "./succession.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
@@ -37,6 +38,8 @@ export class Identity {
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
     private readonly bootstrap: Bootstrap,
+    /** @internal */
+    readonly succession: Succession,
   ) {
     this.#search = new ClusterSearch(node, own);
   }
@@ -64,12 +67,22 @@ export class Identity {
       if (invites) node.sendSnapshot(from, message.memory);
       // A peer that is not a member would never learn of the conflict. Instance 0 marks a reply, which gets none.
       const isUninformed = type === "sync" && message.instanceNumber > 0 && !node.peers.includes(from);
-      if (isUninformed) node.out.send(from, { type: "sync", instanceNumber: 0 });
+      if (isUninformed) node.out.send(from, this.reply);
+      if (type === "sync") this.succession.hearForeign(from, theirs, message);
       node.out.drop(`${type}: of a cluster with another ID`);
     }
     const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
     if (own !== undefined && hasChain) this.#record(from, theirs, message.hello);
     return false;
+  }
+
+  /**
+   * The reply to a node of another cluster.
+   *
+   * @internal
+   */
+  get reply(): SyncMessage {
+    return { type: "sync", instanceNumber: 0, ...this.succession.reply(this.#hearsMajority) };
   }
 
   /** Returns whether the snapshot makes this node turn to its cluster. */
@@ -90,6 +103,7 @@ export class Identity {
   #turnTo({ snapshot: { members } }: SnapshotHeader): true {
     this.#intervalsAlone = 0;
     this.#foreign.clear();
+    this.succession.predecessors = [];
     // An initial member may have been admitted to that cluster just before it met a node of an earlier one.
     if (!members.members.some(({ memory }) => memory === this.own.storageId)) this.node.actOn("other cluster");
     this.bootstrap.startOver();
@@ -135,6 +149,7 @@ export class Identity {
     return [
       // Without an ID, the members may be running and too old to send heartbeats.
       ...this.isSearching && clusterId !== undefined ? [{ kind: "waiting", about: name, text } as const] : [],
+      ...this.succession.troubles,
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
         // If a second host has a member's name, nothing is wrong with that member's configuration.
         const kind = this.heartbeats.of(about) === null ? "other_configuration" : "other";

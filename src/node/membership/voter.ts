@@ -244,7 +244,10 @@ export class Voter {
     }
     const silent = peers.filter((peer) => !this.#answeredBy.has(peer));
     const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
-    const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
+    const advice = this.waitsForAll && !this.node.options.join
+      ? ": start every initial member, because waitForAll is set and one of them may have the data of an earlier cluster"
+      : "";
+    const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}${advice}`;
     return [
       { kind: "waiting", about: name, text: `node ${name} has no vote yet and waits to ${what}${missing}` },
       ...foreign,
@@ -288,12 +291,17 @@ export class Voter {
     if (peers.length === 0) this.#claimOpenSeat();
   }
 
+  /** One initial member that has kept its disk can then prevent a second cluster, however late it starts. */
+  protected get waitsForAll(): boolean {
+    return this.node.options.waitForAll === true && this.node.state.members.isFounding;
+  }
+
   /** Waits for all initial members to reply, or for a majority once `foundingMs` has passed. */
   #claimOpenSeat(): void {
     const { node, node: { state: { members }, peers, settings, env } } = this;
     if (this.isCleared || node.options.join || this.#seat !== OPEN_SEAT || this.#isContested) return;
     const answers = peers.filter((peer) => this.#answeredBy.has(peer)).length;
-    const isLate = env.now() - this.#beganAtMs >= settings.foundingMs;
+    const isLate = env.now() - this.#beganAtMs >= settings.foundingMs && !this.waitsForAll;
     if (answers + 1 < members.quorumSize || (answers < peers.length && !isLate)) return;
     this.isCleared = true;
     node.proposals.addChange(this.#ownAdmission(OPEN_SEAT));

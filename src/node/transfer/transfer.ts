@@ -209,7 +209,7 @@ export class Transfer {
 
   #startOver(receiving: Receiving, from: string): void {
     const text = `node ${this.node.name} ${OTHER_KEYS} node ${from}, and fetches all of them again`;
-    this.node.out.put({ kind: "trouble", text });
+    this.node.out.put({ kind: "trouble", text, ...(receiving.stage.contents === null && { isContradicted: true }) });
     receiving.stage = this.createStage(receiving.stage.clusterId, null);
   }
 

@@ -3,6 +3,8 @@ import { PlainNode } from "../../mod.ts";
 import { CopyDetector } from "../../node/membership/copy_detector.ts";
 import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
+import { Succession } from "../../node/membership/succession.ts";
+import { Voter } from "../../node/membership/voter.ts";
 import type { Subject } from "../subject.ts";
 import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
@@ -36,6 +38,32 @@ const VotesAtAnyAddressNode = withParts(PlainNode, {
 const RollbackCheckTimesOutNode = withParts(PlainNode, {
   RollbackDetector: class extends RollbackDetector {
     protected override get timesOut(): boolean {
+      return true;
+    }
+  },
+});
+
+const WITH_OPERATOR: Subject = { ...PLAIN, faults: ["operator"] };
+
+const MajorityBootstrapsNode = withParts(PlainNode, {
+  Voter: class extends Voter {
+    protected override get waitsForAll(): boolean {
+      return false;
+    }
+  },
+});
+
+const OutlivesRecoveryNode = withParts(PlainNode, {
+  Succession: class extends Succession {
+    protected override reasonToEnd(): null {
+      return null;
+    }
+  },
+});
+
+const YieldsToAnyAddressNode = withParts(PlainNode, {
+  Succession: class extends Succession {
+    protected override isPeer(): boolean {
       return true;
     }
   },
@@ -77,5 +105,32 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     source: SOURCES.safety,
     ...withChange({ nodeClass: RollbackCheckTimesOutNode }, { ...PLAIN, faults: ["copies"] }),
     kinds: ["promises", "proposals", "agreement"],
+  },
+  {
+    // A and B lose their disks, and C starts late. They bootstrap an empty cluster.
+    name: "majority-ignores-wait-for-all",
+    rule: "with waitForAll, a bootstrap needs an answer from every initial member",
+    ruleRef: "M18",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: MajorityBootstrapsNode }, WITH_OPERATOR),
+    kinds: ["liveness"],
+  },
+  {
+    // A is recovered. B and C go on with the old cluster.
+    name: "outlives-recovery",
+    rule: "a node stops when a peer's cluster was recovered from its own",
+    ruleRef: "M19",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: OutlivesRecoveryNode }, WITH_OPERATOR),
+    kinds: ["liveness"],
+  },
+  {
+    // A copy of A is recovered on another host, as an exercise. B and C stop.
+    name: "yields-to-any-address",
+    rule: "a recovered node ends a cluster only from the address of the peer with its name",
+    ruleRef: "M19",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: YieldsToAnyAddressNode }, WITH_OPERATOR),
+    kinds: ["liveness"],
   },
 ];

@@ -8,6 +8,7 @@ import { fillDisks } from "./disks.ts";
 import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
 import { abandonSkip, crashAfterAcknowledgment, operateDistantNode } from "./load.ts";
+import { recoverOneNode, startWithoutMostDisks } from "./recoveries.ts";
 import { reuseRenewalSession } from "./sessions.ts";
 import { useSlowLinks } from "./slow_links.ts";
 import { stallOneWrite } from "./stall.ts";
@@ -25,6 +26,8 @@ const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
   ["store", restartInTurn],
   ["disks", fillDisks],
   ["operator", abandonSkip],
+  ["operator", startWithoutMostDisks],
+  ["operator", recoverOneNode],
   ["operator", operateDistantNode],
 ];
 

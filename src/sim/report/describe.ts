@@ -77,6 +77,9 @@ export function describeAct(act: Act): string {
     case "end_clone":
       return `${act.node} and its copy are replaced by a host with an empty disk`;
     case "stray":
+      if (act.recoveredAt) {
+        return `a copy of the cluster is recovered as node ${act.node} at address ${act.recoveredAt}`;
+      }
       return `a node ${act.node} of an earlier cluster starts at instance ${act.instanceNumber}`;
     case "wipe":
       return `${act.node} crashes and its disk is lost`;

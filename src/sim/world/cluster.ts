@@ -102,6 +102,7 @@ export function worldOf(
       address: name,
       founders: file ? listOf(file) : founders,
       join: joins,
+      ...(subject.faults?.includes("operator") && founded && { waitForAll: true }),
       // The short lease of other storms does not outlast three round trips on a busy link.
       settings: subject.aimed || subject.faults?.includes("links") ? LEASE_STORM_SETTINGS : STORM_SETTINGS,
       nodeClass: windowsDiffer ? withChangingWindow(nodeClass) : nodeClass,

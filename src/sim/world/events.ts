@@ -65,7 +65,7 @@ export type WorldEvent =
   /** The operator discards both the clone and the original, and lets the node join with an empty disk. */
   | { readonly kind: "end_clone"; readonly node: string }
   /** A node of an earlier cluster with the same name starts beside this one, at that instance. */
-  | { readonly kind: "stray"; readonly node: string; readonly instanceNumber: number }
+  | { readonly kind: "stray"; readonly node: string; readonly instanceNumber: number; readonly recoveredAt?: string }
   /** A node is asked to remove a member. */
   | { readonly kind: "remove"; readonly node: string; readonly member: string }
   /** A stopped node's volume is detached. It will start with an empty disk, and only join. */

@@ -56,7 +56,7 @@ export class Observer {
     this.#forgetIfCloned(name);
     this.check((checker) => checker.announced?.(witness, effect, nowMs));
     if (effect.kind !== "retired") return;
-    if (effect.isReplaced && !this.hosts.get(name)!.isCloned) {
+    if (effect.isReplaced && !effect.isSuperseded && !this.hosts.get(name)!.isCloned) {
       this.blame({ kind: "liveness", message: `node ${name} ends, though no other machine has its name` });
     }
     host.crash(true);

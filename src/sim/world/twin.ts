@@ -24,12 +24,13 @@ export class Twin {
     const { options, founders, joins: join, owner } = original;
     const initial = event.kind === "clone"
       ? decodeState(original.copyOfDisk!, owner)
-      : earlierState(original, event.instanceNumber);
+      : earlierState(original, event.instanceNumber, event.recoveredAt);
+    const address = (event.kind === "stray" && event.recoveredAt) || `${options.name} twin`;
     const saving = () => this.host.completeWrite();
     const saved = event.kind === "clone" && options.saved ? options.saved : () => {};
     // Hosts have consecutive seeds. With a neighbour's seed, the twin would draw the same session IDs.
     const seed = options.seed + 2 ** 40;
-    const own = { founders, join, initial, saving, saved, address: `${options.name} twin`, seed };
+    const own = { founders, join, initial, saving, saved, address, seed };
     this.host = new Host({ ...options, ...own, program: "newest", recalls: event.kind === "clone" }, {
       ...outside,
       send: (to, message) => this.#reaches(to) && outside.send(to, message),
@@ -54,14 +55,21 @@ export class Twin {
   }
 }
 
-/** Returns the state of a node that was cut off in the middle of a proposal, which it will try to finish. */
-function earlierState({ name, founders, options }: Host, instanceNumber: number): NodeState {
-  const names = [...new Set([...founders.keys(), name])];
+/**
+ * Returns the state of a node that was cut off in the middle of a proposal, which it will try to finish. With `recoveredAt`, it is
+ * the only member, has that address, and names the original's cluster as its predecessor.
+ */
+function earlierState(
+  { name, founders, options, node }: Host,
+  instanceNumber: number,
+  recoveredAt?: string,
+): NodeState {
+  const names = recoveredAt ? [name] : [...new Set([...founders.keys(), name])];
   const state = bootstrappedStates(names, options.createMachine, NEWEST_VERSION).get(name)!;
   const members = state.snapshot.members.members.map((member) => ({
     ...member,
     memory: `earlier ${member.name}`,
-    ...(member.name === name && { address: `${name} twin` }),
+    ...(member.name === name && { address: recoveredAt ?? `${name} twin` }),
   }));
   const id = { number: 1000, node: name };
   return {
@@ -69,6 +77,7 @@ function earlierState({ name, founders, options }: Host, instanceNumber: number)
     memory: `earlier ${name}`,
     instanceNumber,
     snapshot: { ...state.snapshot, members: { members, removed: [] }, clusterId: EARLIER_CLUSTER },
+    ...(recoveredAt && { predecessors: [[node!.state.clusterId!, instanceNumber]] }),
     acceptor: { promisedId: id, acceptedId: id, acceptedValue: {} },
   };
 }

@@ -1,0 +1,115 @@
+import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import type { Hello, Predecessor, Successor, SyncMessage } from "../../protocol/messages.ts";
+import { setBounded } from "../bounded_map.ts";
+import type { Context } from "../context.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+import type { StorageIdentity } from "../storage_id.ts";
+
+/** Maximum number of reported peers. Without a secret, senders can invent names. */
+const MAX_NEWER = 16;
+
+/**
+ * Lets a recovered cluster end the clusters that it replaces, which would otherwise serve beside it.
+ *
+ * The record of those is sent to another cluster only as a reply, and counts only from an address that the receiver has for that name. So a
+ * copy that was recovered elsewhere, as in a drill, stops nobody.
+ *
+ * @internal
+ */
+export class Succession {
+  /** The clusters that this one replaces. `paxos recover` writes them, and later members learn them from heartbeats. */
+  predecessors: readonly Predecessor[] = [];
+  /** What was reported about each old node that has more than the recovery had. */
+  readonly #newer = new Map<string, string>();
+  #hasEnded = false;
+
+  constructor(
+    readonly node: Context,
+    private readonly own: Readonly<StorageIdentity>,
+    private readonly heartbeats: Heartbeats,
+  ) {}
+
+  /** Returns the fields of a heartbeat. */
+  tell(): Pick<Hello, "predecessors"> {
+    return this.predecessors.length === 0 ? {} : { predecessors: this.predecessors };
+  }
+
+  /** Takes a heartbeat of this cluster. */
+  hear(from: string, { predecessors }: Hello): void {
+    if (this.predecessors.length === 0) this.predecessors = predecessors ?? this.predecessors;
+    this.#newer.delete(from);
+  }
+
+  /** Returns the fields of a reply to another cluster. A node that hears no majority claims no members, and so outranks nobody. */
+  reply(hearsMajority: boolean): Pick<SyncMessage, "successor"> {
+    const { predecessors, own: { address }, node: { peers } } = this;
+    const members = hearsMajority ? peers.length + 1 : 0;
+    return predecessors.length === 0 ? {} : { successor: { predecessors, address, members } };
+  }
+
+  /** Takes a message of another cluster. */
+  hearForeign(from: string, clusterId: string, { instanceNumber, hello, successor }: SyncMessage): void {
+    const recoveredAt = instanceOf(this.predecessors, clusterId);
+    if (recoveredAt !== undefined) {
+      return this.#compare(from, instanceNumber + Number(!!hello?.progress?.acceptedId), recoveredAt);
+    }
+    // A node that was never admitted has nothing to serve, and turns to the new cluster by itself.
+    if (successor === undefined || !this.own.wasMember || this.#hasEnded || !this.isPeer(from, successor)) return;
+    const text = this.reasonToEnd(from, successor);
+    if (text === null) return;
+    this.#hasEnded = true;
+    this.node.out.put({ kind: "retired", text, isReplaced: true, isSuperseded: true });
+  }
+
+  /** Returns whether the sender has taken the place of the peer with its name. */
+  protected isPeer(name: string, { address }: Successor): boolean {
+    const { options: { founders }, state: { members } } = this.node;
+    return this.heartbeats.of(name) === null && [members.find(name)?.address, founders.get(name)].includes(address);
+  }
+
+  protected reasonToEnd(from: string, { predecessors, members }: Successor): string | null {
+    const { name, peers, instanceNumber, paxos: { acceptor }, state: { clusterId } } = this.node;
+    const recoveredAt = instanceOf(predecessors, clusterId);
+    if (recoveredAt !== undefined) {
+      const reached = instanceNumber + Number(acceptor.acceptedValue?.updates !== undefined);
+      return `node ${name} stops, because its cluster was replaced by a recovery, and node ${from} is in the new one; ` +
+        (reached > recoveredAt ? describeLoss(name, reached, recoveredAt) : "the recovery had all data of this node");
+    }
+    // Both sides compute the same order: the larger cluster, then the later copy, then the first name.
+    const [mine, theirs] = [
+      latestShared(this.predecessors, predecessors),
+      latestShared(predecessors, this.predecessors),
+    ];
+    const isOutranked = members > 1 || (members === 1 && (theirs === mine ? from < name : theirs > mine));
+    if (mine < 0 || peers.length > 0 || !isOutranked) return null;
+    return `node ${name} stops, because the same cluster was recovered twice, and node ${from} goes on; ` +
+      `only the state file of node ${name} has what was written to it since` +
+      (mine > theirs ? `, and the old instances from ${theirs} to ${mine - 1}` : "");
+  }
+
+  #compare(from: string, reached: number, recoveredAt: number): void {
+    if (reached <= recoveredAt || this.#newer.has(from)) return;
+    const text = describeLoss(from, reached, recoveredAt);
+    setBounded(this.#newer, from, text, MAX_NEWER);
+    this.node.out.put({ kind: "trouble", text });
+  }
+
+  /** Reports each old node with newer data until it joins, because it stops too soon for anybody to ask it. */
+  get troubles(): Diagnostic[] {
+    return [...this.#newer].map(([about, text]) => ({ kind: "other", code: "newer_copy", about, text }));
+  }
+}
+
+function instanceOf(predecessors: readonly Predecessor[], clusterId: string | undefined): number | undefined {
+  return predecessors.find(([id]) => id === clusterId)?.[1];
+}
+
+/** Returns the highest instance in `own` of a cluster that both lists name; -1 if there is none. */
+function latestShared(own: readonly Predecessor[], other: readonly Predecessor[]): number {
+  return Math.max(-1, ...own.filter(([id]) => instanceOf(other, id) !== undefined).map(([, instance]) => instance));
+}
+
+function describeLoss(name: string, reached: number, recoveredAt: number): string {
+  return `the recovery may have lost writes, because it had the old cluster up to instance ${recoveredAt}, ` +
+    `and the state file of node ${name} goes on to ${reached}: keep that file, or stop all nodes and recover from it`;
+}
