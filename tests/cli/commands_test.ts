@@ -201,6 +201,12 @@ systemTest("init writes a configuration and a secret, and never overwrites a fil
       assertMatch(noted[0]!, /^error: cannot write paxos\.\w+: EEXIST, .*: edit it, or move it away first$/);
     }
     assertEquals(Deno.readTextFileSync("paxos.json"), written);
+    Deno.removeSync("paxos.json");
+    assertEquals((await paxos(["init", "--wait-for-all"])).code, 0);
+    assertEquals([written, Deno.readTextFileSync("paxos.json")].map((text) => JSON.parse(text).waitForAll), [
+      undefined,
+      true,
+    ]);
   } finally {
     Deno.chdir(before);
     Deno.removeSync(directory, { recursive: true });

@@ -5,6 +5,11 @@ import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
 import type { NodeReport } from "../../src/cli/diagnosis/reports.ts";
 import { adviceOf, summaryOf } from "../../src/cli/diagnosis/summary.ts";
 import { parseConfiguration } from "../../src/config/configuration.ts";
+import { FollowingNode } from "../../src/mod.ts";
+import { Succession } from "../../src/node/membership/succession.ts";
+import { decodeState, encodeState } from "../../src/node/node_state.ts";
+import { withParts } from "../../src/sim/with_parts.ts";
+import { recoveredState } from "../../src/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -102,6 +107,29 @@ Deno.test("a clone logs once why it has no vote, and doctor says which process t
   assertEquals(findingsOf(ask(cluster), {}).map(({ next }) => next), ["stop the copy at X"]);
 });
 
+/** Like a node of 0.5, it goes on beside a recovered cluster. */
+const NeverEndsNode = withParts(FollowingNode, {
+  Succession: class extends Succession {
+    protected override reasonToEnd(): null {
+      return null;
+    }
+  },
+});
+
+Deno.test("after two recoveries, neither cluster is taken for the successor of the other", () => {
+  const cluster = new VirtualCluster({ logsChanges: false, nodeClass: NeverEndsNode });
+  for (const name of "ABC") cluster.crash(name);
+  for (const [name, nowMs] of [["A", 1.8e12], ["B", 1.8e12 + 60_000]] as const) {
+    const owner = { name, cluster: "test" };
+    const state = recoveredState(decodeState(cluster.disks.get(name)!, owner), { name, address: name, nowMs });
+    cluster.disks.set(name, encodeState(state, owner));
+  }
+  start(cluster, "AB");
+  const [finding] = findingsOf(ask(cluster), {});
+  assertStringIncludes(finding!.text, "were recovered separately");
+  assertEquals(finding!.next, COMPARE_CLUSTERS);
+});
+
 function configure({ cluster, nodes, directory }: Servers, stateDir = directory): string[] {
   Deno.writeTextFileSync(`${directory}/paxos.json`, JSON.stringify({ cluster, nodes, stateDir, join: true }));
   return ["--config", `${directory}/paxos.json`];
@@ -127,7 +155,7 @@ longTest("recover keeps the directory's owner, and doctor then blames the nodes 
   assertEquals(new Set(paths().map((path) => Deno.statSync(path).uid)), new Set([Deno.statSync(directory).uid]));
 
   for (const [path, bytes] of old) Deno.writeFileSync(path, bytes);
-  for (const name of "ABC") await servers.start(name, { join: true });
+  for (const name of "ABC") await servers.start(name, { join: true, nodeClass: NeverEndsNode });
   const { code, printed } = await paxos(["doctor", ...config]);
   assertEquals([code, printed.length], [1, 4]);
   assertMatch(printed[0]!, /^cluster \w+: A at instance \d{8,};/);

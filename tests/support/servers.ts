@@ -44,7 +44,7 @@ export class Servers implements AsyncDisposable {
   /** The address of D. */
   readonly other: Nodes;
   /** Contains the state files. */
-  readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-test-" });
+  readonly directory: string;
   /** The most recently started server of each node. */
   readonly running: Map<string, Server> = new Map();
   /** The events that the nodes have logged. */
@@ -52,7 +52,8 @@ export class Servers implements AsyncDisposable {
   readonly #clients: PaxosClient[] = [];
   readonly #listeners = new Set<() => void>();
 
-  constructor(readonly cluster = "test") {
+  constructor(readonly cluster = "test", parentDirectory?: string) {
+    this.directory = Deno.makeTempDirSync({ prefix: "paxos-test-", ...(parentDirectory && { dir: parentDirectory }) });
     const [a, b, c, d] = freePorts(4).map((port) => ({ host: "127.0.0.1", port }));
     this.nodes = { A: a!, B: b!, C: c! };
     this.other = { D: d! };

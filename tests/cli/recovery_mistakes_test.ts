@@ -1,0 +1,128 @@
+// What nodes and commands say and keep after an operator's mistake.
+import { cpSync, existsSync, rmSync } from "node:fs";
+import type { PaxosClient } from "../../src/client/client.ts";
+import { volatileFileSystemOf } from "../../src/server/host_gauge.ts";
+import { keepState } from "../../src/storage/kept_state.ts";
+import { readState } from "../../src/storage/saved_state.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { longTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
+import { paxos } from "./fake_terminal.ts";
+
+function configure(servers: Servers): string[] {
+  const { cluster, nodes, directory: stateDir } = servers;
+  Deno.writeTextFileSync(`${stateDir}/paxos.json`, JSON.stringify({ cluster, nodes, stateDir, join: true }));
+  return ["--config", `${stateDir}/paxos.json`];
+}
+
+async function bootstrap(servers: Servers): Promise<PaxosClient> {
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name)));
+  await servers.admitted("A", "B", "C");
+  return await servers.client();
+}
+
+/** Writes through A, and waits until these nodes have learned it. */
+async function write(servers: Servers, client: PaxosClient, key: string, value: string, names: string): Promise<void> {
+  const result = await client.propose(value, { key, node: "A", timeoutMs: 20_000 });
+  assert(result.outcome === "chosen", JSON.stringify(result));
+  const knows = (name: string) => servers.running.get(name)!.node.instanceNumber > result.instanceNumber;
+  await servers.until(`${names} know ${key}`, () => [...names].every(knows));
+}
+
+const logged = (servers: Servers, name: string, part: string) =>
+  servers.events.some(([by, event]) => by === name && "text" in event && event.text.includes(part));
+
+longTest(
+  "after a recovery from a backup, an old node exits with code 2, and status reports its newer file",
+  async () => {
+    await using servers = new Servers();
+    const [client, config, file] = [await bootstrap(servers), configure(servers), `${servers.directory}/values.json`];
+    await write(servers, client, "k", "saved", "ABC");
+    assertEquals((await paxos(["backup", file, ...config])).code, 0);
+    await write(servers, client, "k", "lost", "ABC");
+    for (const name of "ABC") await servers.stop(name);
+    // On a host of its own, B's file would not be set aside.
+    Deno.renameSync(servers.stateFile("B"), `${file}.B`);
+    assertEquals((await paxos(["recover", "A", "--from", file, ...config])).code, 0);
+    Deno.renameSync(`${file}.B`, servers.stateFile("B"));
+    await servers.start("A", { join: true });
+    const error = await (await servers.start("B", { join: true })).finished;
+    assertEquals(Object(error).exitCode, 2);
+    assertStringIncludes(error!.message, "may have lost writes");
+    assertStringIncludes(error!.message, `mv -i ${servers.stateFile("B")} `);
+    const status = await paxos(["status", ...config]);
+    assertEquals(status.code, 1);
+    assertStringIncludes(status.printed.join("\n"), "the state file of node B goes on to");
+  },
+);
+
+longTest("a node keeps the store that two restored nodes contradict, and recover reads it", async () => {
+  await using servers = new Servers();
+  const [client, config] = [await bootstrap(servers), configure(servers)];
+  const [state, copy] = [`${servers.directory}/test`, `${servers.directory}/copy`];
+  // Large enough to be kept in segments.
+  for (const key of ["a", "b", "c"]) await write(servers, client, key, "x".repeat(200_000), "ABC");
+  for (const name of "ABC") await servers.stop(name);
+  cpSync(state, copy, { recursive: true });
+  for (const name of "ABC") await servers.start(name);
+  await write(servers, client, "day", "only on C", "ABC");
+  for (const name of "ABC") await servers.stop(name);
+  cpSync(copy, state, { recursive: true, filter: (path) => !/\/C\.[^/]*$/.test(path) });
+  for (const name of "AB") await servers.start(name);
+  for (let count = 0; count < 10; count++) await write(servers, client, "after", `${count}`, "AB");
+  await servers.start("C");
+  await write(servers, client, "after", "all", "ABC");
+
+  const kept = `${state}/C.kept/C.json`;
+  assert(readState(kept)!.state.log!.next > 0 && logged(servers, "C", kept));
+  const status = await paxos(["status", ...config]);
+  assertEquals(status.code, 1);
+  assertStringIncludes(status.printed.join("\n"), `--from ${kept}`);
+  const before = Deno.readFileSync(kept);
+  assertEquals(keepState(servers.stateFile("C")), false);
+  assertEquals(Deno.readFileSync(kept), before);
+
+  await using other = new Servers();
+  assertEquals((await paxos(["recover", "A", "--from", kept, ...configure(other)])).code, 0);
+  await other.start("A", { join: true });
+  const found = await (await other.client()).get({ key: "day", node: "A", timeoutMs: 20_000 });
+  assertEquals(Object(found).value, "only on C");
+
+  rmSync(`${state}/C.kept`, { recursive: true });
+  assert((await client.status("C"))!.troubles.every(({ code }) => code !== "kept_state"));
+  assert(!existsSync(`${state}/C.kept.tmp`));
+});
+
+longTest("a removed node says how to make it a member again, each time it starts", async () => {
+  await using servers = new Servers();
+  await bootstrap(servers);
+  assertEquals((await paxos(["remove", "C", "--timeout", "20", ...configure(servers)])).code, 0);
+  assertEquals(await servers.running.get("C")!.finished, null);
+  servers.events.length = 0;
+  assertEquals(await (await servers.start("C")).finished, null);
+  assert(logged(servers, "C", "start it with --join"));
+});
+
+longTest("a backup with a malformed cluster ID names no predecessor, which peers could not read", async () => {
+  for (const [id, expected] of [["x".repeat(100), undefined], ["abc", [["abc", 7]]]] as const) {
+    await using servers = new Servers();
+    const file = `${servers.directory}/values.json`;
+    Deno.writeTextFileSync(file, JSON.stringify({ cluster: "test", cluster_id: id, instance: 7, values: { k: "v" } }));
+    assertEquals((await paxos(["recover", "A", "--from", file, ...configure(servers)])).code, 0);
+    assertEquals(readState(servers.stateFile("A"))!.state.predecessors, expected);
+  }
+});
+
+longTest("state on a tmpfs is a notice in the log, status and doctor, and changes no exit code", async () => {
+  if (Deno.build.os !== "linux") return assertEquals(volatileFileSystemOf("."), undefined);
+  assertEquals(volatileFileSystemOf("/proc"), undefined);
+  await using servers = new Servers("test", "/dev/shm");
+  await write(servers, await bootstrap(servers), "k", "v", "ABC");
+  const text = "node A keeps its state on tmpfs, so a reboot erases it";
+  await servers.until("A logs it", () => logged(servers, "A", text));
+  for (const command of ["status", "doctor"]) {
+    const { code, printed } = await paxos([command, ...configure(servers)]);
+    assertStringIncludes(printed.join("\n"), `notice: ${text}`);
+    assertEquals(code, 0);
+  }
+});
