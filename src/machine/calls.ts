@@ -64,7 +64,8 @@ function usageHint(kind: string, names: readonly string[]): string {
     : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
 }
 
-function tryParse(text: string): unknown {
+/** Returns `null` if the text is not JSON. */
+export function tryParse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -9,7 +9,7 @@ import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
 
 /** Believes that a majority always answers. */
-class DisabledQuorumCheck extends QuorumCheck {
+export class DisabledQuorumCheck extends QuorumCheck {
   override get hasQuorum(): boolean {
     return true;
   }

@@ -3,6 +3,7 @@ import type { Position } from "../../protocol/messages.ts";
 import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
+import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type Bug, REPLACING, SOURCES, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
 import { WITH_ZOMBIE } from "./zombie.ts";
@@ -14,19 +15,11 @@ class NoQuorumReads extends Reads {
   }
 }
 
-class NoQuorumReadNode extends PlainNode {
-  override readonly reads: Reads = new NoQuorumReads(this);
-}
-
 /** Serves reads locally as soon as a quorum has promised, without a lease. */
 class LeaselessLocalReads extends Reads {
   protected override isCurrent(poll: Poll | null): boolean {
     return this.node.paxos.proposer.leading || super.isCurrent(poll);
   }
-}
-
-class LeaselessLocalReadNode extends MasterNode {
-  override readonly reads: Reads = new LeaselessLocalReads(this);
 }
 
 /** Counts a member's response regardless of its storage ID. */
@@ -47,19 +40,11 @@ class AnyStorageIdReads extends Reads {
   }
 }
 
-class AnyStorageIdReadNode extends PlainNode {
-  override readonly reads: Reads = new AnyStorageIdReads(this);
-}
-
 /** Counts responses from a voter whose storage ID has been replaced. */
 class ReplacedStorageIdReads extends AnyStorageIdReads {
   protected override trusts({ voter }: Position): boolean {
     return voter !== null;
   }
-}
-
-class ReplacedStorageIdReadNode extends PlainNode {
-  override readonly reads: Reads = new ReplacedStorageIdReads(this);
 }
 
 /** Counts answers from nodes that are not members. */
@@ -73,8 +58,10 @@ class NonMemberQuorumReads extends Reads {
   }
 }
 
-class NonMemberQuorumReadNode extends PlainNode {
-  override readonly reads: Reads = new NonMemberQuorumReads(this);
+function nodeWithReads(readsClass: typeof Reads, Base: typeof ReplicatedValue = PlainNode): typeof ReplicatedValue {
+  return class extends Base {
+    override readonly reads: Reads = new readsClass(this);
+  };
 }
 
 export const READ_BUGS: readonly Bug[] = [
@@ -83,7 +70,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "without a lease a read asks a quorum where the chain is",
     ruleRef: "M8",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: NoQuorumReadNode }),
+    ...withChange({ nodeClass: nodeWithReads(NoQuorumReads) }),
     kinds: ["linearizability"],
   },
   {
@@ -92,7 +79,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a node reads alone only while it holds a lease: promises of a quorum do not tell it all that is chosen",
     ruleRef: "L6",
     source: "https://github.com/adjoint-io/raft/issues/41",
-    ...withChange({ nodeClass: LeaselessLocalReadNode }, WITH_MASTER),
+    ...withChange({ nodeClass: nodeWithReads(LeaselessLocalReads, MasterNode) }, WITH_MASTER),
     kinds: ["linearizability"],
   },
   {
@@ -101,7 +88,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "an answer to a read counts only if it comes from the storage ID in the member list",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: AnyStorageIdReadNode }, WITH_CHURN),
+    ...withChange({ nodeClass: nodeWithReads(AnyStorageIdReads) }, WITH_CHURN),
     kinds: ["linearizability"],
   },
   {
@@ -111,7 +98,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a replaced node's responses do not count towards a read quorum, even if it is still running",
     ruleRef: "M3",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: SkipAdmissionChecks(ReplacedStorageIdReadNode) }, {
+    ...withChange({ nodeClass: SkipAdmissionChecks(nodeWithReads(ReplacedStorageIdReads)) }, {
       ...WITH_ZOMBIE,
       nodeClass: SkipAdmissionChecks(PlainNode),
     }),
@@ -124,7 +111,7 @@ export const READ_BUGS: readonly Bug[] = [
     rule: "a read counts the answers of the members that decide the reader's instance, and no others",
     ruleRef: "M8",
     source: SOURCES.safety,
-    ...withChange({ nodeClass: UnpolledChanges(NonMemberQuorumReadNode) }, {
+    ...withChange({ nodeClass: UnpolledChanges(nodeWithReads(NonMemberQuorumReads)) }, {
       ...REPLACING,
       nodeClass: UnpolledChanges(PlainNode),
     }),

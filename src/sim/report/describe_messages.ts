@@ -168,6 +168,6 @@ function describeSlice({ since, changes, page }: Slice): string {
   return `carries ${parts.join(" and ")}`;
 }
 
-function counted(count: number, noun: string): string {
+export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

@@ -1,4 +1,5 @@
 // Explains from a trace why an instance was decided as it was.
+import { tryParse } from "../../machine/calls.ts";
 import type { Decision } from "../../protocol/decision.ts";
 import { describeEntry, type Entry } from "../../state/entry.ts";
 import { describeApplied } from "../../state/entry_text.ts";
@@ -185,10 +186,6 @@ function initialMembersOf({ trace, nodes }: Json): string[] | null {
 }
 
 function parse(line: string): Json | null {
-  try {
-    const json: unknown = JSON.parse(line);
-    return typeof json === "object" && json !== null && !Array.isArray(json) ? json as Json : null;
-  } catch {
-    return null;
-  }
+  const json = tryParse(line);
+  return typeof json === "object" && !Array.isArray(json) ? json as Json | null : null;
 }

@@ -2,6 +2,7 @@
 import { formatProposalId } from "../../paxos/proposal_id.ts";
 import { describeDatagram, describeHost } from "./describe.ts";
 import { describeOperation } from "../checkers/history.ts";
+import { counted } from "./describe_messages.ts";
 import { drawDiagram, PLAIN_STYLE, type Style } from "./diagram.ts";
 import type { Violation } from "../world/events.ts";
 import { Replay } from "../shrink/replay.ts";
@@ -170,8 +171,7 @@ function describeLosses(letters: readonly Letter[]): string[] {
 }
 
 function describeLength({ shrunk: { schedule, cutShort }, isShortest }: Plot): string {
-  const count = schedule.events.length;
-  const events = `${count} event${count === 1 ? "" : "s"}`;
+  const events = counted(schedule.events.length, "event");
   if (isShortest) return `There is no shorter way: ${events}`;
   return `Shrunk to ${events}${cutShort ? " before the shrinker reached its limit" : ""}`;
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from "../get_or_insert.ts";
 import { LIVENESS_CLIENTS, LivenessPhase } from "../liveness.ts";
 import { worldOf } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
@@ -67,7 +68,7 @@ export class Replay implements Scheduler {
     if (this.#liveness !== null) return this.#liveness.datagram(datagram);
     const letter = letterOf(datagram, this.#currentEventId);
     this.sent.push(letter);
-    this.#enqueue({ number: datagram.id, letter });
+    getOrInsert(this.#channels, channelOf(letter), () => []).push({ number: datagram.id, letter });
   }
 
   /** Timers fire only when the schedule says so. */
@@ -78,13 +79,6 @@ export class Replay implements Scheduler {
   /** Saves finish only when the schedule says so. */
   saving(node: string): void {
     this.#liveness?.saving(node);
-  }
-
-  #enqueue(sent: Sent): void {
-    const channel = channelOf(sent.letter);
-    const waiting = this.#channels.get(channel);
-    if (waiting === undefined) this.#channels.set(channel, [sent]);
-    else waiting.push(sent);
   }
 
   #deliver(act: Extract<Act, { kind: "deliver" }>, atMs: number): Act | null {

@@ -69,7 +69,7 @@ export class LetterBook {
 }
 
 /** Describes a datagram by content and origin, so that a replay can match it. */
-export function letterOf({ from, to, type, text }: Datagram, sentBy: number): Letter {
+export function letterOf({ from, to, type, text }: Omit<Letter, "sentBy">, sentBy: number): Letter {
   return { from, to, type, text, sentBy };
 }
 
