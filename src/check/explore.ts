@@ -7,7 +7,6 @@ import { type Progress, Search } from "./search.ts";
 
 /** The result of checking a model, as plain data that a worker can post. */
 export interface Report {
-  readonly model: string;
   /** The number of unique states. */
   readonly states: number;
   /** The longest of all shortest paths from the start, in moves. */
@@ -16,8 +15,6 @@ export interface Report {
   readonly complete: boolean;
   /** Names of the model's reachability conditions that no state satisfied. */
   readonly never: readonly string[];
-  /** Memory used to store the states. */
-  readonly bytes: number;
   readonly finding: Finding | null;
 }
 
@@ -37,12 +34,12 @@ const STRIDE = 20_000;
 export function* explore(model: Model, maxStates: number): Generator<Progress, Report, void> {
   const search = new Search(model);
   while (search.progress.states < maxStates && search.expand(STRIDE)) yield search.progress;
-  const { counterexample, isComplete, progress: { states, depth }, seen, bytes } = search;
+  const { counterexample, isComplete, progress: { states, depth }, seen } = search;
   const never = model.sometimes.map(({ name }) => name).filter((name) => !seen.has(name));
   const finding = counterexample && {
     violation: counterexample.violation,
     moves: counterexample.path.length,
     schedule: scheduleOf(counterexample, model),
   };
-  return { model: model.name, states, depth, complete: isComplete, never, bytes, finding };
+  return { states, depth, complete: isComplete, never, finding };
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from "../sim/get_or_insert.ts";
 import { ChainState, type Snapshot } from "../state/chain_state.ts";
 import { type Member, Members } from "../state/members.ts";
 import type { NodeState } from "../node/node_state.ts";
@@ -62,23 +63,15 @@ export class InvariantChecker {
   }
 
   #members(snapshot: string): readonly Member[] {
-    let members = this.#membersBySnapshot.get(snapshot);
-    if (members === undefined) {
-      members = (JSON.parse(snapshot) as Snapshot).members.members;
-      this.#membersBySnapshot.set(snapshot, members);
-    }
-    return members;
+    return getOrInsert(this.#membersBySnapshot, snapshot, () => (JSON.parse(snapshot) as Snapshot).members.members);
   }
 
   #apply(before: string, { instanceNumber, entry }: Ballot): string {
-    const key = `${instanceNumber} ${before} ${entry}`;
-    let after = this.#after.get(key);
-    if (after === undefined) {
+    return getOrInsert(this.#after, `${instanceNumber} ${before} ${entry}`, () => {
       this.#state.restore(JSON.parse(before));
       this.#state.apply(JSON.parse(entry), instanceNumber);
-      this.#after.set(key, after = JSON.stringify(this.#state.save()));
-    }
-    return after;
+      return JSON.stringify(this.#state.save());
+    });
   }
 }
 

@@ -1,4 +1,5 @@
 import type { PeerMessage } from "../protocol/messages.ts";
+import { getOrInsert } from "../sim/get_or_insert.ts";
 import type { Violation } from "../sim/world/events.ts";
 import { type Facts, factsOf, type HostHistory, ownVotes } from "./facts.ts";
 import { HostRunner, type Outcome } from "./host_runner.ts";
@@ -38,9 +39,7 @@ class Interner {
   #numbers = new Map<string, number>();
 
   of(text: string): number {
-    const number = this.#numbers.get(text) ?? this.#numbers.size;
-    this.#numbers.set(text, number);
-    return number;
+    return getOrInsert(this.#numbers, text, () => this.#numbers.size);
   }
 }
 
@@ -130,12 +129,7 @@ export class LocalStates {
   #run(local: number, move: number, saves: number | null): Outcome {
     const { node, state } = this.all[local]!;
     const key = `${this.#stateNumber(node, state)} ${move} ${saves}`;
-    let outcome = this.#outcomes.get(key);
-    if (outcome === undefined) {
-      outcome = this.#hosts[node]!.run(state, this.moves.input(move), saves);
-      this.#outcomes.set(key, outcome);
-    }
-    return outcome;
+    return getOrInsert(this.#outcomes, key, () => this.#hosts[node]!.run(state, this.moves.input(move), saves));
   }
 
   #stateNumber(node: number, state: HostState): number {

@@ -1,5 +1,6 @@
 // Assigns an integer ID to every possible move, so that the search compares only integers.
 import type { PeerMessage } from "../protocol/messages.ts";
+import { getOrInsert } from "../sim/get_or_insert.ts";
 import { CLUSTER } from "../sim/world/host.ts";
 import { decodeDatagram, encodePeerMessage } from "../wire/datagram.ts";
 import { storageIdOf, WINDOW_MS } from "./names.ts";
@@ -62,15 +63,11 @@ export class Moves {
   /** Returns the ID of the move that delivers the message. */
   deliver(from: string, { to, message }: Sent): number {
     const text = encodePeerMessage(message, { cluster: CLUSTER, from, leaseWindowMs: 0 });
-    const key = `${to} ${text}`;
-    let number = this.#envelopes.get(key);
-    if (number === undefined) {
+    return getOrInsert(this.#envelopes, `${to} ${text}`, () => {
       const decoded = decodeDatagram(text);
       if (decoded.kind !== "peer") throw new Error(`a datagram from ${from} to ${to} cannot be read: ${text}`);
-      number = this.#add({ kind: "deliver", node: to, envelope: { from, to, text, message: decoded.message } });
-      this.#envelopes.set(key, number);
-    }
-    return number;
+      return this.#add({ kind: "deliver", node: to, envelope: { from, to, text, message: decoded.message } });
+    });
   }
 
   /** Returns the datagram that arrives in this move. */

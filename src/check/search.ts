@@ -69,11 +69,6 @@ export class Search {
     return this.counterexample === null && this.#next === this.#states.size;
   }
 
-  /** Memory used to store the states. */
-  get bytes(): number {
-    return this.#states.bytes + this.#parents.bytes + this.#facts.bytes;
-  }
-
   /** Processes up to this many states. Returns whether there are more. */
   expand(count: number): boolean {
     for (let i = 0; i < count && this.counterexample === null && this.#next < this.#states.size; i++) {

@@ -1,8 +1,8 @@
+import { DisabledQuorumCheck } from "../sim/bugs/connections.ts";
 import type { Entry } from "../state/entry.ts";
 import { Heartbeats } from "../node/peers/heartbeats.ts";
 import type { MemberChange, Members } from "../state/members.ts";
 import { PendingUpdates } from "../node/pending_updates.ts";
-import { QuorumCheck } from "../node/peers/quorum_check.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { SingleClusterBootstrap, UnpolledChanges } from "../sim/bugs/skip_admission_checks.ts";
 import type { Constructor } from "../strategies/constructor.ts";
@@ -40,14 +40,8 @@ class NoHeartbeats extends Heartbeats {
   override receive(): void {}
 }
 
-/** Disables the time-based quorum check, because the search decides who proposes. */
-class AssumedQuorum extends QuorumCheck {
-  override get hasQuorum(): boolean {
-    return true;
-  }
-}
-
-const PARTS = { Heartbeats: NoHeartbeats, QuorumCheck: AssumedQuorum, Bootstrap: SingleClusterBootstrap };
+/** The time-based quorum check is disabled, because the search decides who proposes. */
+const PARTS = { Heartbeats: NoHeartbeats, QuorumCheck: DisabledQuorumCheck, Bootstrap: SingleClusterBootstrap };
 
 /** Lets the search decide when a node proposes. This covers every order in which clients and timers could trigger it. */
 export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>(Base: B, plan: Plan): B {

@@ -1,5 +1,4 @@
 // Converts a counterexample into a simulator schedule, which the simulator can verify independently and explain.
-import type { Violation } from "../sim/world/events.ts";
 import { Replay } from "../sim/shrink/replay.ts";
 import type { Act, Letter, Schedule, ScheduledEvent } from "../sim/shrink/schedule.ts";
 import type { Shortcut } from "../sim/world/world_options.ts";
@@ -15,17 +14,8 @@ const STEP_MS = 1000;
 export function scheduleOf({ path, violation }: Counterexample, model: Model): Schedule {
   // Saves need no events unless a crash interrupts one.
   const shortcuts: readonly Shortcut[] = path.some((step) => step.crashedAfterSaves !== null) ? [] : ["saves"];
-  const empty = emptySchedule(model, shortcuts, violation.kind);
+  const empty: Schedule = { ...model.cluster, clients: 0, shortcuts, judge: violation.kind, calmFromMs: 0, events: [] };
   return { ...empty, events: new ScheduleRecorder(empty, model).play(path) };
-}
-
-/** Returns a schedule with the model's hosts and no events. */
-function emptySchedule(
-  { cluster }: Model,
-  shortcuts: readonly Shortcut[],
-  judge: Violation["kind"],
-): Schedule {
-  return { ...cluster, clients: 0, shortcuts, judge, calmFromMs: 0, events: [] };
 }
 
 /** Plays a path to find out which saves begin, and records the events. */

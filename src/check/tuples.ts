@@ -61,10 +61,6 @@ export class Tuples {
     return this.#rows.size;
   }
 
-  get bytes(): number {
-    return this.#rows.bytes + this.#slots.byteLength;
-  }
-
   /** Returns the index of the tuple. Adds it if it is new. */
   intern(tuple: Uint32Array): number {
     const mask = this.#slots.length - 1;

@@ -36,7 +36,6 @@ export interface Request {
 /** A message that one node sent to another. */
 export interface Sending {
   readonly atMs: number;
-  readonly from: string;
   readonly type: string;
   readonly sentBy: number;
 }

@@ -226,7 +226,7 @@ export class Simulation implements Run {
     const nth = this.#sentCounts.get(link) ?? 0;
     this.#sentCounts.set(link, nth + 1);
     const origin = { from, sentBy: this.#event.index, sentMs: this.nowMs };
-    this.sendings.push({ atMs: this.nowMs, from, type: sent.type, sentBy: origin.sentBy });
+    this.sendings.push({ atMs: this.nowMs, type: sent.type, sentBy: origin.sentBy });
     for (const step of this.#awaitingMessage) {
       if (step.after?.type !== sent.type) continue;
       this.#awaitingMessage.delete(step);
