@@ -1,4 +1,5 @@
 import { formatProposalId } from "../../paxos/proposal_id.ts";
+import { counted } from "../../sim/report/describe_messages.ts";
 import type { Flight } from "./moment.ts";
 
 /** A message that has arrived or got lost. */
@@ -20,6 +21,5 @@ export function costOf(sent: readonly Sent[]): string {
     const phase = type === "accepted" || (type === "nack" && inPhase2.has(proposal)) ? 2 : 1;
     answered.add(`${proposal} ${phase}`);
   }
-  const count = (number: number, noun: string) => `${number} ${noun}${number === 1 ? "" : "s"}`;
-  return `${count(sent.length, "message")}, ${count(answered.size, "round trip")}`;
+  return `${counted(sent.length, "message")}, ${counted(answered.size, "round trip")}`;
 }

@@ -1,5 +1,6 @@
 import { Random } from "../../machine/random.ts";
-import type { Act } from "../../sim/shrink/schedule.ts";
+import { getOrInsert } from "../../sim/get_or_insert.ts";
+import { type Act, letterOf } from "../../sim/shrink/schedule.ts";
 import type { World } from "../../sim/world/world.ts";
 import type { Flights } from "./flights.ts";
 
@@ -33,9 +34,8 @@ export class Network {
     };
     for (const flight of this.flights.all) {
       if (this.held.has(flight.id)) continue;
-      const { from, to, type, text, sentBy, sentMs } = flight;
-      const dueMs = sentMs + this.#delayMs(from, to);
-      offer(dueMs, () => ({ kind: "deliver", letter: { from, to, type, text, sentBy }, again: false }));
+      const dueMs = flight.sentMs + this.#delayMs(flight.from, flight.to);
+      offer(dueMs, () => ({ kind: "deliver", letter: letterOf(flight, flight.sentBy), again: false }));
     }
     for (const { name, disk, paused } of this.world.hosts.values()) {
       if (paused) continue;
@@ -52,12 +52,9 @@ export class Network {
 
   /** Each link has a fixed latency, so messages on it never overtake each other. */
   #delayMs(from: string, to: string): number {
-    const wire = `${from}>${to}`;
-    let delayMs = this.#delaysMs.get(wire);
-    if (delayMs === undefined) {
-      delayMs = MIN_LATENCY_MS + JITTER_MS * new Random(this.seed, from.charCodeAt(0) * 256 + to.charCodeAt(0)).unit();
-      this.#delaysMs.set(wire, delayMs);
-    }
-    return delayMs;
+    return getOrInsert(this.#delaysMs, `${from}>${to}`, () => {
+      const random = new Random(this.seed, from.charCodeAt(0) * 256 + to.charCodeAt(0));
+      return MIN_LATENCY_MS + JITTER_MS * random.unit();
+    });
   }
 }

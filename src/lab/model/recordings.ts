@@ -1,6 +1,7 @@
 // Opens traces of `paxos sim` and `paxos check`.
+import { tryParse } from "../../machine/calls.ts";
 import { MasterNode } from "../../mod.ts";
-import { type Act, record, type Schedule, type ScheduledEvent } from "../../sim/shrink/schedule.ts";
+import { type Act, type Letter, record, type Schedule, type ScheduledEvent } from "../../sim/shrink/schedule.ts";
 import type { Genes, Subject } from "../../sim/subject.ts";
 import { TRACE_FORMAT } from "../../sim/report/trace.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
@@ -12,12 +13,10 @@ type Seeds = readonly (readonly [atEvent: number, seed: number])[];
 /** The relevant fields of the first line of a trace. */
 interface Header {
   readonly trace?: unknown;
-  readonly seed?: number;
   readonly chance?: Seeds;
   readonly check?: string;
   readonly shortcuts?: Schedule["shortcuts"];
   readonly bug: string | null;
-  readonly founded: boolean;
   readonly nodes: readonly unknown[];
 }
 
@@ -56,19 +55,14 @@ export function runOf({ events, ...machines }: Schedule, start: Pick<Start, "rul
 }
 
 function parseHeader(line: string): Header {
-  let head: Header | null = null;
-  try {
-    head = JSON.parse(line);
-  } catch {
-    // The error is reported below.
-  }
+  const head = tryParse(line) as Header | null;
   const isKnown = head !== null && Array.isArray(head.nodes) &&
     (Array.isArray(head.chance) || typeof head.check === "string");
   if (!isKnown) throw new SyntaxError("it is not a trace from paxos sim or paxos check (--trace FILE)");
-  if (head!.trace !== TRACE_FORMAT) {
-    throw new SyntaxError(`its format is ${head!.trace}, and this page reads ${TRACE_FORMAT}`);
+  if (head.trace !== TRACE_FORMAT) {
+    throw new SyntaxError(`its format is ${head.trace}, and this page reads ${TRACE_FORMAT}`);
   }
-  return head!;
+  return head;
 }
 
 /** Parses one event line of a trace. */
@@ -77,12 +71,6 @@ function eventOf(
 ): ScheduledEvent {
   const place = { id: Number(id), atMs: Number(atMs) };
   if (datagram === undefined) return { ...place, act: rest as unknown as Act };
-  const { sent_at: sentBy, ...letter } = datagram as {
-    sent_at: number;
-    from: string;
-    to: string;
-    type: string;
-    text: string;
-  };
+  const { sent_at: sentBy, ...letter } = datagram as Omit<Letter, "sentBy"> & { sent_at: number };
   return { ...place, act: { kind: "deliver", letter: { ...letter, sentBy }, again: Boolean(again) } };
 }

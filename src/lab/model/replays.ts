@@ -1,5 +1,5 @@
 // Records the messages of a live cluster's recent instances for slow replay.
-import { compareProposalIds, type ProposalId } from "../../paxos/proposal_id.ts";
+import { compareProposalIds, formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
 /** How many decisions to remember, and how many messages of each. */
@@ -54,20 +54,15 @@ export class Replays {
       compareProposalIds(a.proposalId, b.proposalId) ||
       PHASES.indexOf(a.flight.type) - PHASES.indexOf(b.flight.type)
     );
-    const drinks = new Map(
-      steps.filter(({ flight }) => flight.type === "accept").map((step) => [idOf(step), step.flight]),
-    );
+    const accepts = steps.filter(({ flight }) => flight.type === "accept");
+    const drinks = new Map(accepts.map(({ proposalId, flight }) => [formatProposalId(proposalId), flight]));
     let { nodes } = start;
     return order.map((step) => {
-      const { drink, topic } = drinks.get(idOf(step)) ?? step.flight;
+      const { drink, topic } = drinks.get(formatProposalId(step.proposalId)) ?? step.flight;
       const flight = { ...step.flight, drink, topic };
       const before = { ...start, nodes, flight: null, flights: [flight] };
       if (step.after !== null) nodes = new Map(nodes).set(step.after.name, step.after);
       return [before, { ...start, nodes, flight, flights: [] }];
     });
   }
-}
-
-function idOf({ proposalId: { number, node } }: Step): string {
-  return `${number}.${node}`;
 }

@@ -1,7 +1,7 @@
 import { stepCheckers } from "../../sim/checkers/all.ts";
 import type { TrueChain } from "../../sim/checkers/true_chain.ts";
 import { worldOf } from "../../sim/world/cluster.ts";
-import type { Letter, Schedule } from "../../sim/shrink/schedule.ts";
+import { letterOf, type Schedule } from "../../sim/shrink/schedule.ts";
 import type { Scheduler } from "../../sim/world/scheduler.ts";
 import { World } from "../../sim/world/world.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
@@ -80,7 +80,7 @@ export class Run {
     if (!this.#apply(act, flight, atMs)) return null;
     this.#trackFaults(act);
     this.#nextId = Math.max(this.#nextId, id + 1);
-    const happened = "letter" in act ? { ...act, letter: letterOf(flight!) } : act;
+    const happened = "letter" in act ? { ...act, letter: letterOf(flight!, flight!.sentBy) } : act;
     const event = { id, atMs: world.nowMs, act: happened, ...(isAutomatic && { isAutomatic }) };
     this.events.push(event);
     return this.#record(event, act.kind === "deliver" || act.kind === "lose" ? flight : null, isLost);
@@ -225,8 +225,4 @@ function keptTally(before: NodeView | undefined, now: NodeView, flight: Flight |
   if (flight?.message?.type !== "accepted" || flight.to !== now.name) return null;
   if (formatProposalId(flight.message.proposalId) !== tally.id) return null;
   return { ...tally, asksFor: "votes", yes: [...new Set([...tally.yes, flight.from])].sort() };
-}
-
-function letterOf({ from, to, type, text, sentBy }: Letter): Letter {
-  return { from, to, type, text, sentBy };
 }

@@ -71,15 +71,18 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
 export function seenFlights(moment: Moment, visibility: Visibility): Flight[] {
   const seen = new Map<string, Flight>();
   for (const flight of moment.flights) {
-    if (isSeen(flight, moment, visibility)) {
-      seen.set(`${flight.from}>${flight.to} ${labelOf(flight, visibility).join(" ")}`, flight);
-    }
+    if (isSeen(flight, moment, visibility)) seen.set(keyOf(flight, visibility), flight);
   }
   // After its accept, a proposer needs no more promises.
   return [...seen.values()].filter(({ from, to, message }) =>
     visibility.housekeeping || message?.type !== "prepare" ||
     ![...seen.values()].some((other) => other.from === from && other.to === to && other.message?.type === "accept")
   );
+}
+
+/** Messages that say the same have the same key. */
+export function keyOf(flight: Flight, visibility: Visibility): string {
+  return `${flight.from}>${flight.to} ${labelOf(flight, visibility).join(" ")}`;
 }
 
 /** Returns a text with its instance, such as "tea @2", if the chain is visible. */

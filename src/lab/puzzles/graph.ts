@@ -1,6 +1,7 @@
 // The state graph of a puzzle.
 import type { PeerMessage } from "../../protocol/messages.ts";
 import { formatProposalId } from "../../paxos/proposal_id.ts";
+import { getOrInsert } from "../../sim/get_or_insert.ts";
 import type { Schedule } from "../../sim/shrink/schedule.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { type NodeInput, type ReplayedNode, replayNode } from "./replay_node.ts";
@@ -110,18 +111,13 @@ export class Graph {
   }
 
   #apply(local: Local, key: string, input: () => NodeInput, name: string): Step {
-    let step = local.next.get(key);
-    if (step === undefined) local.next.set(key, step = this.#play(name, [...local.past, input()]));
-    return step;
+    return getOrInsert(local.next, key, () => this.#play(name, [...local.past, input()]));
   }
 
   #play(name: string, past: readonly NodeInput[]): Step {
     const state = replayNode(name, past, this.schedule, this.subject);
     const key = `${name} ${state.key} ${this.limits.restarts > 0 && state.disk}`;
-    let local = this.#locals.get(key);
-    if (local === undefined) {
-      this.#locals.set(key, local = { number: this.#locals.size, past, state, next: new Map() });
-    }
+    const local = getOrInsert(this.#locals, key, () => ({ number: this.#locals.size, past, state, next: new Map() }));
     const messages = state.sent.flatMap(({ to, message }) => {
       const code = deliveryCode(name, to, message);
       return code === null ? [] : [[code, this.#letter(message)] as const];
@@ -130,10 +126,7 @@ export class Graph {
   }
 
   #letter(message: PeerMessage): InternedMessage {
-    const text = JSON.stringify(message);
-    let letter = this.#messages.get(text);
-    if (letter === undefined) this.#messages.set(text, letter = { number: this.#messages.size, message });
-    return letter;
+    return getOrInsert(this.#messages, JSON.stringify(message), () => ({ number: this.#messages.size, message }));
   }
 }
 

@@ -1,7 +1,7 @@
 import { disagreement } from "../../model/actions.ts";
 import { describeCuts, oneWayCut } from "../../model/explanations.ts";
 import type { Flight, Moment } from "../../model/moment.ts";
-import { colourOf, isSeen, labelOf, seenFlights, type Visibility } from "../../model/visibility.ts";
+import { colourOf, isSeen, keyOf, labelOf, seenFlights, type Visibility } from "../../model/visibility.ts";
 import { Card } from "./card.ts";
 import { colourOfValue } from "./colours.ts";
 import { fill, h, put, s } from "../dom.ts";
@@ -278,8 +278,4 @@ export class Stage {
 export function isVisible(moment: Moment, before: Moment, visibility: Visibility): boolean {
   if (moment.flight !== null) return isSeen(moment.flight, before, visibility);
   return !["timer", "saved", "drop", "hold", "release"].includes(moment.event?.act.kind ?? "timer");
-}
-
-function keyOf(flight: Flight, visibility: Visibility): string {
-  return `${flight.from}>${flight.to} ${labelOf(flight, visibility).join(" ")}`;
 }
