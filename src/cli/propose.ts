@@ -1,4 +1,4 @@
-import type { PaxosClient, ProposeOutcome } from "../client/client.ts";
+import type { PaxosClient, ProposeOptions, ProposeOutcome } from "../client/client.ts";
 import { unansweredSizeError } from "../client/deprecated.ts";
 import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
@@ -107,10 +107,7 @@ async function isNodeName(client: PaxosClient, word: string): Promise<boolean> {
   return client.nodes.includes(word);
 }
 
-interface Condition {
-  readonly expect?: string | null;
-  readonly expectInstance?: number;
-}
+type Condition = Pick<ProposeOptions, "expect" | "expectInstance">;
 
 function conditionOf(value: string | undefined, none: boolean, instance: string | undefined): Condition {
   if (Number(value !== undefined) + Number(none) + Number(instance !== undefined) > 1) {

@@ -8,14 +8,12 @@ const STALE_WINDOW_MS = 500;
 
 /** Detects process pauses, such as a suspended VM. Requests queued during one are stale: a proxy may have retried them on other nodes. */
 export class PauseDetector {
-  readonly #clocks: Clocks;
   readonly #timer: ReturnType<typeof setInterval>;
   #lastSample: { readonly monotonicMs: number; readonly wallMs: number };
   #resumedAtMs = -Infinity;
 
   /** Samples the clocks until `close`. */
-  constructor(clocks: Clocks = SYSTEM_CLOCKS) {
-    this.#clocks = clocks;
+  constructor(private readonly clocks: Clocks = SYSTEM_CLOCKS) {
     this.#lastSample = { monotonicMs: clocks.monotonicMs(), wallMs: clocks.wallMs() };
     this.#timer = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS);
   }
@@ -29,7 +27,7 @@ export class PauseDetector {
   }
 
   #sample(): number {
-    const now = { monotonicMs: this.#clocks.monotonicMs(), wallMs: this.#clocks.wallMs() };
+    const now = { monotonicMs: this.clocks.monotonicMs(), wallMs: this.clocks.wallMs() };
     // The monotonic clock may stop while the host is suspended; the wall clock still shows the gap.
     const gapMs = Math.max(now.monotonicMs - this.#lastSample.monotonicMs, now.wallMs - this.#lastSample.wallMs);
     if (gapMs > PAUSE_MS) this.#resumedAtMs = now.monotonicMs;

@@ -27,7 +27,7 @@ export async function runJobs(
   const progress = jobs.map(() => NO_PROGRESS);
   const done: JobResult[] = jobs.map((job) => ({ job, report: null, progress: NO_PROGRESS, wallMs: 0 }));
   let next = 0;
-  const work = async (run: Runner): Promise<void> => {
+  const work = async (run: typeof inProcess): Promise<void> => {
     while (next < jobs.length && !signal.aborted) {
       const index = next++;
       const job = jobs[index]!;
@@ -45,14 +45,10 @@ export async function runJobs(
   return done;
 }
 
-type Runner = (job: CheckJob, signal: AbortSignal, onMessage: (message: WorkerMessage) => void) => Promise<void>;
+type OnMessage = (message: WorkerMessage) => void;
 
 /** Yields to the event loop after each progress report, so that signals are handled. */
-async function inProcess(
-  job: CheckJob,
-  signal: AbortSignal,
-  onMessage: (message: WorkerMessage) => void,
-): Promise<void> {
+async function inProcess(job: CheckJob, signal: AbortSignal, onMessage: OnMessage): Promise<void> {
   for (const message of runJob(job)) {
     onMessage(message);
     await new Promise((resolve) => setTimeout(resolve));
@@ -61,7 +57,7 @@ async function inProcess(
 }
 
 /** Uses one worker per job to release its memory afterwards. Falls back to this thread if the worker fails. */
-function inWorker(job: CheckJob, signal: AbortSignal, onMessage: (message: WorkerMessage) => void): Promise<void> {
+function inWorker(job: CheckJob, signal: AbortSignal, onMessage: OnMessage): Promise<void> {
   return new Promise((resolve) => {
     const worker = new Worker(WORKER, { type: "module" });
     const end = (): void => {

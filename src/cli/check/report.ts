@@ -72,8 +72,7 @@ function commandOf({ plan, nodes, bug }: CheckJob): string {
 }
 
 export function reportLines(done: readonly JobResult[], interrupted: boolean, wallMs: number, style: Style): string[] {
-  const lines: string[] = [];
-  for (const one of done) lines.push(...modelLines(one, interrupted, style));
+  const lines = done.flatMap((one) => modelLines(one, interrupted, style));
   const counterexamples = done.flatMap(({ job, report }) =>
     report?.finding ? ["", ...counterexampleLines(job, report, style)] : []
   );
@@ -85,22 +84,14 @@ function modelLines({ job, report, progress, wallMs }: JobResult, interrupted: b
   const head = `${job.plan}: ${model.summary}`;
   const bounds = style.dim(`  ${boundsLine(model)}`);
   if (report === null) {
-    const { states, depth } = progress;
-    return [
-      head,
-      bounds,
-      `  ${interrupted ? "interrupted" : "ended"} at ${formatCount(states)} states, depth ${depth}: not proved`,
-    ];
+    const end = `${interrupted ? "interrupted" : "ended"} at ${formatCount(progress.states)} states`;
+    return [head, bounds, `  ${end}, depth ${progress.depth}: not proved`];
   }
   const { finding, complete, states, depth, never } = report;
   const seconds = `${(wallMs / 1000).toFixed(1)} s`;
   if (finding !== null) {
-    const { violation } = finding;
-    return [
-      head,
-      bounds,
-      style.red(`  broken: ${violation.kind}, after ${formatCount(states)} unique states, ${seconds}`),
-    ];
+    const broken = `  broken: ${finding.violation.kind}, after ${formatCount(states)} unique states, ${seconds}`;
+    return [head, bounds, style.red(broken)];
   }
   const extent = complete ? "complete: " : "bounded at ";
   const end = complete ? "" : ": not proved, no rule was broken so far";

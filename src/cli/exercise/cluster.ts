@@ -6,6 +6,7 @@ import { type Entry, type ExerciseChain, NODES, type Response, SETTINGS } from "
 import { compose, WITH_LEASE, WITH_SKIPPING } from "../../exercises/parts.ts";
 import type { Message } from "../../exercises/run.ts";
 import { describeEffect, describeMessage } from "../../exercises/wording.ts";
+import { tryParse } from "../../machine/calls.ts";
 import { openSocket, receiveAll } from "../../net/datagram_socket.ts";
 import { ConfigurationError, isNamed, NetworkError, StateError, UsageError } from "../../platform/errors.ts";
 import { dirname, join } from "../../platform/paths.ts";
@@ -193,11 +194,7 @@ function listen(port: number, name: string): ReturnType<typeof openSocket> {
 }
 
 function decode(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return null;
-  }
+  return tryParse(new TextDecoder().decode(bytes));
 }
 
 /** Returns `null` if there is no file yet, and clears the way for saves. */

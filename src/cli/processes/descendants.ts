@@ -56,7 +56,6 @@ export function describeProcesses(processes: readonly ListedProcess[]): string {
 
 /** A command and its descendants, never including this process. Disposing of it leaves them running. */
 export class Descendants implements AsyncDisposable {
-  readonly #options: DescendantsOptions;
   readonly #lineage: Lineage;
   /** What `include` has added, until a scan has looked for it. */
   #included: KnownProcesses = [];
@@ -69,8 +68,7 @@ export class Descendants implements AsyncDisposable {
   readonly #terminatedSessions: Set<number> = new Set();
   readonly #reported: Set<string> = new Set();
 
-  constructor(options: DescendantsOptions) {
-    this.#options = options;
+  constructor(private readonly options: DescendantsOptions) {
     this.#lineage = new Lineage(options.known);
     this.#since = options.since;
     // A process without the marker, as under `su -`, must be seen before it loses its parent.
@@ -82,7 +80,7 @@ export class Descendants implements AsyncDisposable {
   /** Adds descendants that were found without a scan. */
   include(found: KnownProcesses): void {
     this.#included = this.#included.concat(found);
-    this.#options.killer?.include(found);
+    this.options.killer?.include(found);
   }
 
   /** Returns those that are running. */
@@ -116,10 +114,10 @@ export class Descendants implements AsyncDisposable {
   async kill(): Promise<void> {
     this.#enter("over");
     // The work must end now, not after a scan. A pause can be undone if an ID has been reused.
-    const paused = this.#knownTargets().filter((target) => Math.abs(target) !== this.#options.guardPid);
+    const paused = this.#knownTargets().filter((target) => Math.abs(target) !== this.options.guardPid);
     for (const target of paused) signalProcess(target, "SIGSTOP");
     for (let startMs: number | undefined;;) {
-      const found = await this.#pause((all) => all.filter(({ pid }) => pid !== this.#options.guardPid), paused);
+      const found = await this.#pause((all) => all.filter(({ pid }) => pid !== this.options.guardPid), paused);
       if (found === null) this.#signalUnlisted("SIGKILL");
       for (const { pid, group } of found ?? []) {
         if (group !== Deno.pid && this.#lineage.has(group)) signalGroup(group, "SIGKILL");
@@ -177,7 +175,7 @@ export class Descendants implements AsyncDisposable {
     const paused: number[] = [];
     const found = await this.#pause((all) => due(all).filter(isInSharedGroup), paused);
     // The command's own group may be hidden from this user.
-    const targets = new Set(isFirst && found !== null ? this.#options.known.map(([pid]) => -pid) : []);
+    const targets = new Set(isFirst && found !== null ? this.options.known.map(([pid]) => -pid) : []);
     for (const process of due(found ?? [])) {
       targets.add(isInSharedGroup(process) ? process.pid : -process.group);
       this.#terminatedSessions.add(process.session);
@@ -200,7 +198,7 @@ export class Descendants implements AsyncDisposable {
   }
 
   async #scanNow(looksForMarker: boolean): Promise<ListedProcess[] | null> {
-    const { marker, keepsDaemons, killer } = this.#options;
+    const { marker, keepsDaemons, killer } = this.options;
     const includedBefore = this.#included.length;
     const all = await listProcesses();
     const own = all.find(({ pid }) => pid === Deno.pid);
@@ -261,7 +259,7 @@ export class Descendants implements AsyncDisposable {
       ? "this user may not signal them. Kill them as root, and run paxos as the command's user or as root"
       : "SIGKILL has no effect yet. Check for a hung disk or network file system";
     const names = describeProcesses(survivors);
-    const risk = this.#options.hasLostLease?.() ? ". The lease has ended, so another host may run the command too" : "";
+    const risk = this.options.hasLostLease?.() ? ". The lease has ended, so another host may run the command too" : "";
     this.#report(
       `warning: waiting for processes of the command that still run: ${names}; ${reason}${risk}`,
       reason + risk,
@@ -269,7 +267,7 @@ export class Descendants implements AsyncDisposable {
   }
 
   #report(text: string, kind: string = text): void {
-    if (!this.#reported.has(kind)) this.#options.terminal.note(text);
+    if (!this.#reported.has(kind)) this.options.terminal.note(text);
     this.#reported.add(kind);
   }
 }

@@ -20,15 +20,12 @@ const FUNCTIONS = {
 type Libc = Deno.DynamicLibrary<typeof FUNCTIONS>["symbols"];
 
 export class Subreaper {
-  readonly #libc: Libc;
   readonly #info: Int32Array<ArrayBuffer> = new Int32Array(SIGINFO_WORDS);
   readonly #buffer: Uint8Array<ArrayBuffer> = new Uint8Array(4096);
   /** The children that `newDaemons` has returned, for as long as they exist. */
   #daemons: Set<number> = new Set();
 
-  private constructor(libc: Libc) {
-    this.#libc = libc;
-  }
+  private constructor(private readonly libc: Libc) {}
 
   /** Makes this process a subreaper, or returns `null` where that is impossible. */
   static start(): Subreaper | null {
@@ -41,19 +38,19 @@ export class Subreaper {
    * because Deno awaits their exit codes.
    */
   reap(awaited: ReadonlySet<number>): boolean {
-    while (this.#libc.waitid(P_ALL, 0, this.#info.fill(0), WEXITED | WNOHANG | WNOWAIT) === 0) {
+    while (this.libc.waitid(P_ALL, 0, this.#info.fill(0), WEXITED | WNOHANG | WNOWAIT) === 0) {
       const pid = this.#info[SI_PID]!;
-      if (pid === 0 || awaited.has(pid) || this.#libc.waitpid(pid, null, WNOHANG) !== pid) return true;
+      if (pid === 0 || awaited.has(pid) || this.libc.waitpid(pid, null, WNOHANG) !== pid) return true;
     }
     return false;
   }
 
   /** Returns the children in other sessions, each only once. Unlike a scan, this costs no more on a busy host. */
   newDaemons(): KnownProcesses {
-    const session = this.#libc.getsid(0);
+    const session = this.libc.getsid(0);
     // Orphans go to the main thread. The /proc of another PID namespace has no such file.
     const children = this.#read(`/proc/self/task/${Deno.pid}/children`).match(/\d+/g)?.map(Number) ?? [];
-    const daemons = children.filter((pid) => !this.#daemons.has(pid) && this.#libc.getsid(pid) !== session)
+    const daemons = children.filter((pid) => !this.#daemons.has(pid) && this.libc.getsid(pid) !== session)
       .flatMap((pid) => parseStat(this.#read(`/proc/${pid}/stat`)));
     this.#daemons = new Set([...children.filter((pid) => this.#daemons.has(pid)), ...daemons.map(({ pid }) => pid)]);
     return daemons.map(({ pid, started }) => [pid, started]);
@@ -61,12 +58,12 @@ export class Subreaper {
 
   /** Returns an empty string if the file cannot be read. Deno's own functions open /proc only with --allow-all. */
   #read(path: string): string {
-    const file = this.#libc.open(new TextEncoder().encode(`${path}\0`), O_RDONLY);
+    const file = this.libc.open(new TextEncoder().encode(`${path}\0`), O_RDONLY);
     if (file < 0) return "";
     for (let text = "";;) {
-      const length = Number(this.#libc.read(file, this.#buffer, BigInt(this.#buffer.length)));
+      const length = Number(this.libc.read(file, this.#buffer, BigInt(this.#buffer.length)));
       if (length <= 0) {
-        this.#libc.close(file);
+        this.libc.close(file);
         return text;
       }
       text += new TextDecoder().decode(this.#buffer.subarray(0, length));

@@ -4,6 +4,7 @@ import { openSocket } from "../../net/datagram_socket.ts";
 import { NetworkError } from "../../platform/errors.ts";
 import { join } from "../../platform/paths.ts";
 import { newSecret } from "../../security/secret.ts";
+import { absentAsNull } from "../../storage/atomic_file.ts";
 import { statePath } from "../../storage/state_store.ts";
 import { signalChild } from "./child.ts";
 import { linesOf } from "./lines.ts";
@@ -38,13 +39,11 @@ export class LocalCluster implements AsyncDisposable {
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-" });
   readonly nodes: Readonly<Record<string, NodeAddress>>;
   readonly secretFile: string | undefined;
-  readonly #options: LocalOptions;
   readonly #processes = new Map<string, NodeProcess>();
   #isClosed = false;
 
   /** Writes the configuration, but starts no node. */
-  constructor(options: LocalOptions) {
-    this.#options = options;
+  constructor(private readonly options: LocalOptions) {
     this.nodes = Object.fromEntries(
       freePorts(options.count).map((port, i) => [String.fromCharCode(65 + i), { host: "127.0.0.1", port }]),
     );
@@ -82,11 +81,7 @@ export class LocalCluster implements AsyncDisposable {
   }
 
   deleteState(name: string): void {
-    try {
-      Deno.removeSync(statePath(this.directory, this.cluster, name));
-    } catch (error) {
-      if (!(error instanceof Deno.errors.NotFound)) throw error;
-    }
+    absentAsNull(() => Deno.removeSync(statePath(this.directory, this.cluster, name)));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -98,7 +93,7 @@ export class LocalCluster implements AsyncDisposable {
 
   #start(name: string): Promise<void> {
     if (this.#processes.has(name)) return Promise.resolve();
-    const { serveArgs = [], http = false, printed } = this.#options;
+    const { serveArgs = [], http = false, printed } = this.options;
     // freePorts() checked this port for TCP as well as UDP.
     const httpArgs = http ? ["--http", String(this.nodes[name]!.port)] : [];
     const { command, args } = selfCommand([

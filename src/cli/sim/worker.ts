@@ -1,14 +1,9 @@
 // A worker of `paxos sim`. It sends exactly one reply per request.
 import { Search } from "../../sim/search.ts";
+import type { WorkerScope } from "../shared/workers.ts";
 import { loadSubject, runSeeds, type SeedOutcome, type SimReady, type SimRequest } from "./job.ts";
 
-/** Declared here because the compiler's default library has no worker globals. */
-interface WorkerScope {
-  onmessage: ((event: MessageEvent<SimRequest>) => void) | null;
-  postMessage(answer: SimReady | readonly SeedOutcome[] | null): void;
-}
-
-const scope = globalThis as unknown as WorkerScope;
+const scope = globalThis as unknown as WorkerScope<SimRequest, SimReady | readonly SeedOutcome[] | null>;
 let search = new Search();
 let last = Promise.resolve();
 let hasFailed = false;

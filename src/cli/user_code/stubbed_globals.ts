@@ -53,21 +53,14 @@ function stubsOf(node: number, onUse: (what: string) => void): Replacement[] {
     return list;
   };
   const uuid = () => `00000000-0000-4000-8000-${String(random.below(1e12)).padStart(12, "0")}`;
-  const replaced: Replacement[] = [
+  return [
     [globalThis, "Date", dateWith((what) => stub(what, () => nowMs)())],
     [Math, "random", stub("Math.random()", () => random.unit())],
     [performance, "now", stub("performance.now()", () => node * 1_000)],
     [crypto, "randomUUID", stub("crypto.randomUUID()", uuid)],
     [crypto, "getRandomValues", bytes],
+    [Temporal.Now, "instant", stub("Temporal.Now", () => Temporal.Instant.fromEpochMilliseconds(nowMs))],
   ];
-  const temporal =
-    (globalThis as { Temporal?: { Now: object; Instant: { fromEpochMilliseconds(ms: number): unknown } } })
-      .Temporal;
-  if (temporal !== undefined) {
-    const instant = stub("Temporal.Now", () => temporal.Instant.fromEpochMilliseconds(nowMs));
-    replaced.push([temporal.Now, "instant", instant]);
-  }
-  return replaced;
 }
 
 /** Returns a `Date` that takes the current time from `now`. */
