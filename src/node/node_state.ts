@@ -26,7 +26,11 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly move?: { readonly from: string; readonly to: string };
   /** The instance after which a majority had another state. A node with this field neither votes nor serves clients. */
   readonly outvotedAt?: number;
-  /** The clusters that a recovery has replaced with this one. Releases before 0.6 ignore it. */
+  /**
+   * The clusters that a recovery has replaced with this one. Releases before 0.6 ignore it.
+   *
+   * @internal
+   */
   readonly predecessors?: readonly Predecessor[];
   /**
    * Where the keys and leases are, if `snapshot` has only their digest. `ChangeLog` adds it.

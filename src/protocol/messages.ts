@@ -58,7 +58,11 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly overlong?: Overlong;
-  /** In a reply to another cluster, if the sender's was recovered. Since 0.6. */
+  /**
+   * In a reply to another cluster, if the sender's was recovered. Since 0.6.
+   *
+   * @internal
+   */
   readonly successor?: Successor;
   /**
    * Asks for a piece of a store that has a quota.
@@ -120,7 +124,11 @@ export interface Hello {
   readonly holdsQuota?: boolean;
   /** With `echoMs`: the weight of the sender's store, its host's ceiling on that, and the largest entry it can save. Since 0.5. */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
-  /** The clusters that the sender's has replaced. Since 0.6. */
+  /**
+   * The clusters that the sender's has replaced. Since 0.6.
+   *
+   * @internal
+   */
   readonly predecessors?: readonly Predecessor[];
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;

@@ -17,7 +17,7 @@ const good = { cluster: "shop", nodes: { A, B } };
 const parse = (document: unknown): ClusterConfiguration => parseConfiguration(JSON.stringify(document), "paxos.json");
 
 Deno.test("the built-in cluster is A, B and C on loopback ports 1234 to 1236", () => {
-  const { cluster, join, nodes, settings } = builtInConfiguration;
+  const { cluster, join, waitForAll, nodes, settings } = builtInConfiguration;
   assertEquals([cluster, join, settings], ["local", false, DEFAULT_SETTINGS]);
   assertEquals([...nodes].map(([name, { host, port }]) => `${name} ${host} ${port}`), [
     "A 127.0.0.1 1234",

@@ -73,7 +73,7 @@ for (const [mode, nodeClass] of [["without a master", FollowingNode], ["with a m
   });
 }
 
-Deno.test("both sides report an old node with more than the recovery had, until it has joined", () => {
+Deno.test("both sides report an old node with more than the recovery had, until it has joined (M19)", () => {
   const cluster = stopped(FollowingNode, "A");
   recover(cluster, "A");
   for (const name of "AB") cluster.start(name, { join: true });
@@ -128,7 +128,7 @@ Deno.test("a second recovery from an old copy ends the first one's cluster, inst
   assertStringIncludes(cluster.retired.get("B")!, "may have lost writes");
 });
 
-Deno.test("a recovery at another address stops no node, even while the node of its name is down", () => {
+Deno.test("a recovery at another address stops no node, even while the node of its name is down (M19)", () => {
   const cluster = stopped();
   recover(cluster, "A", { address: "elsewhere" });
   cluster.start("A", { address: "elsewhere" });

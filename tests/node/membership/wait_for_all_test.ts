@@ -20,7 +20,7 @@ Deno.test("with waitForAll, a bootstrap waits for the last initial member, and n
   assertEquals(voters(cluster), ["A", "B", "C"]);
 });
 
-Deno.test("with waitForAll, one member that has kept its disk prevents a second cluster, however late it starts", () => {
+Deno.test("with waitForAll, one member that has kept its disk prevents a second cluster, however late it starts (M18)", () => {
   const cluster = new VirtualCluster();
   const { clusterId } = cluster.node("C").state;
   cluster.crash("C");
