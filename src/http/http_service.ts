@@ -1,11 +1,10 @@
-import type { PaxosClient } from "../client/client.ts";
+import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/local_node.ts";
-import { isIpv6, isLoopback } from "../net/addresses.ts";
-import type { ClusterConfiguration } from "../config/configuration.ts";
+import { isIpv6, isLoopback, literal } from "../net/addresses.ts";
+import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
 import { NetworkError, osReason } from "../platform/errors.ts";
 import { DirectReads } from "./direct_reads.ts";
 import { type NodeView, refusalsOf } from "./node_view.ts";
-import { openOwnClient } from "./own_client.ts";
 import { HttpResponse, text } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
@@ -26,7 +25,6 @@ import type { TokenSource } from "../security/token.ts";
 import { Access, type Route } from "./access/access.ts";
 import type { Audit } from "./access/audit.ts";
 import { bearerOf, Gate } from "./access/gate.ts";
-import { makeLinksRelative } from "./links.ts";
 import { Monitoring, type MonitoringOptions } from "./monitoring.ts";
 import { type Handlers, pathsFor, type RouteEntry, routeOf } from "./routes.ts";
 import type { UiFiles } from "./ui_route.ts";
@@ -257,4 +255,32 @@ export class HttpService {
 
 function urlOf({ hostname, port }: Deno.NetAddr, isEncrypted: boolean): string {
   return `${isEncrypted ? "https" : "http"}://${isIpv6(hostname) ? `[${hostname}]` : hostname}:${port}`;
+}
+
+/**
+ * Opens the client through which the HTTP service asks its node and the others. It never waits for DNS, which would hold
+ * up the health checks and a shutdown. With host names, its socket is therefore of the kind that the node has at `hostname`.
+ */
+function openOwnClient(
+  configuration: ClusterConfiguration,
+  localNode: LocalNode,
+  hostname: string,
+): Promise<PaxosClient> {
+  const { cluster, secretFile } = configuration;
+  const { name } = localNode;
+  // Listing the local node first makes the client prefer it.
+  const nodes = { [name]: nodeAddress(configuration, name), ...Object.fromEntries(configuration.nodes) };
+  const needsDns = Object.values(nodes).some(({ host }) => literal(host) === null);
+  return PaxosClient.open({ cluster, nodes, secretFile, localNode: needsDns ? { ...localNode, hostname } : localNode });
+}
+
+/** Makes `Link` and `Location` relative (RFC 3986, section 5.2), so that they survive a proxy which adds a path of its own. */
+export function makeLinksRelative({ headers }: HttpResponse, requestPath: string): void {
+  // The client resolves `.` and `..` in its own path too.
+  const depth = new URL(`path://node/${requestPath.slice(1)}`).pathname.split("/").length - 2;
+  const root = "../".repeat(depth) || "./";
+  for (const name of ["link", "location"]) {
+    const link = headers.get(name);
+    if (link !== undefined) headers.set(name, link.replace(/^(<?)\//, `$1${root}`));
+  }
 }

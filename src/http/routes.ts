@@ -1,14 +1,12 @@
 // The table of the native routes.
 import type { Access } from "./access/access.ts";
 import { changesRoute } from "./changes_route.ts";
-import { historyRoute } from "./history_route.ts";
-import { jobsRoute } from "./jobs_route.ts";
 import { commandRoute, queryRoute } from "./machine_routes.ts";
 import type { Monitoring } from "./monitoring.ts";
 import { relayRoute } from "./relay_route.ts";
 import type { RequestTarget } from "./request_target.ts";
 import { type HttpResponse, json } from "./responses.ts";
-import { leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
+import { historyRoute, jobsRoute, leaseRoute, prefixRoute, transactionRoute } from "./store_routes.ts";
 import { type UiFiles, uiResponse } from "./ui_route.ts";
 import type { ValueService } from "./value_service.ts";
 import type { HttpRequest } from "./requests.ts";

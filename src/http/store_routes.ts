@@ -1,15 +1,17 @@
-// The routes for several keys at once: prefixes, transactions and leases.
+// The routes of the store beyond single values: prefixes, transactions, leases, histories and jobs.
+import { DEFAULT_VERSIONS, readHistory } from "../client/kv/history.ts";
+import { decode, electedToJson } from "../jobs/elected.ts";
+import { MAX_KEY_UNITS } from "../state/limits.ts";
 import { folderOf } from "../state/store/listing.ts";
-import { revisionAt } from "../state/store/steps.ts";
-import type { Step } from "../state/store/steps.ts";
+import { revisionAt, type Step } from "../state/store/steps.ts";
 import { leaseId, steps } from "../wire/store_shapes.ts";
 import { readResponse, tagOf } from "./entity_tags.ts";
 import { pageOf, withNextPage } from "./pages.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, parseJson, parseNumber, RequestError, type RequestHeaders, ttlOf, validate } from "./requests.ts";
-import { type HttpResponse, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
+import { type HttpResponse, json, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
 import { LONG_POLL_MS, readFailureResponse, readKeys, TIMEOUT_MS, TOO_MANY_POLLS, writeResponse } from "./store.ts";
-import { entryToJson, leaseToJson, withoutNullFlags } from "./store_json.ts";
+import { entryToJson, historyToJson, leaseToJson, withoutNullFlags } from "./store_json.ts";
 import type { Access, Route } from "./access/access.ts";
 import { shownLeasePage } from "./access/redaction.ts";
 import { writeSteps } from "./writes.ts";
@@ -145,3 +147,37 @@ export function refuseConditions(headers: RequestHeaders, advice = "use a check 
     throw new RequestError(`If-Match and If-None-Match apply to one key: ${advice}`);
   }
 }
+
+/** `/history`: the earlier values of one key. */
+export const historyRoute: Route = async (access, { user }, { searchParams: query }) => {
+  allowOnly(query, "key", "limit", "before");
+  const key = query.get("key");
+  if (key === null) throw new RequestError("give the key as ?key=KEY");
+  if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
+  const { limit = DEFAULT_VERSIONS } = pageOf(query);
+  const before = query.has("before") ? parseNumber("?before", query.get("before")!) : Infinity;
+  const { client, shares: { histories } } = access.read({ key, prefix: false });
+  const release = histories.take(user);
+  if (release === null) return text(503, `this node is reading ${histories.limit} histories: try again`, TRY_AGAIN);
+  const found = await readHistory(client, key, { limit, before, timeoutMs: TIMEOUT_MS }).finally(release);
+  return found.outcome === "value" ? json(200, historyToJson(found)) : readFailureResponse(found);
+};
+
+/** `GET /jobs`: the jobs and services in one page of keys. They have no index, so the client decides how far to search. */
+export const jobsRoute: Route = async (access, _, { searchParams: query }) => {
+  allowOnly(query, "prefix", "limit", "cursor");
+  const target = { key: query.get("prefix") ?? "", prefix: true };
+  const found = await readKeys(access.read(target), {
+    ...{ ...target, page: { limit: 1000, ...pageOf(query) }, viewId: "jobs" },
+    render: ({ entries, more }) => {
+      const jobs = entries.flatMap(({ key, text, flags = "", lease = "", revision }) => {
+        const elected = decode({ key, value: text ?? "", flags, lease }, "claimed");
+        return elected === null ? [] : [{ ...electedToJson(elected), revision }];
+      });
+      return { body: `${JSON.stringify(jobs)}\n`, last: more ? entries.at(-1)!.key : null };
+    },
+  });
+  if (found.outcome !== "value") return readFailureResponse(found);
+  const { body, last } = found.view;
+  return withNextPage(text(200, body, { "content-type": "application/json" }), "/jobs", query, last);
+};

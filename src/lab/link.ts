@@ -1,9 +1,13 @@
 // Encodes runs as URL fragments, which browsers never send to a server.
-import type { Story } from "../exercises/story.ts";
+import type { Story, StoryEvent } from "../exercises/story.ts";
 import { playScript, type Script, scriptOf } from "./model/script.ts";
 import type { Run } from "./model/run.ts";
 import { runOf } from "./puzzles/board.ts";
-import { readStory } from "./read_story.ts";
+
+/** More than this cannot be drawn legibly, or makes the page slow. */
+const [MAX_NODES, MAX_EVENTS] = [9, 2000];
+
+const MARKS: readonly unknown[] = ["request", "timer", "crash", "restart", "note"];
 
 /** Encodes the run up to moment `index` as URL-safe text. */
 export function encodeRun(run: Run, index: number): Promise<string> {
@@ -72,4 +76,32 @@ async function transform(bytes: Uint8Array<ArrayBuffer>, stream: CompressionStre
     parts.push(value!);
   }
   return new Uint8Array(await new Blob(parts).arrayBuffer());
+}
+
+/** Returns the data as a story. Anybody can write a link, so it throws a `RangeError` if it is none. */
+function readStory(data: unknown): Story {
+  const { title, verdict, nodes, events } = Object(data);
+  const isValid = isText(title) && isTexts(verdict) &&
+    isTexts(nodes) && nodes.length > 0 && nodes.length <= MAX_NODES && new Set(nodes).size === nodes.length &&
+    Array.isArray(events) && events.length <= MAX_EVENTS &&
+    events.every((event, index) => isEvent(event, index, nodes));
+  if (!isValid) throw new RangeError("the link contains no valid story");
+  return { title, verdict, nodes, events };
+}
+
+function isEvent(data: unknown, index: number, nodes: readonly string[]): data is StoryEvent {
+  const { kind, atMs, node, label, effect, isCause, from, sentBy, sentMs, isLost } = Object(data);
+  if (!Number.isFinite(atMs) || !nodes.includes(node)) return false;
+  if (!isText(label) || !isText(effect) || typeof isCause !== "boolean") return false;
+  if (kind !== "message") return MARKS.includes(kind);
+  return nodes.includes(from) && Number.isInteger(sentBy) && sentBy >= -1 && sentBy < index &&
+    Number.isFinite(sentMs) && typeof isLost === "boolean";
+}
+
+function isText(data: unknown): data is string {
+  return typeof data === "string";
+}
+
+function isTexts(data: unknown): data is string[] {
+  return Array.isArray(data) && data.every(isText);
 }

@@ -1,11 +1,11 @@
+import { setBounded } from "../node/bounded_map.ts";
 import type { ClientAddress } from "../node/ports.ts";
 import type { Asker } from "../node/pending_updates.ts";
-import type { ClientRequest, ClientResult, ValueResult } from "../protocol/requests.ts";
+import type { ClientRequest, ClientResult, RemoveRequest, ValueResult } from "../protocol/requests.ts";
 import { IS_WATCHED, type Service } from "../node/service.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { Health } from "./health.ts";
-import { HedgingClients } from "./hedging_clients.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
 import { rejectIfUnavailable } from "./availability.ts";
 import { PROGRESS } from "./progress.ts";
@@ -14,6 +14,30 @@ import { respond, respondValue } from "./replies.ts";
 import { respondList } from "./store_replies.ts";
 import type { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
+
+/** A removal follows its status request at once, so few addresses need to be remembered. */
+const MAX_ADDRESSES = 64;
+
+/**
+ * Recognizes the clients of 0.1 and 0.2, which send one removal to all nodes.
+ *
+ * Such a client discards a refusal unless every node refuses, which a node that is down never does. `not_chosen` could be
+ * false, because another node may accept the removal. So it gets the reason with the outcome `unknown`.
+ *
+ * Its removal looks like that of a newer client. The status request before it differs: it lacks `reach`.
+ */
+class HedgingClients {
+  /** Whether any status request from the address had `reach`, the most recent address last. */
+  readonly #hasAskedReach = new Map<ClientAddress, boolean>();
+
+  sawStatusRequest(address: ClientAddress, reach: boolean): void {
+    setBounded(this.#hasAskedReach, address, reach || this.#hasAskedReach.get(address) === true, MAX_ADDRESSES);
+  }
+
+  hasSent(address: ClientAddress, { clusterId }: RemoveRequest): boolean {
+    return clusterId === undefined && this.#hasAskedReach.get(address) === false;
+  }
+}
 
 /** A node with its client request handlers. */
 export interface ServingNode extends ChainView {

@@ -1,5 +1,5 @@
 import { parseAttach } from "../../src/cli/lab/live.ts";
-import { answer } from "../../src/cli/lab/server.ts";
+import { answer } from "../../src/cli/lab/serving.ts";
 import { UsageError } from "../../src/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { paxos } from "./fake_terminal.ts";

@@ -1,5 +1,5 @@
 // What plain `paxos watch` prints after a gap.
-import { watchAcrossRecovery } from "../../src/cli/watch/current_value.ts";
+import { watchAcrossRecovery } from "../../src/cli/watch/watch.ts";
 import type { GetOutcome, WatchEvent } from "../../src/client/client.ts";
 import { assertEquals } from "../assert.ts";
 

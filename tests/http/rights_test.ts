@@ -1,7 +1,7 @@
 import { auditLog } from "../../src/cli/serve/audit_log.ts";
 import { BURST_LINES } from "../../src/cli/serve/log_budget.ts";
 import type { AuditRecord } from "../../src/http/access/audit.ts";
-import { makeLinksRelative } from "../../src/http/links.ts";
+import { makeLinksRelative } from "../../src/http/http_service.ts";
 import { HttpResponse } from "../../src/http/responses.ts";
 import { LiveCluster } from "../../src/lab/model/live.ts";
 import { revisionAt } from "../../src/state/store/steps.ts";

@@ -1,7 +1,7 @@
 // Serves the lab and opens it in headless Chromium.
 import type { Browser, BrowserContext, Page } from "playwright-core";
 import { bundleScript, ENTRY, loadPage, type PageFiles, ROOT } from "../../src/cli/lab/page.ts";
-import { answer } from "../../src/cli/lab/server.ts";
+import { answer } from "../../src/cli/lab/serving.ts";
 import { assertEquals } from "../assert.ts";
 import { hasPermissions, longTest } from "../permissions.ts";
 

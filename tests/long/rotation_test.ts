@@ -1,6 +1,6 @@
 // Rotates the secret of real processes host by host, while clients write, read, watch and hold a lease.
+import { writeSecrets } from "../../src/cli/secret/secret.ts";
 import { fingerprintsOf, secretsAfter } from "../../src/cli/secret/steps.ts";
-import { writeSecrets } from "../../src/cli/secret/write_secrets.ts";
 import { PaxosClient } from "../../src/client/client.ts";
 import { readSecrets } from "../../src/security/secret.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";

@@ -1,6 +1,6 @@
 import { MasterNode } from "../../src/mod.ts";
 import { REPLACING, WITH_CHURN, WITH_MASTER } from "../../src/sim/bugs/bug.ts";
-import { WITH_ZOMBIE } from "../../src/sim/bugs/zombie.ts";
+import { WITH_ZOMBIE } from "../../src/sim/bugs/reads.ts";
 import type { Subject } from "../../src/sim/subject.ts";
 import { MASTER_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import Counter from "../support/counter.ts";

@@ -1,6 +1,6 @@
 import { Random } from "../../src/machine/random.ts";
-import { Overlay } from "../../src/state/keyed/overlay.ts";
 import { jsonBytes } from "../../src/state/limits.ts";
+import { Overlay } from "../../src/state/speculation.ts";
 import { Contents } from "../../src/state/store/contents.ts";
 import { applyPatch, patchBetween } from "../../src/state/text_patch.ts";
 import { assert, assertEquals } from "../assert.ts";

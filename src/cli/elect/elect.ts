@@ -1,21 +1,22 @@
+import type { ClaimRead } from "../../client/leases/claim.ts";
 import { TTL_MS } from "../../client/leases/election.ts";
 import { HolderWrites } from "../../client/leases/holder_writes.ts";
-import { withinOneCluster } from "../../client/same_cluster.ts";
-import { jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
+import { type ValueCalls, withinOneCluster } from "../../client/same_cluster.ts";
+import { parseRecord } from "../../jobs/record.ts";
+import { excerptOf, jsonBytes, keyError, tooLarge } from "../../state/limits.ts";
 import { quoted } from "../../platform/shell.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { duration, refuseGarbled } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, connectionOf } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { commandLine } from "../diagnosis/findings.ts";
+import { commandLine, type StartOptions } from "../diagnosis/findings.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { missingConfiguration } from "../diagnosis/summary.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import { Candidacy } from "./candidacy.ts";
 import type { Contender, Log } from "../../jobs/contender.ts";
 import { GuardedCommand } from "./guarded.ts";
-import { keyWarning, unnamedValueWarning, warningOfData } from "./overwriting.ts";
 import { Job } from "../../jobs/job.ts";
 import { Service } from "../../jobs/service.ts";
 import { warnIfInit } from "../shared/child.ts";
@@ -25,6 +26,9 @@ const MAX_SECONDS = 86_400;
 /** The longest interval of a crontab is a year. */
 const MAX_ONCE_SECONDS = 366 * MAX_SECONDS;
 const JOB_WAIT_MS = 600_000;
+
+/** Returns the warning about a value, or `null` if it needs none. */
+type Warning = (value: string, found: ClaimRead) => string | null;
 
 export const elect: Command = command({
   name: "elect",
@@ -171,4 +175,39 @@ export function defaultWaitMs(onceMs: number, ttlMs: number): number {
 async function hostName(): Promise<string> {
   const { stdout } = await new Deno.Command("uname", { args: ["-n"] }).output();
   return new TextDecoder().decode(stdout).trim();
+}
+
+/** Warns at the first read of a value that seems to be somebody's data. The takeover waits for a TTL, so the user can still stop it. */
+function warningOfData(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
+  let hasWarned = false;
+  return {
+    propose: calls.propose,
+    async get(options) {
+      const found = await calls.get(options);
+      const value = found.outcome === "value" ? found.value : null;
+      if (hasWarned || value === null || value === own || parseRecord(value) !== null) return found;
+      const text = warning(value, found);
+      hasWarned = text !== null;
+      if (hasWarned) log(`warning: ${text}`, true);
+      return found;
+    },
+  };
+}
+
+/** Without `--key` the lease shares the unnamed value with `paxos propose`. */
+function unnamedValueWarning(value: string): string {
+  const shown = JSON.stringify(value.length > 100 ? excerptOf(value) : value);
+  return `without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`;
+}
+
+/** A service before release 0.4 stores a plain value too. `target` has the key, and the options that reach the cluster. */
+function keyWarning(target: StartOptions, isJob: boolean): Warning {
+  return (_value, { unclaimedRevision: revision }) => {
+    if (revision === undefined) return null;
+    // A rollback refuses to replace the record of a job.
+    const undo = [...isJob ? ["kv del"] : [], `kv rollback --revision ${revision}`];
+    return "--key holds an ordinary value, which elect will overwrite unless another elect renews it. To keep it, " +
+      "stop elect now and choose another key. To get it back later, while it is in the history, run: " +
+      undo.map((words) => commandLine(words, target)).join("; ");
+  };
 }

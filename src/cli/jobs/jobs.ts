@@ -1,5 +1,6 @@
 import { ReadError } from "../../backup/store_contents.ts";
-import { electedToJson } from "../../jobs/elected.ts";
+import { type Elected, electedToJson } from "../../jobs/elected.ts";
+import { resultText, STATES } from "../../jobs/summary.ts";
 import { TaskProgress } from "../backup/task_progress.ts";
 import { COMMON } from "../kv/shared.ts";
 import { duration } from "../shared/arguments.ts";
@@ -7,11 +8,13 @@ import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { explainWait } from "../shared/explain_wait.ts";
+import { keyField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
-import { tableOf } from "./format.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
 
 const MAX_WAIT_SECONDS = 86_400;
+/** Longer cells do not widen their column. */
+const MAX_WIDTH = 40;
 
 export const jobs: Command = command({
   name: "jobs",
@@ -68,3 +71,21 @@ export const jobs: Command = command({
     }
   }, { taskTimeoutMs: options.timeoutMs });
 });
+
+function tableOf(all: readonly Elected[], isTerminal: boolean): string {
+  const rows = [
+    ["KEY", "KIND", "HOLDER", "STATE", "LAST RUN", "RESULT"],
+    ...all.map(electedToJson).map((job) => [
+      job.key === "" ? "(no --key)" : keyField(job.key, isTerminal),
+      job.kind,
+      keyField(job.holder, isTerminal),
+      STATES[job.state],
+      job.run ?? "-",
+      resultText(job),
+    ]),
+  ];
+  const widths = rows[0]!.map((_, column) =>
+    Math.min(rows.reduce((width, row) => Math.max(width, row[column]!.length), 0), MAX_WIDTH)
+  );
+  return rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column]!)).join("  ").trimEnd()).join("\n");
+}

@@ -1,8 +1,14 @@
+// Serves the lab on loopback. The content security policy allows the page to talk only to this server. It also passes on the events of
+// attached nodes.
+import { PAGE_HEADERS as HEADERS } from "../../http/ui_route.ts";
+import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError } from "../../platform/errors.ts";
-import { serve } from "./deno_serve.ts";
-import type { LiveAccess } from "./live.ts";
-import { loadPage } from "./page.ts";
-import { answer } from "./server.ts";
+import { programName } from "../shared/self.ts";
+import { type LiveAccess, liveStream } from "./live.ts";
+import { loadPage, type PageFiles } from "./page.ts";
+
+/** Serves the list of attached nodes and their events. */
+const LIVE = "/live";
 
 export interface ServedLab {
   /** Ends with a slash. */
@@ -42,5 +48,59 @@ export function openBrowser(url: string): void {
     new Deno.Command(program, { args: [url], stdin: "null", stdout: "null", stderr: "null" }).spawn().unref();
   } catch {
     // There is no such program, or no permission to run it.
+  }
+}
+
+/**
+ * Answers a request. `host` is the expected name of this server. Requests with other names are refused, because they may come from other
+ * sites.
+ */
+export function answer(
+  request: Request,
+  files: PageFiles,
+  isOwnHost: (host: string) => boolean,
+  attached: readonly string[] = [],
+  access?: LiveAccess,
+): Response {
+  if (!isOwnHost(request.headers.get("host") ?? "")) return plain(421, "this server answers to its own address only\n");
+  if (request.method !== "GET" && request.method !== "HEAD") return plain(405, "read only\n");
+  const { pathname } = new URL(request.url);
+  if (pathname === LIVE) return Response.json({ attached, program: programName() }, { headers: HEADERS });
+  const origin = attached.find((_, index) => pathname === `${LIVE}/${index}`);
+  if (origin !== undefined) {
+    return new Response(liveStream(origin, access), { headers: { ...HEADERS, "content-type": "text/event-stream" } });
+  }
+  const name = pathname === "/" ? "index.html" : pathname.slice(1);
+  const body = files.get(name);
+  const type = PAGE_FILES.get(name) ?? "text/javascript; charset=utf-8";
+  if (body === undefined) return plain(404, "there is no such file\n");
+  return new Response(request.method === "HEAD" ? null : body, { headers: { ...HEADERS, "content-type": type } });
+}
+
+function plain(status: number, text: string): Response {
+  return new Response(text, { status, headers: { ...HEADERS, "content-type": "text/plain; charset=utf-8" } });
+}
+
+/** Like `Deno.serve`, but listens exactly where the options say, whatever the environment says. Throws if it cannot. */
+function serve(options: Deno.ServeTcpOptions, handler: Deno.ServeHandler): Deno.HttpServer {
+  discardAddressOverride();
+  return Deno.serve(options, handler);
+}
+
+/**
+ * DENO_SERVE_ADDRESS replaces the address of a process's first server, which could put a loopback-only page on the
+ * network. We have no permission to read or unset the variable. So the first server is one that fails while Deno reads
+ * its options, before it listens.
+ */
+function discardAddressOverride(): void {
+  const options = {
+    get signal(): AbortSignal {
+      throw new Error("this server must not listen");
+    },
+  };
+  try {
+    Deno.serve(options, () => new Response());
+  } catch {
+    // As intended.
   }
 }

@@ -1,15 +1,20 @@
+import type { PaxosClient } from "../../client/client.ts";
 import { UsageError } from "../../platform/errors.ts";
+import { splitNote } from "../../security/lease_owner.ts";
 import { COMMON } from "../kv/shared.ts";
 import { deletedText, type Send, withLease, write, writeJson } from "../kv/writes.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
+import { counted } from "../shared/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
+import type { Terminal } from "../shared/terminal.ts";
 import { checkLease, ttlOf } from "./arguments.ts";
-import { revokeAll } from "./revoke_all.ts";
 import { keepAlive, untilStopped } from "./keep_alive.ts";
 
 const MAX_NAME_UNITS = 200;
+/** Each revocation's timeout runs while it waits for its turn in the client. */
+const CONCURRENT_REVOCATIONS = 64;
 
 export const grant: Command = command({
   name: "lease grant",
@@ -96,3 +101,38 @@ export const revoke: Command = command({
   const send: Send = async ({ kv }, call) => withLease(await kv.revoke(lease, call), lease);
   return write(given, terminal, send, (outcome) => given.quiet ? undefined : terminal.note(deletedText(outcome)));
 });
+
+/** Ends the leases that a token has granted. They are revoked one by one, because a transaction would fail if one expired meanwhile. */
+async function revokeAll(
+  { kv }: PaxosClient,
+  token: string,
+  options: { readonly timeoutMs: number; readonly node?: string },
+  { json, quiet }: { readonly json: boolean; readonly quiet: boolean },
+  terminal: Terminal,
+): Promise<number> {
+  let [count, failure]: [number, string | null] = [0, null];
+  const revoke = async (ids: string[]): Promise<void> => {
+    for (let id; failure === null && (id = ids.pop()) !== undefined;) {
+      const outcome = await kv.revoke(id, options);
+      if (outcome.outcome === "chosen") count++;
+      else if (outcome.outcome === "unknown" || outcome.failure !== "no_lease") failure = failureText(outcome);
+    }
+  };
+  for await (const page of kv.leasePages(options)) {
+    if (page.outcome !== "value") failure = failureText(page);
+    else {
+      const ids = page.leases.filter(({ note }) => splitNote(note).owner === token).map(({ id }) => id);
+      await Promise.all(Array.from({ length: CONCURRENT_REVOCATIONS }, () => revoke(ids)));
+    }
+    if (failure !== null) break;
+  }
+  if (json) terminal.print(JSON.stringify({ token, revoked: count, complete: failure === null }));
+  const done = `revoked ${counted(count, "lease")} of token ${token}`;
+  if (failure !== null) terminal.note(`${failure}\n${done} so far: run the command again`);
+  else if (count === 0) {
+    terminal.note(
+      `found no leases of token ${token}: check the name, and use the cluster's secret or another token with --write-all`,
+    );
+  } else if (!quiet) terminal.note(done);
+  return failure !== null ? EXIT.unknown : count === 0 ? EXIT.no : EXIT.done;
+}

@@ -3,16 +3,16 @@ import { builtInConfiguration, type ClusterConfiguration } from "../../config/co
 import { ENVIRONMENT_SOURCE } from "../../config/environment.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../platform/errors.ts";
 import { dirname, join } from "../../platform/paths.ts";
-import { readSecrets, SECRET_FILE, type Secrets, variableAt } from "../../security/secret.ts";
+import { encodeSecrets, readSecrets, SECRET_FILE, type Secrets, variableAt } from "../../security/secret.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { commandLine, unresponsiveMembers } from "../diagnosis/findings.ts";
 import { askNodes, STATUS_TIMEOUT, statusTimeoutMs } from "../diagnosis/reports.ts";
 import { describeSecrets, secretUses } from "../diagnosis/secret_uses.ts";
+import { replaceFile } from "../shared/replace_file.ts";
 import { asTyped } from "../shared/self.ts";
 import { fingerprintsOf, lockoutsAfter, secretsAfter, type Step, STEPS } from "./steps.ts";
-import { writeSecrets } from "./write_secrets.ts";
 
 const NO_SECRET: Secrets = { ring: [null], allowsSigned: true };
 const ENTRY = `"secretFile": "${SECRET_FILE}"`;
@@ -109,4 +109,8 @@ function firstSecretFile({ source, cluster }: ClusterConfiguration, step: Step |
     throw new ConfigurationError(`${source} names no secret: make the first one with: paxos secret add`);
   }
   return path;
+}
+
+export function writeSecrets(path: string, secrets: Secrets): void {
+  replaceFile(path, "the secret file", encodeSecrets(secrets), 0o600);
 }

@@ -1,6 +1,8 @@
-import { type ClusterConfiguration, loadConfiguration } from "../../config/configuration.ts";
+import { type ClusterConfiguration, loadConfiguration, nodeAddress } from "../../config/configuration.ts";
 import { forNode, textOf } from "../../config/environment.ts";
-import { ReportedError, UsageError } from "../../platform/errors.ts";
+import { isLoopback, literal } from "../../net/addresses.ts";
+import { openSocket } from "../../net/datagram_socket.ts";
+import { ConfigurationError, NetworkError, osCode, ReportedError, UsageError } from "../../platform/errors.ts";
 import { logLine } from "../../http/event_json.ts";
 import { blameNodeFile } from "../user_code/node_file.ts";
 import { Server } from "../../server/server.ts";
@@ -9,7 +11,6 @@ import type { Given } from "../shared/arguments.ts";
 import { type Command, command, CONFIG, type Description, EXIT } from "../shared/command.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
-import { singleNode } from "./development.ts";
 import { HTTP_OPTIONS } from "./http_options.ts";
 import { prepareHttp } from "./http_setup.ts";
 import { LogWriter } from "./log_writer.ts";
@@ -181,4 +182,30 @@ async function runNode(
   if (lost > 0) terminal.note(`${lost} lines of the log of node ${name} could not be printed`);
   if (error !== null) return crash(error);
   return EXIT.done;
+}
+
+/**
+ * Reduces a configuration to one node for `serve --dev`. The node keeps its name and address, so that clients find it
+ * without flags. It must therefore never stand in for a member of a real cluster.
+ */
+function singleNode(configuration: ClusterConfiguration, name: string): ClusterConfiguration {
+  const address = nodeAddress(configuration, name);
+  for (const [other, { host, port }] of configuration.nodes) {
+    const refuse = (why: string): never => {
+      throw new ConfigurationError(
+        `--dev would answer the clients of the cluster in ${configuration.source}, whose node ${other} ${why}.`,
+      );
+    };
+    const [hostname] = host === "localhost" ? ["127.0.0.1"] : literal(host) ?? [];
+    if (hostname === undefined || !isLoopback(hostname)) {
+      return refuse("has no loopback address: run it without that configuration");
+    }
+    try {
+      openSocket({ hostname, port }).close();
+    } catch (error) {
+      if (!(error instanceof NetworkError) || osCode(error.cause) !== "EADDRINUSE") throw error;
+      refuse(`seems to be running on port ${port}: stop it first`);
+    }
+  }
+  return { ...configuration, join: false, nodes: new Map([[name, address]]) };
 }

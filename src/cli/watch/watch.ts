@@ -1,5 +1,7 @@
-import type { WatchEvent } from "../../client/client.ts";
-import { UsageError } from "../../platform/errors.ts";
+import type { PaxosClient, WatchEvent } from "../../client/client.ts";
+import type { WatchOptions } from "../../client/options.ts";
+import { ReportedError, UsageError } from "../../platform/errors.ts";
+import { FALLBACK_GAP } from "../../protocol/instance_numbers.ts";
 import { isQuery } from "../../state/keyed/program.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
@@ -10,11 +12,12 @@ import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { watchAcrossRecovery } from "./current_value.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
 import { PROCESS_OPTIONS } from "./scope.ts";
 import { warnIfInit } from "../shared/child.ts";
+
+const READ_MS = 60_000;
 
 export const watch: Command = command({
   name: "watch",
@@ -106,4 +109,30 @@ function printEvent(event: WatchEvent, json: boolean, terminal: Terminal): boole
   if (json) return terminal.print(JSON.stringify({ gap_from: event.from, gap_to: event.to }));
   terminal.note(`gap: what instances ${event.from} to ${event.to} changed is no longer known`);
   return true;
+}
+
+/** Watches a key, and adds its current value after the gap of a replaced cluster: the last value before that gap may be lost. */
+export async function* watchAcrossRecovery(
+  client: Pick<PaxosClient, "get" | "watch">,
+  options: WatchOptions & { readonly signal: AbortSignal },
+): AsyncGenerator<WatchEvent, void, void> {
+  const { from, signal, ...target } = options;
+  const aborted = new Promise<null>((resolve) => signal.addEventListener("abort", () => resolve(null)));
+  // A replay from the start begins with a gap, which says nothing about a recovery.
+  let isReplayStart = from === 0;
+  for await (const event of client.watch(options)) {
+    yield event;
+    // Before protocol version 3, only the size of the gap shows a recovery. A smaller limit would repeat values.
+    if (event.kind === "gap" && !isReplayStart && (event.from === 0 || event.to - event.from > FALLBACK_GAP / 2)) {
+      const found = await Promise.race([client.get({ ...target, timeoutMs: READ_MS }), aborted]);
+      if (found === null) return;
+      if (found.outcome !== "value") {
+        throw new ReportedError(`The cluster was replaced, and its value cannot be read: ${found.reason}.`);
+      }
+      const instanceNumber = found.instanceNumber ?? event.to;
+      // The watch itself delivers what was chosen after the gap.
+      if (instanceNumber <= event.to) yield { kind: "update", instanceNumber, value: found.value };
+    }
+    isReplayStart = false;
+  }
 }

@@ -1,10 +1,14 @@
-// Planted bugs in saving state and recovering it after a restart.
+// Planted bugs in saving state, in keeping room for it, and in recovering it after a restart.
+import { FollowingNode } from "../../mod.ts";
 import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
 import type { Input, Outside, Store } from "../../node/ports.ts";
+import { Room } from "../../node/room/room.ts";
 import { compareProposalIds, sameProposalId } from "../../paxos/proposal_id.ts";
+import type { Entry } from "../../state/entry.ts";
+import { withParts } from "../with_parts.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
-import { type Bug, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";
+import { type Bug, PLAIN, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";
 
 const EMPTY_ACCEPTOR = { promisedId: null, acceptedId: null, acceptedValue: null };
 
@@ -127,6 +131,13 @@ class IgnoresHungDiskHost extends Host {
   }
 }
 
+/** Proposes every update, whatever the members report. */
+class UncheckedRoom extends Room {
+  override screen(entry: Entry | null): Entry | null {
+    return entry;
+  }
+}
+
 export const DISK_BUGS: readonly Bug[] = [
   {
     // A and B accept x. B restarts and has forgotten it. C prepares at B and C, and both report nothing.
@@ -214,6 +225,15 @@ export const DISK_BUGS: readonly Bug[] = [
       // The node has sent votes that it never saved, so a restart can cause any of these violations.
       tolerates: ["agreement", "promises", "proposals", "chain", "exactly-once", "mastership", "linearizability"],
     }, WITH_MASTER),
+    kinds: ["liveness"],
+  },
+  {
+    // All replicas grow alike, so equal disks are full at the same moment.
+    name: "grows-until-disks-are-full",
+    rule: "a node proposes growth only if a quorum has room for it",
+    ruleRef: "A7",
+    source: SOURCES.safety,
+    ...withChange({ nodeClass: withParts(FollowingNode, { Room: UncheckedRoom }) }, { ...PLAIN, faults: ["disks"] }),
     kinds: ["liveness"],
   },
 ];

@@ -16,7 +16,6 @@ import { PROMISE_BUGS } from "./promises.ts";
 import { QUORUM_BUGS } from "./quorums.ts";
 import { READ_BUGS } from "./reads.ts";
 import { REPLICA_BUGS } from "./replicas.ts";
-import { ROOM_BUGS } from "./room.ts";
 import { SESSION_BUGS } from "./sessions.ts";
 import { STORE_BUGS } from "./store.ts";
 import { TRANSFER_BUGS } from "./transfers.ts";
@@ -34,7 +33,6 @@ export const BUGS: readonly Bug[] = [
   ...COMMAND_BUGS,
   ...CONNECTION_BUGS,
   ...FLOW_CONTROL_BUGS,
-  ...ROOM_BUGS,
   ...SESSION_BUGS,
   ...LEASE_BUGS,
   ...EXTENSION_BUGS,

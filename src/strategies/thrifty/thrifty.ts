@@ -2,7 +2,6 @@ import type { Chain } from "../../node/chain.ts";
 import type { Effect, Input } from "../../node/ports.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../constructor.ts";
-import { HeldRequests, type Send } from "./held_requests.ts";
 import { LoadDetector } from "./load_detector.ts";
 import { SpareFollower } from "./spare_follower.ts";
 
@@ -14,6 +13,34 @@ const HEDGE_MS = 3;
 const IDLE_MS = 6;
 /** The longest time without a message to a spare peer, so that it stays close and can prove to be the faster one. */
 const MAX_LAG_MS = 25;
+
+type Send = Extract<Effect, { kind: "send" }>;
+
+/** What may be held for one peer. It arrives as a burst, which must fit in the peer's receive buffer. */
+const [MAX_COUNT, MAX_BYTES] = [24, 64_000];
+
+/** The accepts and polls that one peer has not been sent yet, oldest first. */
+class HeldRequests {
+  sends: Send[] = [];
+  /** Whether the peer's latest vote has allowed accepts to be held. */
+  mayLag = false;
+  #bytes = 0;
+  #releasedAtMs = -Infinity;
+
+  /** Returns false, and holds nothing, if a limit is reached or the peer has been sent nothing since `sinceMs`. */
+  hold(send: Send, bytes: number, sinceMs: number): boolean {
+    if (this.sends.length >= MAX_COUNT || this.#bytes + bytes > MAX_BYTES || this.#releasedAtMs < sinceMs) return false;
+    this.sends.push(send);
+    this.#bytes += bytes;
+    return true;
+  }
+
+  releaseInto(effects: Effect[], nowMs: number): void {
+    if (this.sends.length > 0) effects.push(...this.sends.splice(0));
+    this.#bytes = 0;
+    this.#releasedAtMs = nowMs;
+  }
+}
 
 /**
  * Under load, sends accepts and polls at once only to the peers that formed the last quorum. A spare peer gets its accepts in bursts, which

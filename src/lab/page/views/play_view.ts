@@ -1,9 +1,9 @@
 import { submit } from "../../model/actions.ts";
-import { FREE_PLAY, repeatWith, withStrategy } from "../../model/free_play.ts";
+import { FREE_PLAY, repeatWith, switchedOn, withStrategy } from "../../model/free_play.ts";
 import type { Moment } from "../../model/moment.ts";
 import { Run } from "../../model/run.ts";
 import { PAXOS_VISIBILITY, type Visibility } from "../../model/visibility.ts";
-import type { Start } from "../../model/start.ts";
+import { type Start, STRATEGIES, type Strategy } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import { Caption } from "../drawing/caption.ts";
 import { Playback } from "../playback.ts";
@@ -13,12 +13,35 @@ import { Player } from "../player.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
 import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
-import { Switches } from "./switches.ts";
 import { ruleOf } from "../../rules.ts";
 import { Timeline } from "../drawing/timeline.ts";
 import { scene, type View } from "./view.ts";
 
 const DRINKS = ["tea", "coffee", "juice"];
+const PURPOSES: Readonly<Record<Strategy, string>> = {
+  Resolution: "retries, backs off and takes over",
+  Synchronization: "catches up",
+  SingleRoundTrip: "skips phase 1",
+  MasterLease: "needs all three",
+};
+
+/** A checkbox for each strategy of the nodes. */
+class Switches {
+  readonly element: HTMLElement = h("fieldset", { class: "switches" }, h("legend", {}, "Strategies"));
+  #boxes = new Map<Strategy, HTMLInputElement>();
+
+  constructor(change: (strategy: Strategy, isOn: boolean) => void) {
+    for (const name of STRATEGIES) {
+      const box = h("input", { type: "checkbox", onchange: () => change(name, box.checked) });
+      this.#boxes.set(name, box);
+      this.element.append(h("label", {}, box, h("span", {}, `${name} `, h("small", {}, PURPOSES[name]))));
+    }
+  }
+
+  show(start: Start): void {
+    for (const [name, box] of this.#boxes) box.checked = switchedOn(start).includes(name);
+  }
+}
 
 /** Free play: a cluster, its strategies, a timeline, and rarer functions behind "More". */
 export class PlayView implements View {
