@@ -237,7 +237,7 @@ export class FlowControl implements Links {
       this.#outputsAtMs = upTo < length ? this.node.env.now() : null;
     }
     if (text === undefined) return undefined;
-    const content = fromStreamText(text) ?? null;
+    const content = fromStreamText(text);
     if (kind !== "update") return content;
     if (validUpdate(content) !== null) return void this.host.drop("a malformed update");
     this.#large.add(id, content as Update, length).holders.add(from);

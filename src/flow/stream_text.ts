@@ -1,16 +1,13 @@
 // A chunk is JSON inside JSON. Quotes and backslashes change places with rare characters, so that they are not escaped a second time.
+import { tryParse } from "../state/try_parse.ts";
 
 export function toStreamText(content: unknown): string {
   return swap(swap(JSON.stringify(content), '"', "`"), "\\", "^");
 }
 
-/** Returns `undefined` if the text is malformed. */
+/** Returns `null` if the text is malformed. */
 export function fromStreamText(text: string): unknown {
-  try {
-    return JSON.parse(swap(swap(text, "`", '"'), "^", "\\"));
-  } catch {
-    return undefined;
-  }
+  return tryParse(swap(swap(text, "`", '"'), "^", "\\"));
 }
 
 /** JSON text has no control characters, so one can serve as the placeholder. */

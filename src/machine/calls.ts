@@ -1,5 +1,6 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { Command } from "../state/state_machine.ts";
+import { tryParse } from "../state/try_parse.ts";
 
 export type Call = readonly [name: string, argument?: unknown];
 
@@ -62,15 +63,6 @@ function usageHint(kind: string, names: readonly string[]): string {
   return names.length === 0
     ? `it has no ${kind}`
     : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
-}
-
-/** Returns `null` if the text is not JSON. */
-export function tryParse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }
 
 /** Formats a command for display, as in `add {"item":"chair"}`. Other strings are returned unchanged. */

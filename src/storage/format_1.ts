@@ -5,6 +5,7 @@ import type { Entry, SessionTag } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import { encodeState, type NodeState, type Owner } from "../node/node_state.ts";
 import type { SessionState } from "../state/sessions.ts";
+import { tryParse } from "../state/try_parse.ts";
 import type { NamedValue } from "../state/values.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { exists, type Machine, makeDirectory, step, syncDirectory } from "./atomic_file.ts";
@@ -172,7 +173,7 @@ function proposalId(id: Id): ProposalId | null {
 
 /** Converts a format 1 proposal: a bare value, a list of updates, or a `[master, content]` pair. */
 function entryOf(text: string, instanceNumber: number): Entry {
-  const json = parse(text);
+  const json = tryParse(text);
   if (Array.isArray(json) && json.length === 2) {
     const [master, content] = json;
     // A lease request is obsolete after the upgrade, so it becomes a no-op.
@@ -183,7 +184,7 @@ function entryOf(text: string, instanceNumber: number): Entry {
 }
 
 function updatesOf(text: string, instanceNumber: number): NonNullable<Entry["updates"]> {
-  const json = parse(text);
+  const json = tryParse(text) as { readonly paxos?: unknown; readonly updates?: readonly Update[] } | null;
   const updates = json?.paxos === 1 && json.updates || [{ value: text }];
   return updates.map(({ value, session, expect, expect_instance: expectInstance }, index) => ({
     value,
@@ -192,12 +193,4 @@ function updatesOf(text: string, instanceNumber: number): NonNullable<Entry["upd
     ...(expect !== undefined && { expect }),
     ...(expectInstance !== undefined && { expectInstance }),
   }));
-}
-
-function parse(text: string): { readonly paxos?: unknown; readonly updates?: readonly Update[] } | null {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null;
-  }
 }

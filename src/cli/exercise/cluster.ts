@@ -6,11 +6,11 @@ import { type Entry, type ExerciseChain, NODES, type Response, SETTINGS } from "
 import { compose, WITH_LEASE, WITH_SKIPPING } from "../../exercises/parts.ts";
 import type { Message } from "../../exercises/run.ts";
 import { describeEffect, describeMessage } from "../../exercises/wording.ts";
-import { tryParse } from "../../machine/calls.ts";
 import { openSocket, receiveAll } from "../../net/datagram_socket.ts";
 import { ConfigurationError, isNamed, NetworkError, StateError, UsageError } from "../../platform/errors.ts";
 import { dirname, join } from "../../platform/paths.ts";
 import { Timers } from "../../platform/timers.ts";
+import { tryParse } from "../../state/try_parse.ts";
 import { absentAsNull, makeDirectory, step, temporaryPath, writeAtomically } from "../../storage/atomic_file.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";

@@ -2,6 +2,7 @@ import type { KvEntry, KvListOptions, PaxosClient } from "../../client/client.ts
 import { entryToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
+import { tryParse } from "../../state/try_parse.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
@@ -116,12 +117,8 @@ function afterOption(key: string): string {
 function afterOf(key: string | undefined, json: string | undefined): string {
   if (json === undefined) return key ?? "";
   if (key !== undefined) throw new UsageError("use only one of --after and --after-json");
-  try {
-    const parsed: unknown = JSON.parse(json);
-    if (typeof parsed === "string") return parsed;
-  } catch {
-    // Reported below.
-  }
+  const parsed = tryParse(json);
+  if (typeof parsed === "string") return parsed;
   throw new UsageError(`--after-json takes a JSON string, such as '"a\\tb"'`);
 }
 

@@ -1,10 +1,10 @@
 // Opens traces of `paxos sim` and `paxos check`.
-import { tryParse } from "../../machine/calls.ts";
 import { MasterNode } from "../../mod.ts";
 import { type Act, type Letter, record, type Schedule, type ScheduledEvent } from "../../sim/shrink/schedule.ts";
 import type { Genes, Subject } from "../../sim/subject.ts";
 import { TRACE_FORMAT } from "../../sim/report/trace.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
+import { tryParse } from "../../state/try_parse.ts";
 import { Run } from "./run.ts";
 import { DEFAULT_START, scheduleOf, type Start, subjectOf } from "./start.ts";
 

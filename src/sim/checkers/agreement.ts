@@ -3,6 +3,7 @@ import { describeEntry, type Entry } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
 import type { Effect } from "../../node/ports.ts";
+import { getOrInsert } from "../get_or_insert.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
@@ -76,14 +77,9 @@ export class AgreementChecker implements Checker {
   }
 
   #ballot(instanceNumber: number, id: ProposalId): Ballot {
-    let ballots = this.#ballots.get(instanceNumber);
-    if (ballots === undefined) this.#ballots.set(instanceNumber, ballots = new Map());
+    const ballots = getOrInsert(this.#ballots, instanceNumber, () => new Map<string, Ballot>());
     const proposal = formatProposalId(id);
-    let ballot = ballots.get(proposal);
-    if (ballot === undefined) {
-      ballots.set(proposal, ballot = { proposal, proposer: id.node, entry: null, acceptors: new Set() });
-    }
-    return ballot;
+    return getOrInsert(ballots, proposal, () => ({ proposal, proposer: id.node, entry: null, acceptors: new Set() }));
   }
 
   #count(instanceNumber: number, { proposal, entry, acceptors }: Ballot): Violation | null {

@@ -5,6 +5,7 @@
  * @module
  */
 
+import { getOrInsert } from "../get_or_insert.ts";
 import type { History, RecordedOperation, RegisterValue } from "./history.ts";
 
 /** `sets` of a step that leaves the register as it is; `needs` and `avoids` of a step without that condition. */
@@ -53,11 +54,7 @@ export function seesOneValue(step: Step): boolean {
  */
 export function toSteps(history: History): Step[] {
   const numbers = new Map<RegisterValue, number>([[null, 0]]);
-  const numberOf = (value: RegisterValue): number => {
-    let number = numbers.get(value);
-    if (number === undefined) numbers.set(value, number = numbers.size);
-    return number;
-  };
+  const numberOf = (value: RegisterValue): number => getOrInsert(numbers, value, () => numbers.size);
   const steps: Step[] = [];
   for (const source of history) {
     const { call, operation, outcome } = source;

@@ -2,6 +2,7 @@ import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
+import { getOrInsert } from "../get_or_insert.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 import { textOf } from "./true_chain.ts";
@@ -24,10 +25,8 @@ export class ProposalChecker implements Checker {
   #compare(instanceNumber: number, proposalId: ProposalId, entry: Entry): Violation | null {
     const id = formatProposalId(proposalId);
     const value = textOf(entry);
-    const key = `${instanceNumber} ${id}`;
-    const before = this.#values.get(key);
-    if (before === undefined) this.#values.set(key, value);
-    if (before === undefined || before === value) return null;
+    const before = getOrInsert(this.#values, `${instanceNumber} ${id}`, () => value);
+    if (before === value) return null;
     const values = `${before} and ${value}`;
     return {
       kind: "proposals",

@@ -1,10 +1,10 @@
 // Explains from a trace why an instance was decided as it was.
-import { tryParse } from "../../machine/calls.ts";
 import type { Decision } from "../../protocol/decision.ts";
 import { describeEntry, type Entry } from "../../state/entry.ts";
 import { describeApplied } from "../../state/entry_text.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import { compareProposalIds, formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
+import { tryParse } from "../../state/try_parse.ts";
 import { decodeDatagram } from "../../wire/datagram.ts";
 import { name as isName, proposalId as isProposalId } from "../../wire/peer_shapes.ts";
 import { anything, listOf, orNull, record, text, typed, whole } from "../../wire/shapes.ts";

@@ -1,3 +1,4 @@
+import { getOrInsert } from "../get_or_insert.ts";
 import type { Scheduler, Timer } from "./scheduler.ts";
 
 /** The pending timers of all hosts. The scheduler is told when each is due, with a ticket that a reset invalidates. */
@@ -8,9 +9,7 @@ export class Timers {
 
   /** Returns a node's timers by name. */
   of(node: string): Map<string, Timer> {
-    let timers = this.#byNode.get(node);
-    if (timers === undefined) this.#byNode.set(node, timers = new Map());
-    return timers;
+    return getOrInsert(this.#byNode, node, () => new Map());
   }
 
   set(node: string, name: string, dueMs: number, fire: () => void): void {
