@@ -17,7 +17,7 @@ const good = { cluster: "shop", nodes: { A, B } };
 const parse = (document: unknown): ClusterConfiguration => parseConfiguration(JSON.stringify(document), "paxos.json");
 
 Deno.test("the built-in cluster is A, B and C on loopback ports 1234 to 1236", () => {
-  const { cluster, join, waitForAll, nodes, settings } = builtInConfiguration;
+  const { cluster, join, nodes, settings } = builtInConfiguration;
   assertEquals([cluster, join, settings], ["local", false, DEFAULT_SETTINGS]);
   assertEquals([...nodes].map(([name, { host, port }]) => `${name} ${host} ${port}`), [
     "A 127.0.0.1 1234",
@@ -54,7 +54,10 @@ Deno.test("an invalid setting is rejected with its key, its value and advice", (
     [7, "the document is 7: use a JSON object"],
     [{ ...good, cluster: "a b" }, 'cluster is "a b": give the cluster a name that no other cluster has'],
     [{ ...good, join: "yes" }, 'join is "yes": use true or false'],
-    [{ ...good, leaseWindow: 5 }, "leaseWindow is 5: this key is unknown, the known ones are cluster, join, nodes"],
+    [
+      { ...good, leaseWindow: 5 },
+      "leaseWindow is 5: this key is unknown, the known ones are cluster, join, waitForAll",
+    ],
     [{ ...good, leaseWindowMs: 149 }, "leaseWindowMs is 149: use a whole number from 150"],
     [{ ...good, takeoverMs: "10s" }, 'takeoverMs is "10s": use a whole number from 1 to 86400000'],
     [{ ...good, retransmitMinMs: 1001 }, "retransmitMinMs is 1001: it is above retransmitMaxMs, 1000"],
