@@ -160,7 +160,6 @@ systemTest("a doubtful deletion needs --force on a terminal, and only warns in a
     const summed = await store.output("kv export prod/ --checksum");
     const cases = [
       [" --prefix app", withKeys(backup, "app.x", "app/a", "app/sub/b"), "use --prefix app/", "-app2/c"],
-      [" --prefix test/", withKeys(backup, "app/a"), "no key", "-test/old"],
       ["", withKeys(saved, "prod/a", "app.x"), "but has app.x", "-prod/b"],
       ["", withKeys(summed, "prod/a"), "checksum", "-prod/b"],
     ] as const;
@@ -171,6 +170,24 @@ systemTest("a doubtful deletion needs --force on a terminal, and only warns in a
     await store.changes("restore - --delete", withKeys(saved, "prod/a"), "-prod/b");
   }
 });
+
+systemTest(
+  "--delete needs no --force on a terminal if an unedited file shows that the keys did not exist",
+  async () => {
+    await using store = await start(true);
+    const { kv, output, changes } = store;
+    const [backup, empty] = [withKeys(await output("backup -"), "app/a", "app/sub/b"), await output("kv export old")];
+    await changes("restore - --delete", backup, "-app.x -app2/c -prod/a -prod/b -test/old", "beyond app/");
+    await changes("restore - --delete --prefix test/", backup, "-test/old", "no key");
+    await changes("kv import - --delete --prefix test/", empty, "-test/old");
+    await kv.put("db.host", "1");
+    const dotted = await output("kv export db");
+    for (const line of ["restore - --delete", "kv import - --delete"]) {
+      await kv.txn([{ op: "delete", key: "db.host" }, { op: "set", key: "db.old.port", value: "1" }]);
+      await changes(line, dotted, "+db.host", "deletes or replaces db.old.port");
+    }
+  },
+);
 
 systemTest("--strip-prefix leaves out a job's record, and --prefix alone copies it with warnings", async () => {
   await using store = await start();

@@ -139,6 +139,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   ],
   "0.5": [
     {
+      file: "tests/cli/deletion_test.ts",
+      test: "a doubtful deletion needs --force on a terminal, and only warns in a script",
+      reason: "as in 0.4, a backup without keys under --prefix empties it; today's suite has the other cases",
+    },
+    {
       file: "tests/cli/run_test.ts",
       test: "commands.md matches the output of `deno task generate commands`",
       reason: "the help describes the limits of tokens and lease revoke --granted-by, and one open file per connection",

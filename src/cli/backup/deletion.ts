@@ -46,11 +46,11 @@ export class Deletion {
     if (this.prefix !== this.#covered) this.#checkCopy(plan);
     else if (saved) this.#checkExport(plan, saved);
     this.#checkNeighbours(plan);
-    // The reader and `restore` have warned of these two.
+    // The reader has warned of this.
     if (isIntact === false) {
       this.#doubt(planned(plan, "delete"), `${name} has changed since it was saved`, "Check that it lacks no keys");
     }
-    if (this.source.count === 0 && this.selection.only !== "") {
+    if (this.source.count === 0 && this.selection.strip !== "") {
       this.#doubt(planned(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
     }
   }
@@ -58,6 +58,8 @@ export class Deletion {
   /** A copy neither empties its target nor removes its originals. */
   #checkCopy(plan: Plan): void {
     const [from, to] = [this.#covered, this.prefix];
+    // A mirror of an empty folder is empty. Without --strip-prefix, a misspelled folder also misses the target.
+    if (this.file.count === 0 && from !== "" && this.selection.strip === "") return;
     if (!keysOf(this.source).some((key) => key.startsWith(to))) {
       const problem = `${this.file.source} has no keys${from && ` in ${from}`}`;
       this.#refuseAny(planned(plan, "delete"), problem, "Check the prefix that was exported");
@@ -76,7 +78,9 @@ export class Deletion {
     const folder = lacksSeparator(saved) ? `${saved}/` : saved;
     const outside = (prefix: string) => Iterator.from(file.items()).filter(({ key }) => !key.startsWith(prefix));
     const [other] = plan.counts.delete > 0 ? outside(folder) : [];
-    if (other === undefined) return;
+    const isEdited = other !== undefined && !outside(saved).next().done;
+    // An unedited export of db may have db.host, which can only have been renamed from a key in db/.
+    if (!other || !(isEdited || planned(plan, "delete").some((key) => key.startsWith(folder)))) return;
     const problem = `${file.source} is an export of ${saved}, but has ${other.key || "the unnamed value"}`;
     function* suspects(): Generator<Item, void> {
       yield* outside(saved);
@@ -95,7 +99,7 @@ export class Deletion {
       advice,
     );
     // A renamed key whose value was edited too cannot be told from a new one.
-    if (hasKeyIn(folder) && outside(saved).next().done) return;
+    if (hasKeyIn(folder) && !isEdited) return;
     this.#doubt(planned(plan, "delete"), problem, advice);
     this.options.warn(`warning: ${problem}, and --delete removes ${describe(planned(plan, "delete"))}`);
   }
@@ -115,7 +119,10 @@ export class Deletion {
       const others = planned(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length));
       this.#refuseAny(others, `${problem}, the only folder in ${name}`, advice);
     }
-    this.#doubt(planned(plan, "delete").filter(isNeighbour), problem, advice);
+    // Only a prefix that names a folder may lack its slash by mistake.
+    const isFolder = prefix !== "" &&
+      [keysOf(source), planned(plan, "delete")].some((keys) => keys.some((key) => key.startsWith(folder)));
+    if (isFolder) this.#doubt(planned(plan, "delete").filter(isNeighbour), problem, advice);
     const reached = describe(planned(plan, "delete", "shrink", "replace").filter(isNeighbour));
     if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
   }
