@@ -13,7 +13,7 @@ export const backup: Command = command({
   help: [
     "Writes all values, except expiring keys, as JSON to FILE (`-` for standard output). The backup is a " +
     "consistent snapshot, even while clients are writing. It replaces the file only when the backup is complete " +
-    "and on the disk.",
+    "and on the disk. If FILE is a backup of another cluster, it is kept as FILE.RANDOM.kept, with a warning.",
     "A new file has mode 0600. A replaced file keeps its owner. Its group keeps its access too, unless the file " +
     "was readable by everybody. If the values exceed 4 MB, this command, `restore` and `recover` need room for " +
     "all values in $TMPDIR.",

@@ -18,11 +18,13 @@ export type OutputFiles = Pick<typeof Deno, "open" | "rename">;
 /**
  * Writes a file (mode 0600, or that of a private old one), and resolves with the result of `produce` once it is durable. It follows symbolic links, and writes
  * straight into a pipe or device. Rejects with the OS error, or after a stop signal, and then leaves no temporary file.
+ * `beforeReplace` is called with the path of an old file once the new one is complete.
  */
 export async function writeFile<T>(
   path: string,
   produce: (write: Write) => Promise<T>,
   files: OutputFiles = Deno,
+  beforeReplace?: (target: string) => void,
 ): Promise<T> {
   const old = absentAsNull(() => Deno.statSync(path));
   if (old?.isFile === false) {
@@ -46,13 +48,31 @@ export async function writeFile<T>(
   } finally {
     file.close();
   }
+  if (old !== null) beforeReplace?.(target);
   await files.rename(temporary, target);
+  syncName(target);
+  return result;
+}
+
+/** Gives a file a second name, which no later call uses again, and returns it. The file keeps its owner and mode. */
+export function keepFile(path: string): string {
+  const kept = `${path}.${crypto.randomUUID().slice(0, 8)}.kept`;
   try {
-    syncDirectory(REAL_HOST, dirname(target));
+    Deno.linkSync(path, kept);
+  } catch {
+    // Without hard links, the first name is missing until the new file takes it.
+    Deno.renameSync(path, kept);
+  }
+  syncName(kept);
+  return kept;
+}
+
+function syncName(path: string): void {
+  try {
+    syncDirectory(REAL_HOST, dirname(path));
   } catch {
     // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
   }
-  return result;
 }
 
 /** Whoever copies the file elsewhere must still be able to read it. A file that everybody could read was not set up for secrets. */

@@ -5,7 +5,8 @@ import { osReason, ReportedError, UsageError } from "../../platform/errors.ts";
 import { checksumOf } from "../../backup/checksum.ts";
 import type { Item } from "../../backup/item.ts";
 import { firstOfMachine, headerProblem } from "../../backup/machine_header.ts";
-import { writeFile } from "./output.ts";
+import { isOfOtherCluster } from "./other_cluster.ts";
+import { keepFile, writeFile } from "./output.ts";
 import { type Failure, ReadError, readPage } from "../../backup/store_contents.ts";
 import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
 import { TaskProgress } from "./task_progress.ts";
@@ -80,7 +81,12 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       });
       return EXIT.done;
     }
-    const count = await writeFile(file, (append) => writeBackup(origin, items, (lines) => append(`${lines}\n`)));
+    const keep = (old: string) => {
+      if (!isOfOtherCluster(old, origin)) return;
+      const advice = "If this cluster has lost its values, restore that file; otherwise you can delete it";
+      note(`warning: ${file} was saved from another cluster, so it is kept as ${keepFile(old)}. ${advice}`);
+    };
+    const count = await writeFile(file, (add) => writeBackup(origin, items, (text) => add(`${text}\n`)), Deno, keep);
     const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
     progress.clear();
     terminal.print(

@@ -13,7 +13,7 @@ export const kvExport: Command = command(
     spellings: { file: "--output" },
     help: [
       "Writes a consistent snapshot in the format of `paxos backup`. Keys that expire are left out. `paxos kv " +
-      "import` and `paxos restore` read it.",
+      "import` and `paxos restore` read it. If FILE was saved from another cluster, it is kept as FILE.RANDOM.kept.",
       "Exit codes: 0 done, 1 the output cannot be written or the token may not read the keys, 3 no majority of the " +
       "nodes answered in time.",
     ],

@@ -1,0 +1,54 @@
+import { isOfOtherCluster } from "../../src/cli/backup/other_cluster.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { startStore } from "../support/store.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
+
+const backupOf = (header: object) => JSON.stringify({ cluster: "c", ...header, value: null, values: { a: "1" } });
+
+systemTest("backup and export keep each file of another cluster once, beside the target of a link", async () => {
+  await using servers = await startStore();
+  const directory = `${servers.directory}/backups`;
+  const [link, target] = [`${servers.directory}/link`, `${directory}/values.json`];
+  Deno.mkdirSync(directory);
+  Deno.symlinkSync(target, link);
+  const lost = backupOf({ cluster_id: "lost", instance: 1 });
+  const kept: string[] = [];
+  for (const command of [["backup"], ["kv", "export", "--quiet", "--output"]]) {
+    const run = () => paxos([...command, link, "--config", `${servers.directory}/paxos.json`], new FakeTerminal());
+    Deno.writeTextFileSync(target, lost);
+    Deno.chmodSync(target, 0o640);
+    const [first, second] = [await run(), await run()];
+    assertEquals([first.code, second.code, second.noted], [0, 0, []]);
+    kept.push(/kept as (\S+\.kept)/.exec(first.noted.join())![1]!);
+    assertStringIncludes(Deno.readTextFileSync(link), '"values": {}');
+  }
+  assertEquals(Array.from(Deno.readDirSync(directory), ({ name }) => `${directory}/${name}`).sort(), [
+    target,
+    ...kept.sort(),
+  ]);
+  for (const path of kept) {
+    assertEquals([Deno.readTextFileSync(path), Deno.statSync(path).mode! & 0o777], [lost, 0o640]);
+  }
+});
+
+systemTest("the header of a file decides whether it is a backup of another cluster", () => {
+  const path = Deno.makeTempFileSync();
+  using _ = { [Symbol.dispose]: () => Deno.removeSync(path) };
+  const old = backupOf({ cluster_id: "old", instance: 9 });
+  const cases = [
+    [old, "old", false],
+    [old, "new", true],
+    [old, undefined, true],
+    [old.slice(0, -5), "new", true],
+    [`\ufeff// edited\n{"note": 1, ${old.slice(1)}`, "new", true],
+    [backupOf({ instance: 5 }), "new", false],
+    [backupOf({ instance: 6 }), "new", true],
+    [backupOf({ instance: 6 }), undefined, true],
+    ...["", "text", "[]", "\x1f\x8b\0\0", '{"cluster_id": "old"}'].map((text) => [text, "new", false] as const),
+  ] as const;
+  for (const [text, id, isOther] of cases) {
+    Deno.writeTextFileSync(path, text);
+    assertEquals(isOfOtherCluster(path, { instance: 5, ...(id && { cluster_id: id }) }), isOther, `${id}: ${text}`);
+  }
+});
