@@ -11,6 +11,16 @@ function run(command: string, ...args: string[]): void {
   assert(new Deno.Command(command, { args }).outputSync().success, `${command} has failed`);
 }
 
+function mountDisks({ names, directory }: Cluster, size: string, mounts: DisposableStack): string[] {
+  const disks = names.map((name) => `${directory}/${name}`);
+  for (const disk of disks) {
+    Deno.mkdirSync(disk);
+    run("mount", "-t", "tmpfs", "-o", `size=${size}`, "tmpfs", disk);
+    mounts.defer(() => run("umount", "-l", disk));
+  }
+  return disks;
+}
+
 async function write({ client }: Cluster, key: string, value: string | null): Promise<string> {
   const result = await client.propose(value, { key, timeoutMs: 30_000 });
   return result.outcome === "not_chosen" ? result.cause! : result.outcome;
@@ -45,12 +55,7 @@ for (const [mode, serveArgs] of [["default", []], ["master", ["--master"]]] as c
         settings: (name, at) => ({ stateDir: `${at}/${name}` }),
       });
       using mounts = new DisposableStack();
-      const disks = cluster.names.map((name) => `${cluster.directory}/${name}`);
-      for (const disk of disks) {
-        Deno.mkdirSync(disk);
-        run("mount", "-t", "tmpfs", "-o", "size=40m", "tmpfs", disk);
-        mounts.defer(() => run("umount", "-l", disk));
-      }
+      const disks = mountDisks(cluster, "40m", mounts);
       await cluster.start();
       const keys = await fill(cluster, "x".repeat(1_000_000));
       assertMatch((await cluster.paxos("doctor")).stdout, /nodes A, B, C are short of disk space/);
@@ -79,3 +84,16 @@ for (const [mode, serveArgs] of [["default", []], ["master", ["--master"]]] as c
     assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
   });
 }
+
+longTest("disks of 7 times the quota hold a full store that is overwritten repeatedly", async () => {
+  await using cluster = await Cluster.create({ settings: (name, at) => ({ stateDir: `${at}/${name}` }) });
+  using mounts = new DisposableStack();
+  mountDisks(cluster, "56000000", mounts);
+  await cluster.start();
+  await until("the quota is set", async () => (await cluster.paxos("quota", "8MB")).code === 0);
+  for (const letter of "abcde") {
+    for (let at = 0; at < 158; at++) {
+      assertEquals(await write(cluster, `k${at}`, letter.repeat(50_000)), "chosen", `k${at} in round ${letter}`);
+    }
+  }
+}, { needs: [MOUNTS] });

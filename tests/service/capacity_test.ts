@@ -70,6 +70,28 @@ Deno.test("the live heap decides whether a store may grow, and a small store may
   assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB, stateFileBytes: 4 * MB }, MB, 1000) > 0, true);
 });
 
+/** Returns the room for growth on a disk of this size, whose reserve file takes a fifth, or 32 MB. */
+function spareOn(diskBytes: number, bytes: number, keyBytes: number): number {
+  const [limit, ownBytes] = [diskBytes - Math.min(diskBytes / 5, 32 * MB), 3 * bytes];
+  return spareOnDisk({ freeBytes: limit - ownBytes, ownBytes, stateFileBytes: 2 * MB }, bytes, bytes / keyBytes);
+}
+
+Deno.test("a disk of 7 times the quota has room for a full store", () => {
+  for (const [keyBytes, from] of [[70, 12], [310, 5], [50_000, 5], [MB, 20]] as const) {
+    for (let quota = from * MB; quota <= 1000 * MB; quota += MB) {
+      assertEquals(spareOn(7 * quota, quota, keyBytes) > 0, true, `a quota of ${quota} with keys of ${keyBytes} bytes`);
+    }
+  }
+});
+
+Deno.test("an empty store reports the room for small values, because peers may hear of a higher ceiling too late", () => {
+  assertEquals(spareOn(56 * MB, 0, 310) > 8 * MB, true);
+});
+
+Deno.test("a tiny disk, or one with large values, keeps the working space for overwrites", () => {
+  assertEquals([spareOn(10 * MB, MB, 2000) > 0, spareOn(42 * MB, 3 * MB, MB) > 0], [false, false]);
+});
+
 Deno.test("the disk estimate of a small quota includes the state file and the history", () => {
   assertEquals(levelOf({ ...usageOf(0), quota: MB }, { diskBytes: 20 * MB }), "notice");
 });
