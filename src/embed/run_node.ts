@@ -90,9 +90,8 @@ const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { hos
 export function runNode(
   options?: Partial<RunOptions>,
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
-/** Only for `Parameters<typeof runNode>`: programs of 0.4 read the name as a string, and those of 0.5 may omit it. */
+/** For `Parameters<typeof runNode>`: programs of 0.4 read the name as a string, and those of 0.5 may omit it. */
 export function runNode(
-  this: never,
   // deno-lint-ignore no-explicit-any
   options: Omit<RunOptions, "name"> & { readonly name?: any },
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
