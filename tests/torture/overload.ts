@@ -14,6 +14,7 @@ import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
 import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
 import { createShares } from "../../src/http/shares.ts";
+import { TIMEOUT_MS as HTTP_TIMEOUT_MS } from "../../src/http/store.ts";
 import { openSocket } from "../../src/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -28,10 +29,15 @@ export type ResponseCounts = Readonly<Record<string, number>>;
 const PROCESSES = 2;
 const MEASURE_MS = 5000;
 const WARM_UP_MS = 1500;
-/** Once the overload ends, a write must be chosen or refused within this time. */
+/** The time for an answer that waits for no other update. */
 const ANSWER_MS = 1000;
-/** A write must be chosen within this time, by which the overload's sessions have become idle. */
-const RECOVERY_MS = OVERLOADED_IDLE_TIMEOUT_MS + ANSWER_MS;
+/**
+ * Once the overload ends, a write must be chosen or refused within this time. Its deadline is the latest, so it may wait
+ * until all earlier updates are chosen or have timed out. Those of the HTTP clients have the longest timeout.
+ */
+const BACKLOG_MS = HTTP_TIMEOUT_MS + ANSWER_MS;
+/** A write must be chosen within this time, by which the backlog is gone and the overload's sessions have become idle. */
+const RECOVERY_MS = Math.max(BACKLOG_MS, OVERLOADED_IDLE_TIMEOUT_MS + ANSWER_MS);
 /** Maximum growth of a node's memory from the second quarter of the overload to the last. */
 const GROWTH_MIB = 64;
 /** The HTTP connections that write during the overload by datagrams. */
@@ -90,7 +96,7 @@ async function overload(seconds: number, times: number, master: boolean) {
     violations.push(`no HTTP request was refused within ${ANSWER_MS} ms`);
   }
   if (outcome !== "chosen" || recoveryMs > RECOVERY_MS) violations.push(`a write is ${outcome} after ${recoveryMs} ms`);
-  if (answerMs > ANSWER_MS) violations.push(`the first clear answer came after ${answerMs} ms`);
+  if (answerMs > BACKLOG_MS) violations.push(`the first clear answer came after ${answerMs} ms`);
   if (after < sustained / 2) violations.push(`throughput recovered to only ${Math.round(after)} writes/s`);
   if (quartersMiB[3]! - quartersMiB[1]! > GROWTH_MIB) violations.push("memory keeps growing");
   if (!responses.chosen) violations.push("nothing was chosen during the overload");
