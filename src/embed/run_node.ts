@@ -90,10 +90,9 @@ const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { hos
 export function runNode(
   options?: Partial<RunOptions>,
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
-/** For `Parameters<typeof runNode>`: programs of 0.4 read the name as a string, and those of 0.5 may omit it. */
+/** Starts a named node. This overload is the last, because programs of 0.4 expect a name in `Parameters<typeof runNode>`. */
 export function runNode(
-  // deno-lint-ignore no-explicit-any
-  options: Omit<RunOptions, "name"> & { readonly name?: any },
+  options: RunOptions,
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
 export async function runNode(options: Partial<RunOptions> = {}) {
   // A name from an unset environment variable must not turn a real node into a temporary one.

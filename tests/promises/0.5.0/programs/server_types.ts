@@ -1,7 +1,7 @@
-// A wrapper that takes its types from the function, omits the name, and uses the client.
-import { runNode } from "@paxos/paxos/server";
+// A wrapper that takes its result type from the function, omits the name, and uses the client.
+import { runNode, type RunOptions } from "@paxos/paxos/server";
 
-function start(options: Parameters<typeof runNode>[0]): ReturnType<typeof runNode> {
+function start(options: Partial<RunOptions>): ReturnType<typeof runNode> {
   return runNode({ ...options, log: () => {} });
 }
 
