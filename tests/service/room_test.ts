@@ -1,8 +1,9 @@
 // The refusal of growth, with injected measurements.
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
+import { ROOM_CHANGED } from "../../src/node/room/room.ts";
 import { ELECTION_FLAGS } from "../../src/state/store/row.ts";
 import type { Step } from "../../src/state/store/steps.ts";
-import { assertEquals, assertMatch } from "../assert.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { expect, proposal, send, transact } from "./store_requests.ts";
 
@@ -44,6 +45,21 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     );
     assertEquals(cluster.node("C").health.status(null).noRoom?.map(({ name }) => name), ["A", "B"]);
     assertEquals([write({ op: "delete", key: "k", prefix: true }), write(set("new"))], ["chosen", "chosen"]);
+  });
+
+  Deno.test(`${nodeClass.name}: growth in small steps is reported at once, however often the host measures`, () => {
+    const { cluster, write } = start({ A: 1e9, B: 1e9, C: 1e9 });
+    const step = 2 * cluster.node("A").sizes.segment;
+    // A periodic heartbeat would report it too, so all of this happens between two.
+    const reported = () => cluster.node("B").heartbeats.of("A")!.room!.weight;
+    const before = cluster.node("B").heartbeats.of("A");
+    cluster.runUntil(() => cluster.node("B").heartbeats.of("A") !== before);
+    for (let count = 0; count < 12; count++) {
+      write(set(`k${count}`, "x".repeat(step / 10)));
+      cluster.fire("A", ROOM_CHANGED);
+    }
+    cluster.run(10);
+    assert(reported() >= step, `${reported()}`);
   });
 
   Deno.test(`${nodeClass.name}: without any room, overwrites, renames, locks and renewals go on`, () => {

@@ -49,6 +49,8 @@ type Report = NonNullable<Hello["room"]>;
  */
 export class Room {
   #own: Report | null = null;
+  /** The weight that was last sent at once. Frequent measurements must not hide a growth in small steps. */
+  #sentWeight = 0;
   /** The weight from which the reserve counts. A short member that the quorum did not need may be far past its ceiling. */
   #reserveFrom = Infinity;
   /** The size up to which commands may grow existing keys during a shortage. */
@@ -76,8 +78,9 @@ export class Room {
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
     this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
     if (this.lacksFor(SMALL_WEIGHT).length === 0) this.#reserveFrom = this.#commandLimit = this.#resultLimit = Infinity;
-    if (before === null) return;
-    const hasMoved = Math.abs(weight - before.weight) >= REPORT_STEP * sizes.segment;
+    if (before === null) return void (this.#sentWeight = weight);
+    const hasMoved = Math.abs(weight - this.#sentWeight) >= REPORT_STEP * sizes.segment;
+    if (hasMoved) this.#sentWeight = weight;
     const hasCrossed = ceiling > weight !== before.ceiling > before.weight;
     if (hasMoved || hasCrossed || entryBytes !== before.entryBytes) this.heartbeats.renew();
   }
