@@ -33,6 +33,9 @@ export interface Bug {
   readonly kinds: readonly Violation["kind"][];
 }
 
+/** Without a source, the rule is from this project's safety argument. */
+export type BugDefinition = Omit<Bug, "source"> & { readonly source?: string };
+
 /** References shared by several bugs. */
 export const SOURCES = {
   simple: "Lamport, Paxos Made Simple, section 2.2",

@@ -6,7 +6,7 @@ import type { PeerMessage, SnapshotMessage } from "../../protocol/messages.ts";
 import { PendingUpdates } from "../../node/pending_updates.ts";
 import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip } from "../../strategies/single_round_trip.ts";
-import { type Bug, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
+import { type BugDefinition, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
 
 /** Accepts any snapshot, even an older one. */
 const installsOldSnapshot: Slip = (Base) =>
@@ -103,7 +103,7 @@ class SharesFencingTokenNode extends FollowingNode {
   }
 }
 
-export const CHAIN_BUGS: readonly Bug[] = [
+export const CHAIN_BUGS: readonly BugDefinition[] = [
   {
     // A proposes x, and only B accepts it. C becomes master instead of A, gets a lease chosen with A, and tells B. B learns x.
     name: "takes-own-vote",
@@ -119,7 +119,6 @@ export const CHAIN_BUGS: readonly Bug[] = [
     name: "guesses-acceptors",
     rule: "a node names only those as acceptors of a decision whose votes it has seen",
     ruleRef: "S8",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: UnverifiedAcceptorsNode }),
     kinds: ["explanation"],
   },
@@ -180,7 +179,6 @@ export const CHAIN_BUGS: readonly Bug[] = [
     name: "shared-fencing-token",
     rule: "a conditional write is the last write to its key in its instance",
     ruleRef: "C5",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: SharesFencingTokenNode }),
     kinds: ["validity"],
   },

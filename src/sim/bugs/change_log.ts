@@ -8,13 +8,13 @@ import type { Contents } from "../../state/store/contents.ts";
 import type { Subject } from "../subject.ts";
 import { Host } from "../world/host.ts";
 import { SimSegments } from "../world/segments.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 export const WITH_LOG: Subject = { ...PLAIN, faults: ["log"] };
 
 /** The node finds a wrong digest or a missing segment when it restarts, and cannot start. */
-function planted(hostClass: typeof Host): Omit<Bug, "name" | "rule"> {
-  return { ruleRef: "S11", source: SOURCES.safety, ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
+function planted(hostClass: typeof Host): Omit<BugDefinition, "name" | "rule"> {
+  return { ruleRef: "S11", ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
 }
 
 function hostWith(Log: typeof ChangeLog): typeof Host {
@@ -107,7 +107,7 @@ class SingleSegmentCopyHost extends Host {
   }
 }
 
-export const CHANGE_LOG_BUGS: readonly Bug[] = [
+export const CHANGE_LOG_BUGS: readonly BugDefinition[] = [
   {
     name: "tail-cut-early",
     rule: "changes leave the state file only when their segment is durable",

@@ -5,7 +5,7 @@ import { Execution } from "../../node/commands/execution.ts";
 import { SLOW_MS } from "../../node/commands/time_limit.ts";
 import type { Subject } from "../subject.ts";
 import { withParts } from "../with_parts.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 const Tickets = defineMachine({
   name: "tickets",
@@ -38,13 +38,12 @@ class ReusesStaleWrites extends Execution {
   }
 }
 
-export const COMMAND_BUGS: readonly Bug[] = [
+export const COMMAND_BUGS: readonly BugDefinition[] = [
   {
     // A's command is slow, and B's is chosen meanwhile. A proposes the writes that it has, which ignore B's.
     name: "stale-writes",
     rule: "the writes of a command are proposed only for the state on which it ran",
     ruleRef: "C11",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: withParts(SlowNode, { Execution: ReusesStaleWrites }) }, DRAWING),
     kinds: ["error"],
   },

@@ -5,7 +5,7 @@ import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { isStall } from "../../protocol/diagnostic.ts";
 import { STALL_RULE } from "../drills/stall.ts";
 import { Health } from "../../service/health.ts";
-import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, WITH_MASTER, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
 
 /** Believes that a majority always answers. */
@@ -48,7 +48,7 @@ class IgnoresProgressNode extends PlainNode {
   override readonly health: Health = new IgnoresProgressHealth(this);
 }
 
-export const CONNECTION_BUGS: readonly Bug[] = [
+export const CONNECTION_BUGS: readonly BugDefinition[] = [
   {
     // Only A's links work. Every other node reaches two of five nodes and keeps preparing higher IDs, each of which
     // invalidates the promises that A has collected.
@@ -64,7 +64,6 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     name: "status-counts-unreached",
     rule: "the status of a node counts only members that have answered this node",
     ruleRef: "A4",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: CountsUnreachableNode }),
     kinds: ["liveness"],
   },
@@ -73,7 +72,6 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     name: "health-ignores-progress",
     rule: STALL_RULE,
     ruleRef: "A4",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: IgnoresProgressNode }, { ...PLAIN, faults: ["links"] }),
     kinds: ["liveness"],
   },
@@ -82,7 +80,6 @@ export const CONNECTION_BUGS: readonly Bug[] = [
     name: "master-admits-whom-it-hears",
     rule: "a member passes a join request on to the master, which may not reach the node that asks",
     ruleRef: "M5",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: DropsForwardedJoinNode }, { ...WITH_MASTER, aimed: false }),
     kinds: ["liveness"],
   },

@@ -8,7 +8,7 @@ import type { Entry } from "../../state/entry.ts";
 import { withParts } from "../with_parts.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
-import { type Bug, PLAIN, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";
 
 const EMPTY_ACCEPTOR = { promisedId: null, acceptedId: null, acceptedValue: null };
 
@@ -138,7 +138,7 @@ class UncheckedRoom extends Room {
   }
 }
 
-export const DISK_BUGS: readonly Bug[] = [
+export const DISK_BUGS: readonly BugDefinition[] = [
   {
     // A and B accept x. B restarts and has forgotten it. C prepares at B and C, and both report nothing.
     name: "forget-disk",
@@ -232,7 +232,6 @@ export const DISK_BUGS: readonly Bug[] = [
     name: "grows-until-disks-are-full",
     rule: "a node proposes growth only if a quorum has room for it",
     ruleRef: "A7",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: withParts(FollowingNode, { Room: UncheckedRoom }) }, { ...PLAIN, faults: ["disks"] }),
     kinds: ["liveness"],
   },

@@ -3,7 +3,7 @@ import { FlowControl } from "../../flow/flow_control.ts";
 import { Link, type LinkHost } from "../../flow/link.ts";
 import { RULES } from "../drills/slow_links.ts";
 import { Host } from "../world/host.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 class ProposesAtOnce extends FlowControl {
   override mayPropose(): boolean {
@@ -32,17 +32,17 @@ class NeedsTcp extends FlowControl {
   }
 }
 
-function bug(name: string, rule: string, flowClass: typeof FlowControl): Bug {
+function bug(name: string, rule: string, flowClass: typeof FlowControl): BugDefinition {
   const hostClass = class extends Host {
     protected override get flowClass(): typeof FlowControl {
       return flowClass;
     }
   };
   const subjects = withChange({ hostClass }, { ...PLAIN, faults: ["links"] });
-  return { name, rule, ruleRef: "A6", source: SOURCES.safety, ...subjects, kinds: ["liveness"] };
+  return { name, rule, ruleRef: "A6", ...subjects, kinds: ["liveness"] };
 }
 
-export const FLOW_CONTROL_BUGS: readonly Bug[] = [
+export const FLOW_CONTROL_BUGS: readonly BugDefinition[] = [
   bug("large-update-proposed-at-once", RULES.blocks, ProposesAtOnce),
   bug("large-message-repeated", RULES.repeats, RepeatsMessages),
   bug("large-message-needs-tcp", RULES.arrives, NeedsTcp),

@@ -6,7 +6,7 @@ import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import { Succession } from "../../node/membership/succession.ts";
 import { Voter } from "../../node/membership/voter.ts";
 import type { Subject } from "../subject.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
 
 const WITH_TWINS: Subject = { ...PLAIN, faults: ["hosts"] };
@@ -69,13 +69,12 @@ const YieldsToAnyAddressNode = withParts(PlainNode, {
   },
 });
 
-export const IDENTITY_BUGS: readonly Bug[] = [
+export const IDENTITY_BUGS: readonly BugDefinition[] = [
   {
     // The cluster is created again, and the old C returns. It is at a later instance, so A installs its snapshot.
     name: "ignores-cluster-id",
     rule: "a message counts only if it has the cluster ID of its receiver",
     ruleRef: "M13",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: IgnoresClusterIdNode }, WITH_TWINS),
     kinds: ["chain", "agreement", "promises"],
   },
@@ -84,7 +83,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: "keeps-first-cluster",
     rule: "a node that was never admitted looks for another cluster while it reaches no majority of its own",
     ruleRef: "M13",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: KeepsFirstClusterNode }, { ...WITH_TWINS, restless: true }),
     kinds: ["liveness"],
   },
@@ -93,7 +91,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: "clone-votes",
     rule: "a storage ID votes only at its listed address, unless a quorum has moved",
     ruleRef: "M16",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: VotesAtAnyAddressNode }, WITH_TWINS),
     kinds: ["proposals", "agreement"],
   },
@@ -102,7 +99,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: "rollback-check-times-out",
     rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
     ruleRef: "M10",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: RollbackCheckTimesOutNode }, { ...PLAIN, faults: ["copies"] }),
     kinds: ["promises", "proposals", "agreement"],
   },
@@ -111,7 +107,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: "majority-ignores-wait-for-all",
     rule: "with waitForAll, a bootstrap needs an answer from every initial member",
     ruleRef: "M18",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: MajorityBootstrapsNode }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
@@ -120,7 +115,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: "outlives-recovery",
     rule: "a node stops when a peer's cluster was recovered from its own",
     ruleRef: "M19",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: OutlivesRecoveryNode }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
@@ -129,7 +123,6 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: "yields-to-any-address",
     rule: "a recovered node ends a cluster only from the address of the peer with its name",
     ruleRef: "M19",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: YieldsToAnyAddressNode }, WITH_OPERATOR),
     kinds: ["liveness"],
   },

@@ -1,4 +1,4 @@
-import type { Bug } from "./bug.ts";
+import { type Bug, SOURCES } from "./bug.ts";
 import { CHAIN_BUGS } from "./chain.ts";
 import { CHANGE_LOG_BUGS } from "./change_log.ts";
 import { COMMAND_BUGS } from "./commands.ts";
@@ -46,7 +46,7 @@ export const BUGS: readonly Bug[] = [
   ...STORE_BUGS,
   ...VERSION_BUGS,
   ...WATCH_BUGS,
-].sort((a, b) => a.name < b.name ? -1 : 1);
+].map((bug) => ({ source: SOURCES.safety, ...bug })).sort((a, b) => a.name < b.name ? -1 : 1);
 
 /** Looks up a planted bug by its `--bug` name. */
 export function findBug(name: string): Bug | undefined {

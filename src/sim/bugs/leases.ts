@@ -10,13 +10,13 @@ import { Lease } from "../../strategies/lease/lease.ts";
 import type { Leasing } from "../../strategies/lease/master_lease.ts";
 import type { Subject } from "../subject.ts";
 import { Host, type HostOptions } from "../world/host.ts";
-import { type Bug, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
 /** Plants a bug by replacing the node's `Lease`. */
 export function withLease(
   leaseClass: typeof Lease,
   control: Subject = WITH_MASTER,
-): Pick<Bug, "slip" | "subject" | "control"> {
+): Pick<BugDefinition, "slip" | "subject" | "control"> {
   const slip: Slip = (Base) => {
     const LeasingBase = Base as unknown as Constructor<ReplicatedValue & Leasing>;
     return class extends LeasingBase {
@@ -155,7 +155,7 @@ class MixesClocksNode extends MasterNode {
   }
 }
 
-export const LEASE_BUGS: readonly Bug[] = [
+export const LEASE_BUGS: readonly BugDefinition[] = [
   {
     // B and C have elected A. C stands for election and B votes for it, while A is still master.
     name: "lease-binds-nobody",
@@ -225,7 +225,6 @@ export const LEASE_BUGS: readonly Bug[] = [
     name: "view-while-waiting",
     rule: "a node that waits says that it does not know who is master, not that nobody is",
     ruleRef: "L3",
-    source: SOURCES.safety,
     ...withLease(UnknownAsNoneLease),
     kinds: ["mastership"],
   },
@@ -234,7 +233,6 @@ export const LEASE_BUGS: readonly Bug[] = [
     name: "snapshot-makes-master",
     rule: "what peers say makes no node master: it must have proposed the lease since it was started",
     ruleRef: "L8",
-    source: SOURCES.safety,
     ...withLease(MasterFromSnapshotLease),
     kinds: ["mastership"],
   },
@@ -244,7 +242,6 @@ export const LEASE_BUGS: readonly Bug[] = [
     name: "adopts-own-grant",
     rule: "only a lease that a node proposes of its own free choice makes it master, not one that it adopts",
     ruleRef: "L8",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: MasterByAdoptedGrantNode }, { ...WITH_MASTER, lateVotes: "at random" }),
     kinds: ["mastership"],
   },
@@ -264,7 +261,6 @@ export const LEASE_BUGS: readonly Bug[] = [
     name: "never-voted-need-not-wait",
     rule: "a node that starts again waits for a window, even if it has never voted",
     ruleRef: "L3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: NoWaitBeforeFirstVoteNode }, WITH_MASTER),
     kinds: ["mastership"],
   },
@@ -274,7 +270,6 @@ export const LEASE_BUGS: readonly Bug[] = [
     name: "old-view",
     rule: "what a snapshot says of the lease counts only if it is no older than the node's own chain",
     ruleRef: "L3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: StaleLeaseViewNode }, WITH_MASTER),
     kinds: ["mastership"],
   },
@@ -283,7 +278,6 @@ export const LEASE_BUGS: readonly Bug[] = [
     name: "clock-jump-lasts",
     rule: "a clock that is set forward ends the current lease, and no later one",
     ruleRef: "L4",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: MixesClocksNode }, { ...WITH_MASTER, faults: ["clocks"] }),
     kinds: ["liveness"],
   },

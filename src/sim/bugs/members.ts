@@ -8,7 +8,7 @@ import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
-import { type Bug, PLAIN, REPLACING, SOURCES, WITH_CHURN, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
@@ -102,14 +102,13 @@ class DisabledRollbackDetector extends RollbackDetector {
 
 const IgnoresRollbackNode = withParts(PlainNode, { RollbackDetector: DisabledRollbackDetector });
 
-export const MEMBER_BUGS: readonly Bug[] = [
+export const MEMBER_BUGS: readonly BugDefinition[] = [
   {
     // A and B choose x in instance 0, where C has accepted A's y. All learn x. B loses its disk and bootstraps again.
     // A's delayed accept of y reaches B, so B and C have accepted y.
     name: "founds-unasked",
     rule: "an initial member votes only after a majority confirms that it has not been admitted before",
     ruleRef: "M4",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: UnconfirmedBootstrapNode, tolerates: ["promises", "chain"] }, {
       ...WITH_CHURN,
       nodeClass: UnpolledChanges(PlainNode),
@@ -122,7 +121,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "votes-before-admission",
     rule: "a node promises and accepts only in instances whose member list has its storage ID",
     ruleRef: "M3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: VotesBeforeAdmissionNode }, WITH_CHURN),
     kinds: ["agreement"],
   },
@@ -131,7 +129,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "proposes-before-admission",
     rule: "a node proposes only in instances whose member list has its storage ID",
     ruleRef: "M3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: ProposesBeforeAdmissionNode }, WITH_CHURN),
     kinds: ["proposals", "agreement"],
   },
@@ -140,7 +137,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "disks-beyond-bound",
     rule: "a majority of the members keeps its disks until those that were lost are replaced",
     ruleRef: "M4",
-    source: SOURCES.safety,
     ...withChange({ hostClass: LosesDiskOnCrashHost, tolerates: ["promises", "proposals", "chain", "exactly-once"] }),
     kinds: ["agreement"],
   },
@@ -150,7 +146,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "prepare-outlives-members",
     rule: "after a change of the members a proposer prepares again, because the quorums have changed",
     ruleRef: "M6",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: KeepsOldQuorumNode }, { ...REPLACING, nodeClass: SingleRoundTripNode }),
     kinds: ["agreement"],
   },
@@ -160,7 +155,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "late-request-evicts",
     rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: AdmitsStaleJoinNode }, { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) }),
     kinds: ["liveness"],
   },
@@ -169,7 +163,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "mixes-foundings",
     rule: "messages from a separately bootstrapped cluster are ignored",
     ruleRef: "M12",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: NoClusterCheckNode }, { ...PLAIN, nodes: 5, founded: false, faults: ["files"] }),
     kinds: ["agreement", "chain"],
   },
@@ -178,7 +171,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "trusts-old-copy",
     rule: "a node that starts from a file votes only after the others have confirmed that they remember nothing newer",
     ruleRef: "M10",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: IgnoresRollbackNode, tolerates: ["chain", "exactly-once"] }, {
       ...PLAIN,
       faults: ["copies"],
@@ -190,7 +182,6 @@ export const MEMBER_BUGS: readonly Bug[] = [
     name: "removed-node-ends-at-once",
     rule: "a removed node exits only when a majority of the new members knows that it was removed",
     ruleRef: "M7",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: RetiresEarlyNode }, { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) }),
     kinds: ["liveness"],
   },

@@ -2,7 +2,7 @@
 import { FollowingNode, MasterNode, PlainNode } from "../../mod.ts";
 import type { NodeOptions } from "../../node/ports.ts";
 import type { NodeClass } from "../world/host.ts";
-import { type Bug, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, WITH_MASTER, withChange } from "./bug.ts";
 
 /** Returns a node class that is `Other` on every third start and `MasterNode` otherwise. */
 export function mixed(Other: NodeClass): NodeClass {
@@ -14,13 +14,12 @@ export function mixed(Other: NodeClass): NodeClass {
   } as NodeClass;
 }
 
-export const MODE_BUGS: readonly Bug[] = [
+export const MODE_BUGS: readonly BugDefinition[] = [
   {
     // A is master. B was started without --master, and votes for C.
     name: "follower-ignores-lease",
     rule: "a lease binds all nodes, also those that never become master themselves",
     ruleRef: "L10",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: mixed(PlainNode) }, { ...WITH_MASTER, nodeClass: mixed(FollowingNode) }),
     kinds: ["mastership", "linearizability"],
   },

@@ -2,7 +2,7 @@
 import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Subject } from "../subject.ts";
-import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, WITH_MASTER, withChange } from "./bug.ts";
 import { UnpolledChanges } from "./skip_admission_checks.ts";
 
 const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
@@ -25,13 +25,12 @@ class SkipsUnchosenNode extends PlainNode {
   }
 }
 
-export const OPERATION_BUGS: readonly Bug[] = [
+export const OPERATION_BUGS: readonly BugDefinition[] = [
   {
     // B and C start once without their volumes, and A keeps their requests. The real B and C return and vote for their own eviction.
     name: "join-outlives-sender",
     rule: "a join request counts only if its sender repeats it after a quorum has answered",
     ruleRef: "M14",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["admit"]) }, OPERATED),
     kinds: ["liveness"],
   },
@@ -40,7 +39,6 @@ export const OPERATION_BUGS: readonly Bug[] = [
     name: "removal-breaks-quorum",
     rule: "a member is removed only if the remaining ones have a live quorum",
     ruleRef: "M14",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["remove"]) }, OPERATED),
     kinds: ["liveness"],
   },
@@ -49,7 +47,6 @@ export const OPERATION_BUGS: readonly Bug[] = [
     name: "skips-without-decision",
     rule: "the instance number moves forward only by a chosen entry",
     ruleRef: "M15",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: SkipsUnchosenNode }, OPERATED),
     kinds: ["agreement", "chain"],
   },
@@ -58,7 +55,6 @@ export const OPERATION_BUGS: readonly Bug[] = [
     name: "lease-without-duration",
     rule: "a lease lasts as long as its entry says, whatever a node's own setting is",
     ruleRef: "L12",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: LeaseWithoutDurationNode }, { ...WITH_MASTER, faults: ["operator"] }),
     kinds: ["mastership", "linearizability"],
   },

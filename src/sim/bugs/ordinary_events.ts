@@ -9,7 +9,7 @@ import { Members } from "../../state/members.ts";
 import { NO_ROOM, Sessions, type UpdateResult } from "../../state/sessions.ts";
 import { storeOf } from "../../state/values.ts";
 import type { Subject } from "../subject.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 const WITH_STORE: Subject = { ...PLAIN, faults: ["store"] };
 const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
@@ -80,9 +80,9 @@ class LateTakeoverNode extends FollowingNode {
   }
 }
 
-const COMMON = { source: SOURCES.safety, kinds: ["liveness"] } as const;
+const COMMON = { kinds: ["liveness"] } as const;
 
-export const ORDINARY_EVENT_BUGS: readonly Bug[] = [
+export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = [
   {
     ...COMMON,
     name: "restart-resets-lease",

@@ -5,7 +5,7 @@ import { PlainNode } from "../../mod.ts";
 import { Acceptor, type AcceptorState } from "../../paxos/acceptor.ts";
 import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
-import { type Bug, type Slip, SOURCES, withChange, withMixin, withRoles } from "./bug.ts";
+import { type BugDefinition, type Slip, SOURCES, withChange, withMixin, withRoles } from "./bug.ts";
 
 /** Accepts proposals in spite of its promises. */
 class IgnoresPromiseAcceptor extends Acceptor<Entry> {
@@ -107,7 +107,7 @@ class NonAtomicAcceptNode extends PlainNode {
   }
 }
 
-export const PROMISE_BUGS: readonly Bug[] = [
+export const PROMISE_BUGS: readonly BugDefinition[] = [
   {
     name: "promise-ignored",
     rule: "an acceptor accepts nothing below an ID that it has promised",
@@ -141,7 +141,6 @@ export const PROMISE_BUGS: readonly Bug[] = [
     name: "accepted-survives-instance",
     rule: "what was accepted belongs to its instance, and is cleared when that is decided",
     ruleRef: "S4",
-    source: SOURCES.safety,
     ...withMixin(keepsAcceptedValue),
     kinds: ["exactly-once", "agreement", "liveness"],
   },
@@ -151,7 +150,6 @@ export const PROMISE_BUGS: readonly Bug[] = [
     name: "accepts-newer",
     rule: "an acceptor that is behind neither promises nor accepts",
     ruleRef: "S5",
-    source: SOURCES.safety,
     ...withMixin(acceptsFutureInstance),
     kinds: ["agreement"],
   },
@@ -161,7 +159,6 @@ export const PROMISE_BUGS: readonly Bug[] = [
     name: "answers-older",
     rule: "an acceptor that has moved on answers an old instance with where the chain is, never with a promise",
     ruleRef: "S5",
-    source: SOURCES.safety,
     ...withMixin(promisesDecidedInstance),
     kinds: ["agreement"],
   },

@@ -10,7 +10,7 @@ import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Subject } from "../subject.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
-import { type Bug, REPLACING, SOURCES, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, REPLACING, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
 
 /** After a wipe, the old node keeps answering messages beside its replacement. It receives no snapshots. */
 class ZombieHost extends Host {
@@ -105,12 +105,11 @@ function nodeWithReads(readsClass: typeof Reads, Base: typeof ReplicatedValue = 
   };
 }
 
-export const READ_BUGS: readonly Bug[] = [
+export const READ_BUGS: readonly BugDefinition[] = [
   {
     name: "read-asks-nobody",
     rule: "without a lease a read asks a quorum where the chain is",
     ruleRef: "M8",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithReads(NoQuorumReads) }),
     kinds: ["linearizability"],
   },
@@ -128,7 +127,6 @@ export const READ_BUGS: readonly Bug[] = [
     name: "read-counts-any-memory",
     rule: "an answer to a read counts only if it comes from the storage ID in the member list",
     ruleRef: "M3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithReads(AnyStorageIdReads) }, WITH_CHURN),
     kinds: ["linearizability"],
   },
@@ -138,7 +136,6 @@ export const READ_BUGS: readonly Bug[] = [
     name: "read-counts-old-memory",
     rule: "a replaced node's responses do not count towards a read quorum, even if it is still running",
     ruleRef: "M3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: SkipAdmissionChecks(nodeWithReads(ReplacedStorageIdReads)) }, {
       ...WITH_ZOMBIE,
       nodeClass: SkipAdmissionChecks(PlainNode),
@@ -151,7 +148,6 @@ export const READ_BUGS: readonly Bug[] = [
     name: "read-counts-strangers",
     rule: "a read counts the answers of the members that decide the reader's instance, and no others",
     ruleRef: "M8",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: UnpolledChanges(nodeWithReads(NonMemberQuorumReads)) }, {
       ...REPLACING,
       nodeClass: UnpolledChanges(PlainNode),

@@ -9,12 +9,12 @@ import type { PartClasses } from "../../node/part_classes.ts";
 import { StateChecksums } from "../../node/peers/state_checksums.ts";
 import type { Subject } from "../subject.ts";
 import { withParts } from "../with_parts.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 const CORRUPTING: Subject = { ...PLAIN, faults: ["corruption"] };
 
-function planted(classes: PartClasses, control: Subject): Pick<Bug, "subject" | "control" | "source"> {
-  return { source: SOURCES.safety, ...withChange({ nodeClass: withParts(PlainNode, classes) }, control) };
+function planted(classes: PartClasses, control: Subject): Pick<BugDefinition, "subject" | "control" | "source"> {
+  return { ...withChange({ nodeClass: withParts(PlainNode, classes) }, control) };
 }
 
 class HashesOnlyMachine extends StateChecksums {
@@ -61,7 +61,7 @@ class NeedsTwoClusterIds extends Identity {
   }
 }
 
-export const REPLICA_BUGS: readonly Bug[] = [
+export const REPLICA_BUGS: readonly BugDefinition[] = [
   {
     // C's member list changes. Its values are still right, so its checksum is too.
     name: "checksum-omits-members",

@@ -13,7 +13,7 @@ import { Clients } from "../../service/clients.ts";
 import { respond } from "../../service/replies.ts";
 import { Writes } from "../../service/writes.ts";
 import type { NodeClass } from "../world/host.ts";
-import { type Bug, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, withChange } from "./bug.ts";
 import type { NodeOptions } from "../../node/ports.ts";
 
 /** Applies an update again if it arrives again. */
@@ -94,7 +94,7 @@ function nodeWithWrites(writesClass: typeof Writes): NodeClass {
   };
 }
 
-export const SESSION_BUGS: readonly Bug[] = [
+export const SESSION_BUGS: readonly BugDefinition[] = [
   {
     // A decides the client's write in instance 5 and dies before it answers. The client asks B again, and instance 6 has the same write.
     name: "retry-applies-twice",
@@ -126,7 +126,6 @@ export const SESSION_BUGS: readonly Bug[] = [
     name: "expired-is-not-chosen",
     rule: 'an expired session is answered "unknown": nobody can tell any more whether its update was applied',
     ruleRef: "C3",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithWrites(ExpiredAsNotChosenWrites) }),
     kinds: ["linearizability"],
   },
@@ -135,7 +134,6 @@ export const SESSION_BUGS: readonly Bug[] = [
     name: "condition-checked-early",
     rule: "a condition is checked when the entry is applied, never earlier",
     ruleRef: "C2",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithWrites(EarlyConditionWrites) }),
     kinds: ["linearizability"],
   },
@@ -144,7 +142,6 @@ export const SESSION_BUGS: readonly Bug[] = [
     name: "condition-on-another-key",
     rule: "a condition is checked against the update's own key",
     ruleRef: "C2",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: nodeWithSessions(Sessions, WrongKeyConditionValues), tolerates: ["chain"] }),
     kinds: ["linearizability"],
   },

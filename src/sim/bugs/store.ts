@@ -9,7 +9,7 @@ import type { StoredLease } from "../../state/store/store.ts";
 import { storeOf, Values } from "../../state/values.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
 import type { Subject } from "../subject.ts";
-import { type Bug, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
 class UncheckedState extends ChainState {
@@ -57,7 +57,7 @@ class NoDriftExpiryNode extends MasterNode {
   override readonly leaseExpiry: LeaseExpiry = new NoDriftExpiry(this);
 }
 
-function withState(State: typeof ChainState): Pick<Bug, "subject" | "control"> {
+function withState(State: typeof ChainState): Pick<BugDefinition, "subject" | "control"> {
   const nodeClass = class extends PlainNode {
     override readonly state: ChainState = new State(
       new Members(this.options.founders),
@@ -72,9 +72,9 @@ function withStore(subject: Subject): Subject {
   return { ...subject, faults: ["store"] };
 }
 
-const COMMON = { source: SOURCES.safety, kinds: ["linearizability", "liveness"] } as const;
+const COMMON = { kinds: ["linearizability", "liveness"] } as const;
 
-export const STORE_BUGS: readonly Bug[] = [
+export const STORE_BUGS: readonly BugDefinition[] = [
   {
     ...COMMON,
     name: "half-transaction",

@@ -15,7 +15,7 @@ import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
 import type { Subject } from "../subject.ts";
 import { withParts } from "../with_parts.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
-import { type Bug, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
@@ -32,9 +32,12 @@ class EarlierQuotaNode extends FollowingNode {
 
 const WITH_STRAYS: Subject = { ...REFILLING, nodeClass: EarlierQuotaNode, faults: ["log", "hosts"] };
 
-function planted(classes: PartClasses, control = REFILLING): Pick<Bug, "subject" | "control" | "source" | "ruleRef"> {
+function planted(
+  classes: PartClasses,
+  control = REFILLING,
+): Pick<BugDefinition, "subject" | "control" | "source" | "ruleRef"> {
   const nodeClass = withParts(control.nodeClass ?? FollowingNode, classes);
-  return { ruleRef: "S12", source: SOURCES.safety, ...withChange({ nodeClass }, control) };
+  return { ruleRef: "S12", ...withChange({ nodeClass }, control) };
 }
 
 function withStage(Kind: typeof Stage): PartClasses {
@@ -131,7 +134,7 @@ class CountsHeadAsAnswerNode extends withParts(FollowingNode, {
   }
 }
 
-export const TRANSFER_BUGS: readonly Bug[] = [
+export const TRANSFER_BUGS: readonly BugDefinition[] = [
   {
     // C gets the page with x/1. That key changes before the last page, and C keeps the old value.
     name: "pages-only",
@@ -151,7 +154,6 @@ export const TRANSFER_BUGS: readonly Bug[] = [
     name: "head-counts-as-answer",
     rule: "a snapshot counts as an answer only once it is installed",
     ruleRef: "S12",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: CountsHeadAsAnswerNode }, REFILLING),
     kinds: ["promises"],
   },

@@ -6,7 +6,7 @@ import type { Entry } from "../../state/entry.ts";
 import { Members } from "../../state/members.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { Values } from "../../state/values.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 import { withParts } from "../with_parts.ts";
 
 /** Believes that all members have the next version. */
@@ -33,13 +33,12 @@ class SortsEarlyNode extends PlainNode {
   );
 }
 
-export const VERSION_BUGS: readonly Bug[] = [
+export const VERSION_BUGS: readonly BugDefinition[] = [
   {
     // A and B run the new release. A write at A raises the protocol version. C cannot parse that entry and stalls.
     name: "upgrade-leaves-behind",
     rule: "the protocol version rises only when every member is known to support it",
     ruleRef: "M11",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: PrematureUpgradeNode }, { ...PLAIN, faults: ["versions"] }),
     kinds: ["chain"],
   },
@@ -48,7 +47,6 @@ export const VERSION_BUGS: readonly Bug[] = [
     name: "sorted-before-quota",
     rule: "the keys stay in the order of their creation until the chain has chosen a quota",
     ruleRef: "M11",
-    source: SOURCES.safety,
     ...withChange({ nodeClass: SortsEarlyNode }),
     kinds: ["chain"],
   },

@@ -3,7 +3,7 @@ import { PlainNode } from "../../mod.ts";
 import { ChangeReader } from "../../service/watch/change_reader.ts";
 import { Watchers } from "../../service/watchers.ts";
 import { type InstanceChanges, isKeyChange } from "../../state/store/changes.ts";
-import { type Bug, PLAIN, SOURCES, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 /** Treats the deletions of the oldest instance as compacted already. */
 class SkipsOldestDeletion extends ChangeReader {
@@ -37,7 +37,7 @@ class ReportsNoProgress extends ChangeReader {
   }
 }
 
-function withReader(Reader: typeof ChangeReader): Omit<Bug, "name" | "rule" | "source"> {
+function withReader(Reader: typeof ChangeReader): Omit<BugDefinition, "name" | "rule" | "source"> {
   const nodeClass = class extends PlainNode {
     override readonly watchers: Watchers = Object.assign(new Watchers(this), { reader: new Reader(this) });
   };
@@ -48,7 +48,7 @@ function withReader(Reader: typeof ChangeReader): Omit<Bug, "name" | "rule" | "s
   };
 }
 
-export const WATCH_BUGS: readonly Bug[] = [
+export const WATCH_BUGS: readonly BugDefinition[] = [
   {
     name: "watch-skips-oldest-deletion",
     rule: "the oldest instance in the history is delivered with its deletions",
@@ -58,19 +58,16 @@ export const WATCH_BUGS: readonly Bug[] = [
   {
     name: "watch-splits-transaction",
     rule: "an answer to a watcher ends between two revisions",
-    source: SOURCES.safety,
     ...withReader(SplitsTransaction),
   },
   {
     name: "silent-gap",
     rule: "a node whose history does not reach back to a watcher's revision says so",
-    source: SOURCES.safety,
     ...withReader(SilentGap),
   },
   {
     name: "idle-watcher-left-behind",
     rule: "a waiting watcher gets a new revision before its own leaves the history",
-    source: SOURCES.safety,
     ...withReader(ReportsNoProgress),
     kinds: ["liveness"],
   },
