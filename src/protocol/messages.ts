@@ -9,6 +9,7 @@ import type { BasePosition, Typed } from "../chain/messages.ts";
 import type { CommandRun, Overlong } from "./calls.ts";
 import type { Flow } from "./chunks.ts";
 import type { PositionMessage, PositionRequestMessage } from "./positions.ts";
+import type { Predecessor, Successor } from "./successor.ts";
 
 export type * from "./positions.ts";
 
@@ -22,19 +23,6 @@ export interface Place extends BasePosition {
 
 /** A message of Paxos together with its instance. */
 export type ChainMessage = PaxosMessage<Entry> & Place;
-
-/** A cluster that a recovery has replaced, and its first instance that the recovery lacked. */
-export type Predecessor = readonly [clusterId: string, instanceNumber: number];
-
-/** A node of a recovered cluster, as it describes itself to another cluster. */
-export interface Successor {
-  /** The clusters that its own has replaced. */
-  readonly predecessors: readonly Predecessor[];
-  /** Its configured address. */
-  readonly address: string;
-  /** The number of members; 0 if it hears no majority of them. */
-  readonly members: number;
-}
 
 /** Tells a peer which instance the sender has reached. Then the one that is behind can catch up. */
 export interface SyncMessage extends Typed<"sync">, Place {
@@ -58,11 +46,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly overlong?: Overlong;
-  /**
-   * In a reply to another cluster, if the sender's was recovered. Since 0.6.
-   *
-   * @internal
-   */
+  /** @internal */
   readonly successor?: Successor;
   /**
    * Asks for a piece of a store that has a quota.
@@ -124,11 +108,7 @@ export interface Hello {
   readonly holdsQuota?: boolean;
   /** With `echoMs`: the weight of the sender's store, its host's ceiling on that, and the largest entry it can save. Since 0.5. */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
-  /**
-   * The clusters that the sender's has replaced. Since 0.6.
-   *
-   * @internal
-   */
+  /** @internal */
   readonly predecessors?: readonly Predecessor[];
   /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
   readonly timeMs?: number;

@@ -3,7 +3,7 @@ import { instanceAfter, instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/i
 import { randomId } from "../node/storage_id.ts";
 import type { NodeState } from "../node/node_state.ts";
 import { type LogState, type Segment, segmentName } from "../node/log/segment.ts";
-import type { Predecessor } from "../protocol/messages.ts";
+import type { Predecessor } from "../protocol/successor.ts";
 import { rulesOf } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {

@@ -29,7 +29,12 @@ export function splitOf(reports: readonly NodeReport[]): Split | null {
   const [one, other] = clusters as [Cluster, Cluster];
   const cause = clusters.length === 2 ? causeOf(one, other) ?? causeOf(other, one) : null;
   const text = `the nodes form ${clusters.length} separate clusters, and clients may reach any of them`;
-  return { lines, text: cause ? `${text}: ${cause.text}` : text, next: cause?.next ?? COMPARE_CLUSTERS };
+  const loss = answersOf(reports).flatMap(({ troubles }) => troubles).find(({ code }) => code === "newer_copy");
+  return {
+    lines,
+    text: `${text}${cause ? `: ${cause.text}` : ""}${loss ? `; ${loss.text}` : ""}`,
+    next: cause?.next ?? COMPARE_CLUSTERS,
+  };
 }
 
 /** Explains why `stray` exists beside `kept`, if their member lists show it. */

@@ -71,12 +71,8 @@ export function findingsOf(
 ): Finding[] {
   // All other findings assume one cluster, and would blame whichever side is smaller.
   const split = splitOf(reports);
-  const reported = reportedProblems(reports, options, split ? [] : absentMembers(reports, diagnoseUnresponsive));
-  if (split !== null) {
-    const losses = diagnosticsOf(reports).flatMap(({ code, text }) => code === "newer_copy" ? text : []);
-    const separate: Finding = { kind: "separate_clusters", node: null, text: split.text, next: split.next };
-    return [separate, ...reported.filter(({ text }) => losses.includes(text))];
-  }
+  if (split !== null) return [{ kind: "separate_clusters", node: null, text: split.text, next: split.next }];
+  const reported = reportedProblems(reports, options, absentMembers(reports, diagnoseUnresponsive));
   // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
   const outdated = outdatedNodes(reports, options);
   const incompatible = new Set(

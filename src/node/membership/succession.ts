@@ -1,5 +1,6 @@
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
-import type { Hello, Predecessor, Successor, SyncMessage } from "../../protocol/messages.ts";
+import type { Hello, SyncMessage } from "../../protocol/messages.ts";
+import type { Predecessor, Successor } from "../../protocol/successor.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
