@@ -4,6 +4,7 @@ import { writeAddress } from "../net/addresses.ts";
 import { instanceAfterRecovery, MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import { ConfigurationError, UsageError } from "../platform/errors.ts";
 import { installState, recoveredState } from "../storage/recovery.ts";
+import { statePath } from "../storage/state_store.ts";
 import { isIntact, localSurvivors, readSurvivor, segmentsOf } from "../backup/survivors.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
 import { warnIfAheadOfClock } from "./shared/advance.ts";
@@ -78,6 +79,8 @@ export const recover: Command = command(
       if (named !== null && local[0] !== undefined && local[0].instanceNumber > source.instanceNumber) {
         print(`${local[0].path} is newer, at instance ${local[0].instanceNumber}: to use it, leave out --from`);
       }
+      const earlier = local[0]?.predecessors?.[0]?.[1];
+      if (earlier) note(`${local[0]!.path} stems from a recovery, which had the old cluster up to instance ${earlier}`);
       warnIfAheadOfClock(state.instanceNumber, nowMs, "pass the highest token with --above", terminal);
 
       const running = answersOf(await askNodes(client, { timeoutMs: STATUS_MS, reach: false }));
@@ -123,19 +126,11 @@ export const recover: Command = command(
       );
       print("a client may still hold a lock that was lost: stop such clients, or wait for their leases to end");
       print(`next, with your usual options: ${serve(name)}`);
-      if (others.length > 0) {
-        print(
-          "then take the other hosts one at a time. If one still has its state file, first start its node with that: " +
-            `it exits (stop a node of 0.5 or older yourself), and \`${
-              asTyped("paxos status")
-            }\` says if the file was newer`,
-        );
-      }
-      for (const other of others) {
-        print(
-          `then on the host of ${other}, move ${cluster}/${other}.json away if it still exists, and: ${serve(other)}`,
-        );
-      }
+      for (const other of others) print(`then, one node at a time, on the host of ${other}: ${serve(other)}`);
+      if (others.length === 0) return EXIT.done;
+      const file = statePath(stateDir, cluster, "NODE");
+      print(`a node that still has its old ${file} cannot join: stop it, unless it exits within five seconds`);
+      print(asTyped("see with `paxos status` whether that file was newer, rename it, and start the node again"));
       return EXIT.done;
     }),
 );

@@ -31,9 +31,11 @@ export interface Diagnostic {
     | "newer_copy"
     | "outdated_release"
     | "outvoted"
+    | "replaced_cluster"
     | "restoring"
     | "separate_clusters"
-    | "stalled";
+    | "stalled"
+    | "waits_for_all";
   /** The node to repair; `null` if it is unknown. */
   readonly about: string | null;
   /** A description, without a full stop. Any advice follows its first colon. */

@@ -179,8 +179,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     // A node must get the cluster ID from a snapshot before its heartbeats count.
     (message.clusterId !== node.state.clusterId &&
       (message.type === "join" || message.type === "snapshot" || isTransfer(message) || !!flowOf(message))) ||
-    // Heartbeats always pass: they are how two nodes learn whether their modes are compatible.
-    (message.type === "sync" && message.hello?.follows !== undefined);
+    // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a recovery.
+    (message.type === "sync" && (message.hello?.follows ?? message.successor) !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
   const disconnected = (client: string) => node.watchers.release(client);
   const messenger = new Messenger({

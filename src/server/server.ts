@@ -9,8 +9,9 @@ import type { ReplicatedValue } from "../service/replicated_value.ts";
 import { formatAddress } from "../net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../net/listener.ts";
 import { asError, ConfigurationError, isOutOfDescriptors } from "../platform/errors.ts";
+import { quoted } from "../platform/shell.ts";
 import { keepState, keptStateTroubles } from "../storage/kept_state.ts";
-import { adviceFor, adviceToJoin } from "../storage/state_store.ts";
+import { adviceFor, nameBeforeRecovery } from "../storage/state_store.ts";
 import { LEAVE } from "../strategies/lease/leadership_transfer.ts";
 import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
 import { EXECUTION } from "../node/commands/execution.ts";
@@ -183,7 +184,9 @@ export class Server {
       log.event({ kind: "notice", text });
       return this.#shutDown(null);
     }
-    const advice = event.isOldCopy ? ` ${adviceFor(path)}` : event.isSuperseded ? ` ${adviceToJoin(path)}` : "";
+    const join = () =>
+      ` Otherwise, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path))}, and start this node again.`;
+    const advice = event.isOldCopy ? ` ${adviceFor(path)}` : event.isSuperseded ? join() : "";
     this.#shutDown(new ConfigurationError(`${event.text}.${advice}`));
   }
 

@@ -14,9 +14,11 @@ export function keptStateTroubles(name: string, statePath: string): Diagnostic[]
   const path = keptPath(statePath);
   if (!existsSync(path)) return [];
   const text =
-    `node ${name} had keys that the others contradict, so it has kept its former state: if the others were ` +
-    `restored from older copies, get the lost writes back with \`paxos recover ${name} --from ${quoted(path)}\`; ` +
-    `when you no longer need them, delete ${dirname(path)}`;
+    `node ${name} had keys that the others contradict, so it has kept its former state: if they were restored from older ` +
+    `copies, \`paxos recover ${name} --from ${
+      quoted(path)
+    }\` goes back to it, and discards what they have chosen since; ` +
+    `afterwards, or if you do not need it, delete ${dirname(path)}`;
   return [{ kind: "other", code: "kept_state", about: name, text }];
 }
 

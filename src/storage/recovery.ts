@@ -19,7 +19,7 @@ import {
 import { dirname } from "../platform/paths.ts";
 import { segmentDirectory, SegmentStore } from "./segment_files.ts";
 import { encodeSegment } from "./segment_format.ts";
-import { REAL_HOST, statePath, StateStore } from "./state_store.ts";
+import { nameBeforeRecovery, REAL_HOST, statePath, StateStore } from "./state_store.ts";
 
 /** A surviving state file, or a backup in the same form. */
 export interface Survivor
@@ -127,9 +127,7 @@ export function installState(state: NodeState, files: StateFiles, segments: Iter
   if (state.log !== undefined) writeUnfinished(store, state.log, segments);
   const kept: string[] = [];
   const keep = (path: string): string => {
-    let count = 1;
-    while (exists(machine, `${path}.before-recovery-${count}`)) count++;
-    kept.push(`${path}.before-recovery-${count}`);
+    kept.push(nameBeforeRecovery(path, machine));
     return kept.at(-1)!;
   };
   // Copy instead of renaming, so that the node never lacks a state file.

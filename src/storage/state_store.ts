@@ -1,5 +1,6 @@
 import {
   cleanUp,
+  exists,
   inheritOwner,
   type Machine,
   makeDirectory,
@@ -287,8 +288,9 @@ export function adviceFor(path: string): string {
     `Never put an older copy in its place.`;
 }
 
-/** For a node whose cluster was replaced by a recovery. */
-export function adviceToJoin(path: string): string {
-  const command = `mv -i ${quoted(path)} ${quoted(`${path}.before-recovery-1`)}`;
-  return `To join the new cluster, move the state file away (${command}), and start the node again.`;
+/** Returns an unused name for a state file that a recovery sets aside. */
+export function nameBeforeRecovery(path: string, machine: Machine = REAL_HOST): string {
+  let count = 1;
+  while (exists(machine, `${path}.before-recovery-${count}`)) count++;
+  return `${path}.before-recovery-${count}`;
 }

@@ -46,7 +46,8 @@ longTest(
     assertEquals((await paxos(["recover", "A", "--from", file, ...config])).code, 0);
     Deno.renameSync(`${file}.B`, servers.stateFile("B"));
     await servers.start("A", { join: true });
-    const error = await (await servers.start("B", { join: true })).finished;
+    // Messages between nodes in different modes are dropped, but not this one.
+    const error = await (await servers.start("B", { join: true, master: true })).finished;
     assertEquals(Object(error).exitCode, 2);
     assertStringIncludes(error!.message, "may have lost writes");
     assertStringIncludes(error!.message, `mv -i ${servers.stateFile("B")} `);
@@ -103,11 +104,16 @@ longTest("a removed node says how to make it a member again, each time it starts
   assert(logged(servers, "C", "start it with --join"));
 });
 
-longTest("a backup with a malformed cluster ID names no predecessor, which peers could not read", async () => {
-  for (const [id, expected] of [["x".repeat(100), undefined], ["abc", [["abc", 7]]]] as const) {
+longTest("recover takes the predecessor from a valid header, and counts no instance of a partial backup", async () => {
+  const headers = [
+    [{ cluster_id: "x".repeat(100) }, undefined],
+    [{ cluster_id: "abc" }, [["abc", 7]]],
+    [{ cluster_id: "abc", prefix: "k" }, [["abc", 0]]],
+  ] as const;
+  for (const [header, expected] of headers) {
     await using servers = new Servers();
     const file = `${servers.directory}/values.json`;
-    Deno.writeTextFileSync(file, JSON.stringify({ cluster: "test", cluster_id: id, instance: 7, values: { k: "v" } }));
+    Deno.writeTextFileSync(file, JSON.stringify({ cluster: "test", ...header, instance: 7, values: { k: "v" } }));
     assertEquals((await paxos(["recover", "A", "--from", file, ...configure(servers)])).code, 0);
     assertEquals(readState(servers.stateFile("A"))!.state.predecessors, expected);
   }

@@ -256,7 +256,7 @@ function nextStep(
       if (isReceiving(name, reports)) {
         return `keep the other members running, and look again: ${commandLine("status", { config: options.config })}`;
       }
-      if (text.includes("waitForAll")) return "start every initial member, also those that have not lost their state";
+      if (code === "waits_for_all") return "start every initial member; a majority is not enough";
       return absent.length > 0
         ? "start the other members; a majority of them admits it"
         : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;

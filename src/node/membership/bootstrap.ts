@@ -9,8 +9,6 @@ import type { StorageIdentity } from "../storage_id.ts";
 
 /** Minimum interval between requests for a peer's member list. */
 const ASK_PAUSE_MS = 50;
-/** Maximum number of tracked peers. Without a secret, senders can invent names. */
-const MAX_KNOWN = 256;
 /** Maximum number of messages held for unverified senders. */
 const MAX_HELD = 32;
 
@@ -138,12 +136,7 @@ export class Bootstrap {
     const isForeign = this.#isForeign(theirs);
 
     const isNew = isForeign && this.#foreignPeers.get(from)?.names !== names;
-    setBounded(
-      this.#foreignPeers,
-      from,
-      isForeign ? { names, isFounding, atMs: this.node.env.now() } : null,
-      MAX_KNOWN,
-    );
+    setBounded(this.#foreignPeers, from, isForeign ? { names, isFounding, atMs: this.node.env.now() } : null);
     if (isNew && (!isFounding || (!options.join && this.rivals.includes(from)))) {
       this.node.out.put({ kind: "trouble", text: this.troubles.find(({ about }) => about === from)!.text });
     }
@@ -153,7 +146,7 @@ export class Bootstrap {
       this.#proofs.clear();
       this.node.actOn("other cluster");
     }
-    setBounded(this.#proofs, from, isForeign ? null : { storageId, applicant, isFounding: areFounding }, MAX_KNOWN);
+    setBounded(this.#proofs, from, isForeign ? null : { storageId, applicant, isFounding: areFounding });
     return !isForeign || isFounding;
   }
 
@@ -240,7 +233,7 @@ export class Bootstrap {
   requestMembers(name: string): void {
     const { env, out } = this.node;
     if (env.now() - (this.#askedAtMs.get(name) ?? -Infinity) < ASK_PAUSE_MS) return;
-    setBounded(this.#askedAtMs, name, env.now(), MAX_KNOWN);
+    setBounded(this.#askedAtMs, name, env.now());
     out.send(name, { type: "join", memory: this.own.storageId, address: "", instead: null });
   }
 }

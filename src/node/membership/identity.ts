@@ -138,6 +138,7 @@ export class Identity {
   /** Call once per sync interval. */
   timePasses(): void {
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
+    this.succession.timePasses(this.#hearsMajority);
     if (this.isSearching) this.#search.probe();
   }
 
@@ -151,9 +152,11 @@ export class Identity {
       ...this.isSearching && clusterId !== undefined ? [{ kind: "waiting", about: name, text } as const] : [],
       ...this.succession.troubles,
       ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
+        const text = this.#describe(about, peer);
+        if (this.succession.isReplaced(peer.id)) return { kind: "other", code: "replaced_cluster", about, text };
         // If a second host has a member's name, nothing is wrong with that member's configuration.
         const kind = this.heartbeats.of(about) === null ? "other_configuration" : "other";
-        return { kind, code: "separate_clusters", about, text: this.#describe(about, peer) };
+        return { kind, code: "separate_clusters", about, text };
       }),
     ];
   }
@@ -187,9 +190,11 @@ export class Identity {
 
   #describe(peer: string, { id, address }: ForeignPeer): string {
     const { name, state: { clusterId } } = this.node;
-    return `node ${peer}${address && ` at ${address}`} has ${
-      id ? `the cluster ID ${id}` : "no cluster ID"
-    }, and node ` +
+    const who = `node ${peer}${address && ` at ${address}`}`;
+    if (this.succession.isReplaced(id)) {
+      return `${who} has started with a state file from before the recovery: stop it if it still runs, rename that file, and start it again`;
+    }
+    return `${who} has ${id ? `the cluster ID ${id}` : "no cluster ID"}, and node ` +
       `${name} has ${clusterId}: ${id ? "" : `either node ${peer} runs an older release and needs an upgrade, or `}` +
       "they were bootstrapped separately or one was recovered. Keep all state files until you know which has your data";
   }

@@ -8,6 +8,8 @@ import type { StorageIdentity } from "../storage_id.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_NEWER = 16;
+/** After this long without a majority, in units of `syncIntervalMs`, a node is not just starting in a healthy cluster. */
+const ALONE_INTERVALS = 2;
 
 /**
  * Lets a recovered cluster end the clusters that it replaces, which would otherwise serve beside it.
@@ -23,12 +25,22 @@ export class Succession {
   /** What was reported about each old node that has more than the recovery had. */
   readonly #newer = new Map<string, string>();
   #hasEnded = false;
+  #intervalsAlone = 0;
 
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
   ) {}
+
+  /** Call once per sync interval. */
+  timePasses(hearsMajority: boolean): void {
+    this.#intervalsAlone = hearsMajority ? 0 : this.#intervalsAlone + 1;
+  }
+
+  isReplaced(clusterId: string | undefined): boolean {
+    return instanceOf(this.predecessors, clusterId) !== undefined;
+  }
 
   /** Returns the fields of a heartbeat. */
   tell(): Pick<Hello, "predecessors"> {
@@ -56,16 +68,22 @@ export class Succession {
     }
     // A node that was never admitted has nothing to serve, and turns to the new cluster by itself.
     if (successor === undefined || !this.own.wasMember || this.#hasEnded || !this.isPeer(from, successor)) return;
-    const text = this.reasonToEnd(from, successor);
-    if (text === null) return;
+    const reason = this.reasonToEnd(from, successor);
+    if (reason === null) return;
+    const text =
+      `${reason}. If the recovery behind node ${from} was a mistake, stop its nodes, rename their state files, and start all nodes`;
     this.#hasEnded = true;
     this.node.out.put({ kind: "retired", text, isReplaced: true, isSuperseded: true });
   }
 
   /** Returns whether the sender has taken the place of the peer with its name. */
-  protected isPeer(name: string, { address }: Successor): boolean {
-    const { options: { founders }, state: { members } } = this.node;
-    return this.heartbeats.of(name) === null && [members.find(name)?.address, founders.get(name)].includes(address);
+  protected isPeer(name: string, { address, predecessors }: Successor): boolean {
+    const { options: { founders }, state: { clusterId, members } } = this.node;
+    if (this.heartbeats.of(name) !== null) return false;
+    // A configuration may still name a retired host, where somebody practises. That must not end a working cluster.
+    const trustsConfiguration = this.#intervalsAlone >= ALONE_INTERVALS ||
+      instanceOf(predecessors, clusterId) === undefined;
+    return members.find(name)?.address === address || (trustsConfiguration && founders.get(name) === address);
   }
 
   protected reasonToEnd(from: string, { predecessors, members }: Successor): string | null {
@@ -74,7 +92,9 @@ export class Succession {
     if (recoveredAt !== undefined) {
       const reached = instanceNumber + Number(acceptor.acceptedValue?.updates !== undefined);
       return `node ${name} stops, because its cluster was replaced by a recovery, and node ${from} is in the new one; ` +
-        (reached > recoveredAt ? describeLoss(name, reached, recoveredAt) : "the recovery had all data of this node");
+        (reached > recoveredAt
+          ? describeLoss(name, reached, recoveredAt)
+          : "its state file does not go beyond the recovered instance");
     }
     // Both sides compute the same order: the larger cluster, then the later copy, then the first name.
     const [mine, theirs] = [
@@ -112,5 +132,5 @@ function latestShared(own: readonly Predecessor[], other: readonly Predecessor[]
 
 function describeLoss(name: string, reached: number, recoveredAt: number): string {
   return `the recovery may have lost writes, because it had the old cluster up to instance ${recoveredAt}, ` +
-    `and the state file of node ${name} goes on to ${reached}: keep that file, or stop all nodes and recover from it`;
+    `and the state file of node ${name} goes on to ${reached}: keep that file and its .log directory, or stop all nodes and recover on its host`;
 }

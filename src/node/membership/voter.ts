@@ -244,14 +244,14 @@ export class Voter {
     }
     const silent = peers.filter((peer) => !this.#answeredBy.has(peer));
     const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
-    const advice = this.waitsForAll && !this.node.options.join
-      ? ": start every initial member, because waitForAll is set and one of them may have the data of an earlier cluster"
-      : "";
-    const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}${advice}`;
-    return [
-      { kind: "waiting", about: name, text: `node ${name} has no vote yet and waits to ${what}${missing}` },
-      ...foreign,
-    ];
+    const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
+    const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
+    if (!this.waitsForAll || this.node.options.join || !missing) {
+      return [{ kind: "waiting", about: name, text }, ...foreign];
+    }
+    const advice =
+      "start every initial member, because waitForAll is set and one may have the data of an earlier cluster";
+    return [{ kind: "waiting", code: "waits_for_all", about: name, text: `${text}: ${advice}` }, ...foreign];
   }
 
   get #seat(): string {

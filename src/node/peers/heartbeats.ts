@@ -15,8 +15,6 @@ const REPEAT_INTERVALS = 2;
 const MAX_PAUSE_INTERVALS = 64;
 /** Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's downgrade goes unnoticed. */
 const VALID_INTERVALS = 8;
-/** Maximum number of tracked peers. Without a secret, senders can invent names. */
-const MAX_KNOWN = 256;
 
 /** Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell. */
 export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
@@ -163,8 +161,8 @@ export class Heartbeats {
   /** Records a peer's heartbeat, and replies if needed. */
   receive(from: string, hello: Hello): void {
     const last = this.#received.get(from);
-    if (last !== undefined && last.hello.memory !== hello.memory) setBounded(this.#displaced, from, last, MAX_KNOWN);
-    setBounded(this.#received, from, { hello, atMs: this.node.env.now() }, MAX_KNOWN);
+    if (last !== undefined && last.hello.memory !== hello.memory) setBounded(this.#displaced, from, last);
+    setBounded(this.#received, from, { hello, atMs: this.node.env.now() });
     const isFar = this.roundTrips.hear(from, hello);
     this.topics.hear(from, hello);
     const pauseMs = REPEAT_INTERVALS * this.node.settings.syncIntervalMs;

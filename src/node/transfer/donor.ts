@@ -4,9 +4,6 @@ import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { Fetch, PeerMessage, Slice } from "../../protocol/messages.ts";
 
-/** Maximum number of tracked peers. Without a secret, senders can invent names. */
-const MAX_KNOWN = 256;
-
 /**
  * Cuts the store into slices for peers. It keeps nothing about a transfer, so any node can continue one.
  *
@@ -21,7 +18,7 @@ export class Donor {
   heard(from: string, message: PeerMessage): void {
     const isKnown = "instanceNumber" in message && message.clusterId === this.node.state.clusterId;
     if (isKnown && this.#reported.has(from)) this.#reported.set(from, message.instanceNumber!);
-    else setBounded(this.#reported, from, isKnown ? message.instanceNumber! : null, MAX_KNOWN);
+    else setBounded(this.#reported, from, isKnown ? message.instanceNumber! : null);
   }
 
   /** Returns all that a peer seems to lack, if that is little. */

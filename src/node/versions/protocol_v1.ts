@@ -9,9 +9,6 @@ export const ROLLBACK_CHECK_TIMEOUT = 5;
 /** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below 2 ** 40. */
 export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
 
-/** Maximum number of tracked peers. Without a secret, senders can invent names. */
-const MAX_KNOWN = 256;
-
 /** The key of a node's `V1Peers` in its `Heartbeats`. */
 export const V1_PEERS: unique symbol = Symbol("version 1 peers");
 
@@ -40,7 +37,7 @@ export class V1Peers {
   /** Asks the peer to show its release, if it could be 0.1. */
   probe(name: string): void {
     if (this.node.state.version > 1 || this.has(name)) return;
-    setBounded(this.#probed, name, "asked", MAX_KNOWN);
+    setBounded(this.#probed, name, "asked");
     this.node.out.send(name, RELEASE_PROBE);
   }
 

@@ -58,7 +58,7 @@ for (const [mode, nodeClass] of [["without a master", FollowingNode], ["with a m
     for (const name of NAMES) cluster.start(name, { join: true });
     cluster.run(100);
     assertEquals([...cluster.retired.keys()], ["B", "C"]);
-    assertStringIncludes(cluster.retired.get("B")!, "the recovery had all data of this node");
+    assertStringIncludes(cluster.retired.get("B")!, "does not go beyond the recovered instance");
     assertEquals(losses(cluster, "A"), []);
     write(cluster, "A", "next");
   });
@@ -136,6 +136,21 @@ Deno.test("a recovery at another address stops no node, even while the node of i
   cluster.run(30_000);
   assertEquals(cluster.retired.size, 0);
   write(cluster, "B", "next");
+});
+
+Deno.test("a recovery at an address that only the configuration has stops a lone node, but no working cluster", () => {
+  const founders = new Map([["A", "new"], ["B", "B"], ["C", "C"]]);
+  for (const [names, expected] of [["B", ["B"]], ["BC", []]] as const) {
+    const cluster = stopped();
+    recover(cluster, "A", { address: "new" });
+    cluster.start("A", { address: "new" });
+    for (const name of names) cluster.start(name, { founders });
+    cluster.run(5000);
+    assertEquals([...cluster.retired.keys()], [...expected]);
+    assert(cluster.node("A").voter.troubles.some(({ code }) => code === "replaced_cluster"));
+    cluster.run(60_000);
+    assertEquals(cluster.retired.size, expected.length);
+  }
 });
 
 Deno.test("a recovery stops no node while its name is still heard in the old cluster", () => {
