@@ -2,8 +2,9 @@
 import { remount } from "../faults/operator.ts";
 import type { Drill } from "./drill.ts";
 
-/** A heartbeat expires after this many units of `syncIntervalMs`, even on a slow clock, and then another has been sent. */
-const SILENCE_INTERVALS = 20;
+/** Time for the first heartbeat of a restarted node, and the reply. */
+const REPLY_MS = 100;
+const ELECTION_MS = 30_000;
 
 /** Starts a majority of the initial members with empty disks and without `join`, while the other nodes are down. */
 export function startWithoutMostDisks(drill: Drill): void {
@@ -25,30 +26,36 @@ export function startWithoutMostDisks(drill: Drill): void {
   for (const node of running) drill.step({ kind: "restart", node });
 }
 
-/** Recovers a copy of one node while that is down: first at another address, as an exercise, and then at its own. */
+/** Restarts the other nodes beside a recovered copy of the first: at another address, as an exercise, and then at its own. */
 export function recoverOneNode(drill: Drill): void {
-  const { names: [node, ...others], world } = drill;
-  if (node === undefined || others.length === 0 || world.twins.size > 0) return;
-  const [{ address, options }, rest] = [world.hosts.get(node)!, others.map((name) => world.hosts.get(name)!)];
-  const runCopy = (recoveredAt: string, until: () => boolean): boolean => {
+  const { names, names: [node = ""], world } = drill;
+  // Datagrams are routed by name, so an empty node outside the cluster would join the copy, whatever its address.
+  const hasOutsider = [...world.hosts.values()].some(({ name, up }) => up && !names.includes(name));
+  // After a move, the others may have saved either address.
+  if (names.length < 2 || world.twins.size > 0 || hasOutsider || world.hosts.get(node)!.address !== node) return;
+  const silence = () => {
+    for (const { id, from } of world.inFlight.values()) if (from === node) drill.step({ kind: "drop", datagram: id });
+  };
+  const countStopped = (recoveredAt: string): number => {
     drill.step({ kind: "stray", node, instanceNumber: drill.node(node)!.instanceNumber, recoveredAt });
-    drill.step({ kind: "crash", node });
-    const holds = drill.until(until, SILENCE_INTERVALS * options.settings.syncIntervalMs);
+    for (const node of names) drill.step({ kind: "crash", node });
+    silence();
+    for (const node of names.slice(1)) drill.step({ kind: "restart", node });
+    drill.wait(REPLY_MS);
     world.twins.get(node)!.host.crash();
     world.twins.delete(node);
-    for (const { id, from } of world.inFlight.values()) if (from === node) drill.step({ kind: "drop", datagram: id });
-    drill.step({ kind: "restart", node });
-    return holds;
+    silence();
+    const stopped = names.map((name) => world.hosts.get(name)!).filter(({ retired }) => retired);
+    for (const host of stopped) host.retired = false;
+    for (const node of names) drill.step({ kind: "restart", node });
+    return stopped.length;
   };
-  if (runCopy("elsewhere", () => rest.some(({ retired }) => retired))) {
+  if (countStopped("elsewhere") > 0) {
     drill.fail("a recovery at another address stops no node", `a copy of node ${node} has stopped the cluster`);
   }
-  drill.begin();
-  if (!runCopy(address, () => rest.every(({ retired }) => retired))) {
+  if (countStopped(node) < names.length - 1) {
     drill.fail("a recovered cluster ends its predecessor", `old nodes still run beside the recovered node ${node}`);
   }
-  for (const host of rest) {
-    host.retired = false;
-    drill.step({ kind: "restart", node: host.name });
-  }
+  const leases = () => names.map((name) => drill.node(name)?.leaseStatus());
+  drill.until(() => leases().every((lease) => lease?.mode !== "master" || lease.master !== null), ELECTION_MS);
 }
