@@ -86,7 +86,7 @@ export class HostGauge {
   }
 
   limits(): Required<HostLimits> {
-    const { weight = 0, bytes = 0, rows, leases } = this.state.contents ?? {};
+    const { weight = 0, bytes = 0, longestValue = 0, rows, leases } = this.state.contents ?? {};
     const { heap_size_limit: heapBytes, used_heap_size: liveBytes, total_physical_size: resident } =
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
@@ -99,7 +99,7 @@ export class HostGauge {
       diskBytes: disk && this.#freeBytes + disk.ownBytes,
       freeDiskBytes: disk && this.#freeBytes,
       spare: {
-        disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0) : Infinity,
+        disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0, longestValue) : Infinity,
         heap: heapBytes ? spareInHeap(heapBytes - UNUSABLE_HEAP_BYTES, sample, weight) : Infinity,
         memory: memoryBytes ? spareInMemory(memoryBytes, otherBytes, sample, weight) : Infinity,
       },

@@ -9,7 +9,7 @@ const DISK_BYTES_PER_KEY = 20;
 export const WORKING_BYTES = 80_000_000;
 /** A small disk sets this fraction aside instead. Its node keeps the state file small. */
 export const WORKING_SHARE = 0.65;
-/** The working space that repeated overwrites were measured to need, which depends on the size of an average value. */
+/** The working space that repeated overwrites were measured to need, which depends on the size of the largest value. */
 const LEAST_WORKING = { bytes: 5_000_000, perValueByte: 22 };
 /** However small the values are, the keys and values may take only this fraction of a small disk. */
 const MAX_STORE_SHARE = 0.2;
@@ -58,9 +58,9 @@ export function keptOnDisk(disk: DiskSpace, bytes: number): number {
  * Working space that the store's values do not need gives way to them. Release 0.4 asked for a disk of 7 times the
  * quota, which leaves 5.6 times the quota beside the reserve file.
  */
-export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number): number {
+export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number, longestValue: number): number {
   const [limit, revisions] = [disk.freeBytes + disk.ownBytes, DISK_BYTES_PER_KEY * keys];
-  const working = LEAST_WORKING.bytes + LEAST_WORKING.perValueByte * bytes / Math.max(keys, 1);
+  const working = LEAST_WORKING.bytes + LEAST_WORKING.perValueByte * longestValue;
   const small = Math.min((limit - working) / DISK_PER_BYTE - revisions, MAX_STORE_SHARE * limit);
   const spare = Math.max(segmentSpace(disk) / DISK_PER_BYTE - revisions, small) - bytes;
   return disk.freeBytes < Math.min(MIN_FREE_BYTES, disk.ownBytes / 20) ? Math.min(spare, 0) : spare;

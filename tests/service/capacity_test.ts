@@ -67,13 +67,18 @@ Deno.test("the live heap decides whether a store may grow, and a small store may
   assertEquals(mayGrow(620, 870, 345, 256), [true, true]);
   assertEquals(mayGrow(620, 870, 425, 200), [false, false]);
   assertEquals(mayGrow(64, 128, 40, 1), [true, true]);
-  assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB, stateFileBytes: 4 * MB }, MB, 1000) > 0, true);
+  assertEquals(spareOnDisk({ freeBytes: 5 * MB, ownBytes: 15 * MB, stateFileBytes: 4 * MB }, MB, 1000, 1000) > 0, true);
 });
 
 /** Returns the room for growth on a disk of this size, whose reserve file takes a fifth, or 32 MB. */
-function spareOn(diskBytes: number, bytes: number, keyBytes: number): number {
+function spareOn(diskBytes: number, bytes: number, keyBytes: number, longest = keyBytes): number {
   const [limit, ownBytes] = [diskBytes - Math.min(diskBytes / 5, 32 * MB), 3 * bytes];
-  return spareOnDisk({ freeBytes: limit - ownBytes, ownBytes, stateFileBytes: 2 * MB }, bytes, bytes / keyBytes);
+  return spareOnDisk(
+    { freeBytes: limit - ownBytes, ownBytes, stateFileBytes: 2 * MB },
+    bytes,
+    bytes / keyBytes,
+    longest,
+  );
 }
 
 Deno.test("a disk of 7 times the quota has room for a full store", () => {
@@ -90,6 +95,7 @@ Deno.test("an empty store reports the room for small values, because peers may h
 
 Deno.test("a tiny disk, or one with large values, keeps the working space for overwrites", () => {
   assertEquals([spareOn(10 * MB, MB, 2000) > 0, spareOn(42 * MB, 3 * MB, MB) > 0], [false, false]);
+  assertEquals([310, MB].map((longest) => spareOn(56 * MB, 6 * MB, 310, longest) > 0), [true, false]);
 });
 
 Deno.test("the disk estimate of a small quota includes the state file and the history", () => {

@@ -34,5 +34,6 @@ function measureDisk({ node, segments, options }: Host): { resource: string; spa
   if (node !== null && 2 * ownBytes > segments.capacity) {
     node.sizes.kept = Math.min(node.sizes.kept, keptOnDisk(disk, contents?.bytes ?? 0));
   }
-  return { resource: "disk", spareWeight: spareOnDisk(disk, contents?.bytes ?? 0, contents?.rows.size ?? 0) };
+  const { bytes = 0, rows, longestValue = 0 } = contents ?? {};
+  return { resource: "disk", spareWeight: spareOnDisk(disk, bytes, rows?.size ?? 0, longestValue) };
 }

@@ -36,6 +36,8 @@ export class Contents {
   readonly #bytesByLease = new Map<string, number>();
   #delayedBytes = 0;
   #endedLeases = 0;
+  /** @internal The length of the longest value that this copy has held. */
+  longestValue = 0;
   /**
    * Hears of each key and lease that comes or goes, with its size, which is negative for the latter.
    *
@@ -86,6 +88,7 @@ export class Contents {
     const key = row[0];
     const bytes = rowBytes(row);
     this.observer?.(row, sign * bytes);
+    this.longestValue = Math.max(this.longestValue, row[1].length);
     const id = attributesOf(row).lease;
     if (id === undefined) return bytes;
     this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
@@ -138,6 +141,7 @@ export class Contents {
         else if (change[1] === null) rows.write(change[0], undefined);
         else {
           rows.write(change[0], change);
+          this.longestValue = Math.max(this.longestValue, change[1].length);
           if (attributesOf(change).lease !== undefined) everLeased.add(change[0]);
         }
       }
