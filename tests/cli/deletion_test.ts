@@ -179,7 +179,7 @@ systemTest(
     const [backup, empty] = [withKeys(await output("backup -"), "app/a", "app/sub/b"), await output("kv export old")];
     await changes("restore - --delete", backup, "-app.x -app2/c -prod/a -prod/b -test/old", "beyond app/");
     await changes("restore - --delete --prefix test/", backup, "-test/old", "no key");
-    await changes("kv import - --delete --prefix test/", empty, "-test/old");
+    await changes("kv import - --delete --prefix test/", empty, "-test/old", "--delete empties test/old");
     await kv.put("db.host", "1");
     const dotted = await output("kv export db");
     for (const line of ["restore - --delete", "kv import - --delete"]) {

@@ -45,7 +45,9 @@ systemTest("the header of a file decides whether it is a backup of another clust
     [backupOf({ instance: 5 }), "new", false],
     [backupOf({ instance: 6 }), "new", true],
     [backupOf({ instance: 6 }), undefined, true],
-    ...["", "text", "[]", "\x1f\x8b\0\0", '{"cluster_id": "old"}'].map((text) => [text, "new", false] as const),
+    [backupOf({ cluster_id: "old" }), "new", true],
+    ['{"values": {"a": "1"}, "cluster_id": "old", "instance": 9}', "new", true],
+    ...["", "text", "[]", "\x1f\x8b\0\0"].map((text) => [text, "new", false] as const),
   ] as const;
   for (const [text, id, isOther] of cases) {
     Deno.writeTextFileSync(path, text);

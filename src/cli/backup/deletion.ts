@@ -59,7 +59,10 @@ export class Deletion {
   #checkCopy(plan: Plan): void {
     const [from, to] = [this.#covered, this.prefix];
     // A mirror of an empty folder is empty. Without --strip-prefix, a misspelled folder also misses the target.
-    if (this.file.count === 0 && from !== "" && this.selection.strip === "") return;
+    if (this.file.count === 0 && from !== "" && this.selection.strip === "") {
+      const warning = `warning: ${this.file.source} has no keys in ${from}, so --delete empties ${to}`;
+      return void (plan.counts.delete > 0 && this.options.warn(warning));
+    }
     if (!keysOf(this.source).some((key) => key.startsWith(to))) {
       const problem = `${this.file.source} has no keys${from && ` in ${from}`}`;
       this.#refuseAny(planned(plan, "delete"), problem, "Check the prefix that was exported");

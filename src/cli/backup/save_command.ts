@@ -84,7 +84,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     const keep = (old: string) => {
       if (!isOfOtherCluster(old, origin)) return;
       const advice = "If this cluster has lost its values, restore that file; otherwise you can delete it";
-      note(`warning: ${file} was saved from another cluster, so it is kept as ${keepFile(old)}. ${advice}`);
+      note(`warning: ${file} is not known to be of this cluster, so it is kept as ${keepFile(old)}. ${advice}`);
     };
     const count = await writeFile(file, (add) => writeBackup(origin, items, (text) => add(`${text}\n`)), Deno, keep);
     const from = local ? `node ${copy.node}, which may lack the last changes` : "the cluster";
