@@ -138,7 +138,6 @@ export class Identity {
   /** Call once per sync interval. */
   timePasses(): void {
     this.#intervalsAlone = this.#isAlone ? this.#intervalsAlone + 1 : 0;
-    this.succession.timePasses(this.#hearsMajority);
     if (this.isSearching) this.#search.probe();
   }
 

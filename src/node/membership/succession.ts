@@ -8,8 +8,6 @@ import type { StorageIdentity } from "../storage_id.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_NEWER = 16;
-/** After this long without a majority, in units of `syncIntervalMs`, a node is not just starting in a healthy cluster. */
-const ALONE_INTERVALS = 2;
 
 /**
  * Lets a recovered cluster end the clusters that it replaces, which would otherwise serve beside it.
@@ -25,18 +23,12 @@ export class Succession {
   /** What was reported about each old node that has more than the recovery had. */
   readonly #newer = new Map<string, string>();
   #hasEnded = false;
-  #intervalsAlone = 0;
 
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
     private readonly heartbeats: Heartbeats,
   ) {}
-
-  /** Call once per sync interval. */
-  timePasses(hearsMajority: boolean): void {
-    this.#intervalsAlone = hearsMajority ? 0 : this.#intervalsAlone + 1;
-  }
 
   isReplaced(clusterId: string | undefined): boolean {
     return instanceOf(this.predecessors, clusterId) !== undefined;
@@ -79,11 +71,9 @@ export class Succession {
   /** Returns whether the sender has taken the place of the peer with its name. */
   protected isPeer(name: string, { address, predecessors }: Successor): boolean {
     const { options: { founders }, state: { clusterId, members } } = this.node;
-    if (this.heartbeats.of(name) !== null) return false;
-    // A configuration may still name a retired host, where somebody practises. That must not end a working cluster.
-    const trustsConfiguration = this.#intervalsAlone >= ALONE_INTERVALS ||
-      instanceOf(predecessors, clusterId) === undefined;
-    return members.find(name)?.address === address || (trustsConfiguration && founders.get(name) === address);
+    // A configuration may still name a retired host, where somebody practises. Only rival recoveries have no other address.
+    const known = instanceOf(predecessors, clusterId) === undefined ? founders.get(name) : members.find(name)?.address;
+    return this.heartbeats.of(name) === null && known === address;
   }
 
   protected reasonToEnd(from: string, { predecessors, members }: Successor): string | null {
@@ -131,6 +121,9 @@ function latestShared(own: readonly Predecessor[], other: readonly Predecessor[]
 }
 
 function describeLoss(name: string, reached: number, recoveredAt: number): string {
-  return `the recovery may have lost writes, because it had the old cluster up to instance ${recoveredAt}, ` +
+  const extent = recoveredAt === 0
+    ? "no complete copy of that cluster"
+    : `the old cluster up to instance ${recoveredAt}`;
+  return `the recovery may have lost writes, because it had ${extent}, ` +
     `and the state file of node ${name} goes on to ${reached}: keep that file and its .log directory, or stop all nodes and recover on its host`;
 }

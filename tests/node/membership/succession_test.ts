@@ -138,19 +138,15 @@ Deno.test("a recovery at another address stops no node, even while the node of i
   write(cluster, "B", "next");
 });
 
-Deno.test("a recovery at an address that only the configuration has stops a lone node, but no working cluster", () => {
-  const founders = new Map([["A", "new"], ["B", "B"], ["C", "C"]]);
-  for (const [names, expected] of [["B", ["B"]], ["BC", []]] as const) {
-    const cluster = stopped();
-    recover(cluster, "A", { address: "new" });
-    cluster.start("A", { address: "new" });
-    for (const name of names) cluster.start(name, { founders });
-    cluster.run(5000);
-    assertEquals([...cluster.retired.keys()], [...expected]);
-    assert(cluster.node("A").voter.troubles.some(({ code }) => code === "replaced_cluster"));
-    cluster.run(60_000);
-    assertEquals(cluster.retired.size, expected.length);
-  }
+Deno.test("a recovery at an address that only the configuration has stops no node, but reports it", () => {
+  const cluster = stopped();
+  recover(cluster, "A", { address: "retired" });
+  cluster.start("A", { address: "retired" });
+  cluster.start("B", { founders: new Map([["A", "retired"], ["B", "B"], ["C", "C"]]) });
+  cluster.run(5000);
+  assert(cluster.node("A").voter.troubles.some(({ code }) => code === "replaced_cluster"));
+  cluster.run(60_000);
+  assertEquals(cluster.retired.size, 0);
 });
 
 Deno.test("a recovery stops no node while its name is still heard in the old cluster", () => {
