@@ -139,6 +139,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   ],
   "0.5": [
     {
+      file: "tests/cli/separate_clusters_test.ts",
+      test: "recover keeps the directory's owner, and doctor then blames the nodes with old files [long]",
+      reason: "old nodes now exit beside a recovered cluster; today's suite has the test with nodes that do not",
+    },
+    {
       file: "tests/cli/deletion_test.ts",
       test: "a doubtful deletion needs --force on a terminal, and only warns in a script",
       reason: "as in 0.4, a backup without keys under --prefix empties it; today's suite has the other cases",
