@@ -156,7 +156,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
-  for (const { text } of keptStateTroubles(name, path)) warn(text);
+  for (const { text } of keptStateTroubles(name, store)) warn(text);
   const timers = new Timers();
   const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
   const listed = (peer: string) => [

@@ -192,12 +192,12 @@ export class Server {
 
   /** The node goes on even without the copy, because a wrong peer must not cost the quorum. */
   #keepState(reason: string): void {
-    const { owner: { name }, store: { path }, log } = this.#parts;
+    const { owner: { name }, store, log } = this.#parts;
     const warn = (text: string) => log.event({ kind: "trouble", text });
     warn(reason);
     try {
-      if (!keepState(path)) warn(`node ${name} does not keep its present state, because it has kept an earlier one`);
-      for (const { text } of keptStateTroubles(name, path)) warn(text);
+      if (!keepState(store)) warn(`node ${name} does not keep its present state, because it has kept an earlier one`);
+      for (const { text } of keptStateTroubles(name, store)) warn(text);
     } catch (error) {
       warn(`node ${name} cannot keep a copy of its former state: ${asError(error).message}`);
     }

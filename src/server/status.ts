@@ -14,7 +14,7 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   const troubles = [
     ...status.troubles,
     ...monitor.diagnostics(silentPeers(parts, status)),
-    ...keptStateTroubles(parts.owner.name, parts.store.path),
+    ...keptStateTroubles(parts.owner.name, parts.store),
   ];
   const [capacity, { volatileFileSystem }] = [parts.capacity.report(status), parts.capacity];
   const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };

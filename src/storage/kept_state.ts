@@ -1,69 +1,64 @@
 // Keeps a copy of a store that the cluster contradicts, before the node replaces it. It may be the only right one.
-import { existsSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { segmentNames } from "../node/log/segment.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
-import { makeDirectory, syncDirectory, syncFile, temporaryPath } from "./atomic_file.ts";
+import { exists, type Machine, makeDirectory, syncDirectory, temporaryPath, writeAtomically } from "./atomic_file.ts";
 import { readState } from "./saved_state.ts";
 import { SegmentStore } from "./segment_files.ts";
-import { REAL_HOST } from "./state_store.ts";
+import type { StateStore } from "./state_store.ts";
+
+type StateFile = Pick<StateStore, "path" | "machine">;
 
 /** Reports the copy until it is deleted. */
-export function keptStateTroubles(name: string, statePath: string): Diagnostic[] {
-  const path = keptPath(statePath);
-  if (!existsSync(path)) return [];
-  const text =
-    `node ${name} had keys that the others contradict, so it has kept its former state: if they were restored from older ` +
-    `copies, \`paxos recover ${name} --from ${
-      quoted(path)
-    }\` goes back to it, and discards what they have chosen since; ` +
-    `afterwards, or if you do not need it, delete ${dirname(path)}`;
+export function keptStateTroubles(name: string, { path, machine }: StateFile): Diagnostic[] {
+  const kept = pathIn(keptDirectory(path), path);
+  if (!exists(machine, dirname(kept))) return [];
+  const command = `paxos recover ${name} --from ${quoted(kept)}`;
+  const text = `node ${name} had keys that the others contradict, so it has kept its former state: if they were ` +
+    `restored from older copies, \`${command}\` goes back to it, and discards what they have chosen since; ` +
+    `afterwards, or if you do not need it, delete ${dirname(kept)}`;
   return [{ kind: "other", code: "kept_state", about: name, text }];
 }
 
-function keptPath(statePath: string): string {
-  return join(statePath.replace(/\.json$/, ".kept"), nameOf(statePath));
-}
-
 /** Copies the state file and its segments. An earlier copy stays instead, and the result is `false`. */
-export function keepState(statePath: string): boolean {
-  const directory = dirname(keptPath(statePath));
-  if (existsSync(keptPath(statePath))) return false;
-  const unfinished = temporaryPath(directory);
-  const discard = (path: string) => rmSync(path, { recursive: true, force: true });
-  const copyPath = join(unfinished, nameOf(statePath));
-  [directory, unfinished].forEach(discard);
+export function keepState({ path, machine }: StateFile): boolean {
+  const [directory, unfinished] = [keptDirectory(path), temporaryPath(keptDirectory(path))];
+  if (exists(machine, directory)) return false;
+  const discard = () => exists(machine, unfinished) && rmSync(unfinished, { recursive: true });
+  const copyPath = pathIn(unfinished, path);
+  discard();
   try {
-    makeDirectory(REAL_HOST, unfinished);
-    copy(statePath, copyPath);
+    makeDirectory(machine, unfinished);
+    writeAtomically(machine, copyPath, machine.files.readFileSync(path));
     const { log } = readState(copyPath)!.state;
-    const [from, to] = [new SegmentStore(statePath), new SegmentStore(copyPath)];
-    for (const name of log === undefined ? [] : segmentNames(log)) {
-      const [source, target] = [from.pathOf(log!.directory, name), to.pathOf(log!.directory, name)];
-      makeDirectory(REAL_HOST, dirname(target));
-      try {
-        // Segments never change, so a link takes neither time nor space.
-        Deno.linkSync(source, target);
-      } catch {
-        copy(source, target);
-      }
-    }
-    if (log !== undefined && log.next > log.first) syncDirectory(REAL_HOST, dirname(to.pathOf(log.directory, "")));
-    syncDirectory(REAL_HOST, unfinished);
-    Deno.renameSync(unfinished, directory);
-    syncDirectory(REAL_HOST, dirname(directory));
+    const [from, to] = [new SegmentStore(path), new SegmentStore(copyPath)];
+    const links = log ? segmentNames(log).map((name) => [from, to].map((at) => at.pathOf(log.directory, name))) : [];
+    for (const [source, target] of links) link(machine, source!, target!);
+    if (links.length > 0) syncDirectory(machine, dirname(links[0]![1]!));
+    machine.files.renameSync(unfinished, directory);
+    syncDirectory(machine, dirname(directory));
     return true;
   } finally {
-    discard(unfinished);
+    discard();
   }
 }
 
-function nameOf(path: string): string {
-  return path.slice(dirname(path).length + 1);
+/** Segments never change, so a hard link will do, which takes neither time nor space. */
+function link(machine: Machine, source: string, target: string): void {
+  makeDirectory(machine, dirname(target));
+  try {
+    Deno.linkSync(source, target);
+  } catch {
+    writeAtomically(machine, target, machine.files.readFileSync(source));
+  }
 }
 
-function copy(from: string, to: string): void {
-  Deno.copyFileSync(from, to);
-  syncFile(REAL_HOST, to);
+function keptDirectory(statePath: string): string {
+  return statePath.replace(/\.json$/, ".kept");
+}
+
+function pathIn(directory: string, statePath: string): string {
+  return join(directory, statePath.slice(dirname(statePath).length + 1));
 }

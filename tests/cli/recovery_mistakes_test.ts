@@ -4,6 +4,7 @@ import type { PaxosClient } from "../../src/client/client.ts";
 import { volatileFileSystemOf } from "../../src/server/host_gauge.ts";
 import { keepState } from "../../src/storage/kept_state.ts";
 import { readState } from "../../src/storage/saved_state.ts";
+import { REAL_HOST } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -80,7 +81,7 @@ longTest("a node keeps the store that two restored nodes contradict, and recover
   assertEquals(status.code, 1);
   assertStringIncludes(status.printed.join("\n"), `--from ${kept}`);
   const before = Deno.readFileSync(kept);
-  assertEquals(keepState(servers.stateFile("C")), false);
+  assertEquals(keepState({ path: servers.stateFile("C"), machine: REAL_HOST }), false);
   assertEquals(Deno.readFileSync(kept), before);
 
   await using other = new Servers();
