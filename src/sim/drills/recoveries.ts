@@ -36,7 +36,7 @@ export function recoverOneNode(drill: Drill): void {
   const silence = () => {
     for (const { id, from } of world.inFlight.values()) if (from === node) drill.step({ kind: "drop", datagram: id });
   };
-  const countStopped = (recoveredAt: string): number => {
+  const run = (recoveredAt: string): { hasStopped: boolean; goesOn: boolean } => {
     drill.step({ kind: "stray", node, instanceNumber: drill.node(node)!.instanceNumber, recoveredAt });
     for (const node of names) drill.step({ kind: "crash", node });
     silence();
@@ -46,14 +46,16 @@ export function recoverOneNode(drill: Drill): void {
     world.twins.delete(node);
     silence();
     const stopped = names.map((name) => world.hosts.get(name)!).filter(({ retired }) => retired);
+    // A node that has not saved its admission or the cluster ID rightly stays.
+    const goesOn = names.map((name) => drill.node(name)).some((one) => one?.voter.wasMember && one.state.clusterId);
     for (const host of stopped) host.retired = false;
     for (const node of names) drill.step({ kind: "restart", node });
-    return stopped.length;
+    return { hasStopped: stopped.length > 0, goesOn };
   };
-  if (countStopped("elsewhere") > 0) {
+  if (run("elsewhere").hasStopped) {
     drill.fail("a recovery at another address stops no node", `a copy of node ${node} has stopped the cluster`);
   }
-  if (countStopped(node) < names.length - 1) {
+  if (run(node).goesOn) {
     drill.fail("a recovered cluster ends its predecessor", `old nodes still run beside the recovered node ${node}`);
   }
   const leases = () => names.map((name) => drill.node(name)?.leaseStatus());
