@@ -39,7 +39,7 @@ export type Commands<State, More extends unknown[] = []> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment, ...more: More) => unknown>
 >;
 
-/** Functions that read the state. If one throws, the read is refused. With `initial`, they see the time of the last command, and a mutation is undone. */
+/** Functions that read the state. If one throws, the read is refused. In a machine with `initial`, `now` is the time of the last command, and changes to the state are undone. */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Pick<Moment, "now">) => unknown>
 >;

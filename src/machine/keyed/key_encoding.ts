@@ -29,7 +29,7 @@ export function encodeKey(key: unknown, isBound = false): string {
   return Array.from(key, (part) => `${encodePart(part)}!`).join("");
 }
 
-/** Returns the least text after a key, and after all lists that start with its parts. */
+/** Returns the smallest encoded key that sorts after `key` and, if that is an array, after every array with it as a prefix. */
 export function encodeSuccessor(key: unknown): string {
   return Array.isArray(key) ? `${encodeKey(key).slice(0, -1)}"` : `${encodeKey(key)}\0`;
 }

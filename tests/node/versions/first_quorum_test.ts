@@ -103,7 +103,7 @@ Deno.test("a current node that loses its heartbeats and snapshots is not reporte
   assert(!cluster.runUntil(() => troublesAt(cluster, "A").length > 0, 30_000));
 });
 
-Deno.test("a node that has heard no majority presumes nothing about the others (M11)", () => {
+Deno.test("a node that has heard no majority assumes nothing about its peers' releases (M11)", () => {
   const cluster = newCluster();
   cluster.start("A");
   cluster.run(10_000);
