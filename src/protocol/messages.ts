@@ -19,6 +19,8 @@ export interface Place extends BasePosition {
   readonly ticket?: number;
   /** In a vote under load: the sender has no clients, so it may get its accepts late and in bursts. */
   readonly mayLag?: boolean;
+  /** In an accept: the followers whose clients wait for it, and which therefore count the votes too. */
+  readonly learners?: readonly string[];
 }
 
 /** A message of Paxos together with its instance. */
@@ -122,6 +124,8 @@ export interface Hello {
   readonly stampMs?: number;
   /** The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead of it. */
   readonly echoMs?: number;
+  /** How long the sender's saves take, in milliseconds. */
+  readonly saveMs?: number;
   /** The sender's progress, if it votes. */
   readonly progress?: Progress;
   /** The progress that the sender has recorded for the receiver's storage ID. */

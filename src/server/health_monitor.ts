@@ -8,6 +8,7 @@ import { setBounded } from "../node/bounded_map.ts";
 export const CHECK_INTERVAL_MS = 1000;
 // Thresholds at which a diagnostic is raised.
 const SLOW_SAVE_MS = 1000;
+const SLOWER_THAN_PEERS_MS = 250;
 const CLOCK_JUMP_MS = 1000;
 const PAUSE_MS = 2000;
 
@@ -81,9 +82,9 @@ export class HealthMonitor {
     this.#record("stood_still", this.#name, text);
   }
 
-  saved(saveMs: number): void {
+  saved(saveMs: number, isSlowerThanPeers = false): void {
     this.#savingMs += saveMs;
-    if (saveMs < SLOW_SAVE_MS) return;
+    if (saveMs < (isSlowerThanPeers ? SLOWER_THAN_PEERS_MS : SLOW_SAVE_MS)) return;
     this.#record("slow_disk", this.#name, `the disk of node ${this.#name} is slow: a save took ${seconds(saveMs)}`);
   }
 

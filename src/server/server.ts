@@ -213,7 +213,8 @@ export class Server {
         saver.save(state, (error) => {
           if (error !== null) return done(error);
           const saveMs = performance.now() - startMs;
-          monitor.saved(saveMs);
+          node.heartbeats.saveTimes.add(saveMs);
+          monitor.saved(saveMs, node.heartbeats.saveTimes.isSlow(node.name));
           log.event(savedEvent(node.state, state, saveMs));
           done(null);
           // Only a downgrade to 0.1 needs the extra copy. It is written after sending, off the critical path.

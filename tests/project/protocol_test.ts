@@ -34,7 +34,7 @@ function conversations(): Line[][] {
 
 /** Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums. */
 const comparable = (text: string): string =>
-  text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
+  text.replace(/"(pid|uptimeMs|heardMs|saveMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
     .replace(/"program":"[^"]*"/, '"program":""').replace(/,"capacity":\[.*?\]/, "")
     .replace(/,"checksum":\{.*?\}(,"earlierChecksums":\[.*?\]\])?/, "");
 

@@ -74,6 +74,8 @@ export class VirtualCluster {
   /** Decides the outcome of each save. */
   saveFate: (name: string) => "done" | "fails" | "hangs" = () => "done";
   saveMs = 0;
+  /** The nodes whose saves take another time than `saveMs`. */
+  readonly saveMsOf: Map<string, number> = new Map();
   readonly founders: ReadonlyMap<string, string>;
   readonly settings: Settings;
 
@@ -133,13 +135,15 @@ export class VirtualCluster {
         if (fate === "fails") done(new Error("the disk is full"));
         if (fate !== "done") return;
         const text = encodeState(state, owner);
+        const saveMs = this.saveMsOf.get(name) ?? this.saveMs;
         const finish = () => {
+          node.heartbeats.saveTimes.add(saveMs);
           this.disks.set(name, text);
           this.#record(`${name} saves ${formatState(state)}`);
           done(null);
         };
-        if (this.saveMs === 0) finish();
-        else this.schedule(this.saveMs, () => this.#hosts.get(name)?.loop === loop && finish());
+        if (saveMs === 0) finish();
+        else this.schedule(saveMs, () => this.#hosts.get(name)?.loop === loop && finish());
       },
     };
     const changeLog = node.options.logsChanges

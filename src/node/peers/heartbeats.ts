@@ -2,6 +2,7 @@ import { setBounded } from "../bounded_map.ts";
 import { LINKS } from "../links.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { RoundTrips } from "./round_trips.ts";
+import { SaveTimes } from "./save_times.ts";
 import type { NodeView } from "../node_view.ts";
 import { V1_PEERS, V1Peers } from "../versions/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
@@ -41,6 +42,7 @@ export interface HeartbeatTopics {
 export class Heartbeats {
   /** Round-trip times measured from heartbeats. */
   readonly roundTrips: RoundTrips;
+  readonly saveTimes: SaveTimes;
   /** The peers that are too old to send heartbeats. */
   readonly [V1_PEERS]: V1Peers;
   #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
@@ -55,6 +57,7 @@ export class Heartbeats {
     private readonly topics: HeartbeatTopics,
   ) {
     this.roundTrips = new RoundTrips(node, () => node.proposals[LINKS]?.roundTripMs ?? 0);
+    this.saveTimes = new SaveTimes(node, (name) => this.of(name));
     this[V1_PEERS] = new V1Peers(node, this);
   }
 
@@ -120,6 +123,7 @@ export class Heartbeats {
       ...(holdsQuota(this.node) && { holdsQuota: true }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
+      saveMs: this.saveTimes.ownMs,
       ...this.roundTrips.stampsFor(name),
       ...this.topics.tell(name, known),
     };
@@ -129,6 +133,7 @@ export class Heartbeats {
   greet(): void {
     const { name: self, env, peers, options: { founders }, settings: { syncIntervalMs } } = this.node;
     this.roundTrips.keep((name) => this.of(name) !== null);
+    this.saveTimes.review(this.roundTrips.quorumMs);
     for (const name of new Set([...peers, ...founders.keys()])) {
       const sent = this.#sent.get(name);
       if (name === self || (sent !== undefined && env.now() < sent.atMs + sent.pauseMs)) continue;
