@@ -18,7 +18,7 @@ interface Ticket {
 }
 
 /**
- * Hands the lease over before the master shuts down, so that nobody waits for it to expire.
+ * Hands the lease over before the master shuts down, so that nobody waits for it to expire. A master with a slow disk does so too.
  *
  * The master asks its peers for a ticket: a nonce whose issue time the peer records. It proposes a lease for the first peer to reply, and
  * echoes the ticket in the accept. The successor measures its lease from the issue time, which precedes the proposal, so the lease still
@@ -33,10 +33,11 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
 
     override timerFired(name: string): void {
       super.timerFired(name);
-      if (name !== LEAVE || !this.isMaster) return;
-      const { heartbeats, out } = this;
+      const { heartbeats, heartbeats: { saveTimes }, out } = this;
+      const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
+      if (!leaves || !this.isMaster) return;
       // Skip peers without a heartbeat: protocol version 1 has no tickets.
-      for (const peer of this.peers.filter((peer) => heartbeats.of(peer) !== null)) {
+      for (const peer of this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer))) {
         out.send(peer, { type: "position_request", poll: 0, wantsTicket: true });
       }
     }
@@ -75,10 +76,12 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     override learn(entry: Entry): void {
       const succeeds = this.#succeedsAt === this.instanceNumber;
       const isHandedOver = this.#successor !== null && entry.lease?.memory === this.#successor.memory;
+      // A renewal that was already under way must not end the transfer.
+      const isRenewal = this.isMaster && entry.lease?.memory === this.voter.storageId;
       super.learn(entry);
-      if (entry.lease === undefined) return;
+      if (entry.lease === undefined || isRenewal) return;
       this.#successor = null;
-      // Announce the decision now, because this node is about to stop.
+      // Announce the decision now, because this node may be about to stop.
       if (isHandedOver) this.announceDecision();
       // Run phase 1 now, so that the successor's first write takes one round trip.
       if (succeeds && this.isMaster) this.decisionWanted();

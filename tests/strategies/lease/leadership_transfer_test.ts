@@ -25,3 +25,17 @@ Deno.test("a successor that misses its ticket acquires its own lease, without ov
   const isHandedOver = () => cluster.masters.length === 1 && cluster.masters[0] !== master;
   assert(cluster.runUntil(isHandedOver, 100));
 });
+
+Deno.test("a master transfers its lease although a renewal is chosen after the ticket has arrived", () => {
+  const { cluster, master } = withMaster();
+  cluster.saveMsOf.set(master, 10);
+  cluster.propose(master, "x");
+  cluster.run(50);
+  const node = cluster.node(master);
+  cluster.isLost = (_from, _to, message) => message.type === "accepted";
+  assert(cluster.runUntil(() => node.paxos.proposer.accept?.value.lease !== undefined, 2000));
+  cluster.fire(master, LEAVE);
+  cluster.run(30);
+  cluster.isLost = () => false;
+  assert(cluster.runUntil(() => cluster.masters.length === 1 && cluster.masters[0] !== master, 200));
+});
