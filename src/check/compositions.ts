@@ -1,4 +1,6 @@
 // The node classes that the models run: the server's own, with the search in control of time and randomness.
+import type { PaxosMessage } from "../paxos/messages.ts";
+import type { ChainMessage } from "../protocol/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { NodeOptions } from "../node/ports.ts";
 import { ReplicatedValue } from "../service/replicated_value.ts";
@@ -41,6 +43,11 @@ class LoadedNode extends FollowingNode {
 
   override forwardsTo(): null {
     return null;
+  }
+
+  /** As if A had forwarded an update. In these models, votes reach no other node. */
+  override addressed(message: PaxosMessage<Entry>): ChainMessage {
+    return { ...super.addressed(message), ...(message.type === "accept" && this.name !== "A" && { learners: ["A"] }) };
   }
 
   /** Announcements by the other nodes would multiply the states, and say the same. */

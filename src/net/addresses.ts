@@ -33,6 +33,11 @@ export function isLoopback(ip: string): boolean {
   return ip === "::1" || ip.startsWith("127.");
 }
 
+/** Returns whether the host is loopback whatever a resolver says. */
+export function isLoopbackHost(host: string): boolean {
+  return literal(host)?.every(isLoopback) ?? /(^|\.)localhost$/i.test(host);
+}
+
 export function isIpv6(ip: string): boolean {
   return ip.includes(":");
 }

@@ -1,4 +1,12 @@
-import { formatAddress, isLoopback, literal, type Lookup, type NodeAddress, resolveAddresses } from "./addresses.ts";
+import {
+  formatAddress,
+  isLoopback,
+  isLoopbackHost,
+  literal,
+  type Lookup,
+  type NodeAddress,
+  resolveAddresses,
+} from "./addresses.ts";
 import type { DatagramSocket } from "./datagram_socket.ts";
 import { ConfigurationError, isNamed, UsageError } from "../platform/errors.ts";
 
@@ -122,9 +130,7 @@ export class Listener {
   #warnIfLoopback(address: Deno.NetAddr): void {
     const { name, isSingleHost } = this.options;
     const { host } = this.#bindAddress;
-    if (isSingleHost || !isLoopback(address.hostname) || literal(host) !== null || /(^|\.)localhost$/i.test(host)) {
-      return;
-    }
+    if (isSingleHost || !isLoopback(address.hostname) || isLoopbackHost(host)) return;
     this.#warnOnce(
       `locally, host ${JSON.stringify(host)} is ${address.hostname}, so node ${name} cannot be reached from ` +
         `other hosts: write this host's network address into /etc/hosts, or start the node with --listen 0.0.0.0`,

@@ -26,6 +26,12 @@ export interface Settings extends BaseSettings {
   readonly leaseWindowMs: number;
   /** A cluster is under load if it chooses four entries within this time. The default is 400. */
   readonly loadWindowMs?: number;
+  /**
+   * Whether the leader stays without load too. A server sets this unless all nodes are on loopback, where phase 1 costs little.
+   *
+   * @internal
+   */
+  readonly keepsLeader?: boolean;
 }
 
 /** The default settings. Nodes extend their timeouts automatically on high-latency networks. */

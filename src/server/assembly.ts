@@ -7,7 +7,7 @@ import { rulesOf } from "../state/rules.ts";
 import type { ReplicatedValue } from "../service/replicated_value.ts";
 import type { StateMachine } from "../state/state_machine.ts";
 import { AddressBook } from "../net/address_book.ts";
-import { type Lookup, writeAddress } from "../net/addresses.ts";
+import { isLoopbackHost, type Lookup, writeAddress } from "../net/addresses.ts";
 import type { Machine } from "../storage/atomic_file.ts";
 import { StepClocks, systemEnv } from "../platform/clock.ts";
 import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
@@ -119,7 +119,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     join: options.join || configuration.join,
     waitForAll: configuration.waitForAll === true,
     env: systemEnv(clocks),
-    settings,
+    settings: { ...settings, keepsLeader: [...nodes.values()].some(({ host }) => !isLoopbackHost(host)) },
     pid: Deno.pid,
     program: VERSION,
     recalls: true,

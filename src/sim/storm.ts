@@ -132,6 +132,7 @@ export class Storm implements Scheduler {
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),
       ...(logs && { logging: drawLogging(logRandom, this.nodes) }),
+      ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
       founded: isBootstrapped && !files,
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
       recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),

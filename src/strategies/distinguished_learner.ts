@@ -14,7 +14,7 @@ const MAX_EARLY_ACCEPTS = 64;
 
 /**
  * Only the proposer counts the votes for its proposal. Its next proposal tells the others what was decided. So a decision among three nodes
- * takes four messages instead of eight.
+ * takes four messages instead of eight. An accept may name further `learners`, which then know the decision as early as the proposer.
  *
  * With `onlyWithoutPrepare`, this applies only to proposals that have skipped phase 1.
  *
@@ -23,6 +23,7 @@ const MAX_EARLY_ACCEPTS = 64;
 export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, onlyWithoutPrepare = false): B {
   return class DistinguishedLearner extends Base {
     #repliesToProposer = !onlyWithoutPrepare;
+    #learners: readonly string[] = [];
     /** The last instance in which votes may have come to this node only. */
     #countsAt = -1;
     #isUnannounced = false;
@@ -34,6 +35,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       // Only an accept that had no prepare carries the previous decision.
       this.#repliesToProposer = !onlyWithoutPrepare || message.decidedId !== undefined;
+      this.#learners = message.learners ?? [];
       super.vote(from, message);
     }
 
@@ -42,18 +44,28 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
         this.#countsAt = this.instanceNumber;
       }
       if (message.type !== "accepted" || !this.#repliesToProposer) return super.broadcast(message, beforeSave);
-      this.out.send(message.proposalId.node, this.addressed(message));
+      const [proposer, vote] = [message.proposalId.node, this.addressed(message)];
+      this.out.send(proposer, vote);
+      for (const name of this.#learners) {
+        // Among three nodes, the proposer's vote and the learner's own are enough.
+        if (this.quorumSize > 2 || this.name === proposer || this.name === name) this.out.send(name, vote);
+      }
     }
 
     override learn(entry: Entry): void {
-      this.#isUnannounced = this.#countsAt === this.instanceNumber;
+      const hasCounted = this.#countsAt === this.instanceNumber;
+      this.#isUnannounced = hasCounted || this.#learners.includes(this.name);
+      this.#learners = [];
       super.learn(entry);
-      if (this.#isUnannounced) this.out.setTimer(ANNOUNCE, ANNOUNCE_MS);
+      if (hasCounted) this.out.setTimer(ANNOUNCE, ANNOUNCE_MS);
     }
 
     override receive(from: string, message: PeerMessage): void {
       // Otherwise a peer that serves a read would find itself behind, and fetch a snapshot.
-      if (message.type === "position_request" && this.#isUnannounced) this.announceDecision();
+      // A peer that still proposes in the last instance should learn its entry too, which may reserve the state machine.
+      const isLate = (message.type === "prepare" || message.type === "accept") &&
+        message.instanceNumber === this.instanceNumber - 1;
+      if ((message.type === "position_request" || isLate) && this.#isUnannounced) this.announceDecision();
       super.receive(from, message);
       if (message.type !== "accept" || message.instanceNumber <= this.instanceNumber) return;
       if (this.#early.push([from, message]) > MAX_EARLY_ACCEPTS) this.#early.shift();

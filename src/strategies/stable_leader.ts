@@ -1,7 +1,8 @@
-import type { AcceptMessage } from "../paxos/messages.ts";
+import type { AcceptMessage, PaxosMessage } from "../paxos/messages.ts";
 import { compareProposalIds } from "../paxos/proposal_id.ts";
 import type { Chain } from "../node/chain.ts";
 import type { Entry, Update } from "../state/entry.ts";
+import { isCommand } from "../state/keyed/program.ts";
 import { reasonToDrop } from "../node/inbound.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../protocol/messages.ts";
 import type { Constructor } from "./constructor.ts";
@@ -28,7 +29,7 @@ const TAKEOVER_RESENDS = 8;
 
 /**
  * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
- * to it instead of dueling. An idle cluster runs both phases for every proposal.
+ * to it instead of dueling. An idle cluster does the same if its nodes are apart, and otherwise runs both phases for every proposal.
  *
  * Leadership is only a hint. A node keeps the updates that it has forwarded, and proposes them itself as soon as the leader is slower than
  * usual. Sessions remove the duplicates.
@@ -49,6 +50,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
     #wasAwaited = false;
+    /** The peers that have forwarded updates since this node's last accept, and those that did so before it. */
+    #forwarders = new Set<string>();
+    #learners: readonly string[] = [];
+    #receivedAtMs = -Infinity;
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
@@ -57,8 +62,23 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
     }
 
+    get #mayHaveLeader(): boolean {
+      const stays = this.settings.keepsLeader === true && this.state.rules.forwardsUpdates;
+      return (stays || this.isUnderLoad()) && this.mayVoteFor(this.name);
+    }
+
     forwardsTo(): string | null {
-      return this.#leader !== null && this.isUnderLoad() && this.mayVoteFor(this.name) ? this.#leader : null;
+      const leader = this.#leader;
+      if (leader === null || !this.#mayHaveLeader || this.heartbeats.saveTimes.isSlow(leader)) return null;
+      // Without load there is no duel to avoid, so forwarding must be faster than both phases.
+      return this.isUnderLoad() || (this.heartbeats.roundTrips.isNear(leader) && !this.#hasCommands) ? leader : null;
+    }
+
+    /** A command that loops would stop the leader, and then this node as it takes over. */
+    get #hasCommands(): boolean {
+      const { options, proposals, state: { runner } } = this;
+      return options.createMachine !== undefined &&
+        proposals.all.some(({ update }) => runner.program === null || isCommand(update));
     }
 
     #follow(leader: string | null): void {
@@ -72,14 +92,22 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override acceptLeaves(message: AcceptMessage<Entry>): void {
       super.acceptLeaves(message);
       this.#follow(null);
+      // A master's local reads would miss what another learner has learned first (L6).
+      this.#learners = this.isMaster ? [] : [...this.#forwarders];
+      this.#forwarders.clear();
+    }
+
+    override addressed(message: PaxosMessage<Entry>): ChainMessage {
+      const addressed = super.addressed(message);
+      const learners = this.#learners;
+      return message.type === "accept" && learners.length > 0 ? Object.assign(addressed, { learners }) : addressed;
     }
 
     override offer(): void {
       const leader = this.forwardsTo();
       if (leader !== null) this.#forward(leader);
       const { proposer } = this.paxos;
-      const mayContinue = this.isUnderLoad() && this.mayVoteFor(this.name);
-      if (!mayContinue && proposer instanceof StableProposer && proposer.continued) proposer.overtaken = true;
+      if (!this.#mayHaveLeader && proposer instanceof StableProposer && proposer.continued) proposer.overtaken = true;
       super.offer();
       // If no accept has left to carry the decision, announce it now.
       if (this.#wasAwaited) this.announceDecision();
@@ -129,7 +157,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (this.#waitsSinceMs !== null) return;
       const { env, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
       this.#waitsSinceMs = env.now();
-      out.setTimer("forward", Math.min(2 * backoffMinMs + 4 * roundTripMs + 3 * this.#usualWaitMs, 5 * resendMs));
+      const waitMs = Math.min(2 * backoffMinMs + 4 * roundTripMs + 3 * this.#usualWaitMs, 5 * resendMs);
+      out.setTimer("forward", waitMs + 2 * this.heartbeats.saveTimes.ownMs);
     }
 
     #stopWaiting(): void {
@@ -141,7 +170,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override receive(from: string, message: PeerMessage): void {
       if (from === this.name || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
-      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(message);
+      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(from, message);
       super.receive(from, message);
       const { proposer, acceptor } = this.paxos;
       // A slow peer's nack is always late. Only a new prepare wins its vote back.
@@ -164,8 +193,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
     }
 
-    #receiveForwarded({ updates = [], removal, skipTo }: SyncMessage): void {
-      const untilMs = this.env.now() + this.settings.takeoverMs;
+    #receiveForwarded(from: string, { updates = [], removal, skipTo }: SyncMessage): void {
+      this.#receivedAtMs = this.env.now();
+      const untilMs = this.#receivedAtMs + this.settings.takeoverMs;
+      if (this.voters.includes(from)) this.#forwarders.add(from);
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
@@ -181,10 +212,11 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     override learn(entry: Entry): void {
-      const { proposals, proposals: { size, forwarded } } = this;
+      const { promisedEarlier, proposals, proposals: { size, forwarded } } = this;
       if (entry.updates !== undefined) this.#countEntry();
       super.learn(entry);
-      this.#wasAwaited ||= proposals.forwarded < forwarded;
+      // Without load, no next accept will carry the decision to the watchers.
+      this.#wasAwaited ||= proposals.forwarded < forwarded || (promisedEarlier && !this.isUnderLoad());
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
@@ -205,7 +237,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override timerFired(name: string): void {
       super.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
-        this.proposals.dropForwarded();
+        if (this.env.now() - this.#receivedAtMs > 5 * this.resendMs) this.proposals.dropForwarded();
         this.#usualWaitMs = 0;
       }
       if (name !== "forward") return;

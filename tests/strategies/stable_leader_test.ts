@@ -54,10 +54,10 @@ Deno.test("once the cluster is idle, the former leader and the others run both p
   }
 });
 
-Deno.test("under load a node forwards its update, and learns the decision without delay", () => {
+Deno.test("under load a node forwards its update, and learns the decision from the leader's vote and its own", () => {
   const { cluster, sent } = loaded();
-  assertEquals(write(cluster, "B"), 4);
-  assertEquals([...new Set(sent)], ["B forward", "A accept", "B accepted", "C accepted", "A sync"]);
+  assertEquals(write(cluster, "B"), 2);
+  assertEquals(sent, ["B forward", "A accept", "A accept", "A accepted", "B accepted", "C accepted"]);
 });
 
 longTest("clients on all nodes make progress without a duel, even on slow disks and networks", () => {
@@ -77,7 +77,7 @@ Deno.test("a node takes over from a dead leader within a few round trips", () =>
   const { cluster } = loaded();
   cluster.crash("A");
   assert(write(cluster, "B", "y") <= 20);
-  assertEquals([write(cluster, "B"), write(cluster, "C")], [2, 4]);
+  assertEquals([write(cluster, "B"), write(cluster, "C")], [2, 2]);
 });
 
 longTest("a busy leader does not starve a node whose forwarded updates are lost", () => {

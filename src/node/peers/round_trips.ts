@@ -46,6 +46,12 @@ export class RoundTrips {
     return quorumMs < backoffMinMs ? 0 : quorumMs;
   }
 
+  /** Returns whether the peer sends heartbeats, and one round trip to it is no longer than two to a majority. */
+  isNear(name: string): boolean {
+    const samplesMs = this.#peers.get(name)?.samplesMs ?? [];
+    return Math.min(...samplesMs) <= 2 * this.#stampedMs + this.node.settings.backoffMinMs;
+  }
+
   /** Records a quorum's reply to a message first sent at `askedAtMs`. Heartbeats alone take seconds to show that congestion has ended. */
   quorumAnswered(askedAtMs: number): void {
     const atMs = this.node.env.now();

@@ -2,7 +2,9 @@
 import { EffectLoop } from "../../node/effect_loop.ts";
 import { decodeState } from "../../node/node_state.ts";
 import type { Input } from "../../node/ports.ts";
-import type { Position } from "../../protocol/messages.ts";
+import type { PaxosMessage } from "../../paxos/messages.ts";
+import type { Entry } from "../../state/entry.ts";
+import type { ChainMessage, Position } from "../../protocol/messages.ts";
 import type { Poll } from "../../node/peers/polls.ts";
 import { Reads } from "../../service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
@@ -11,6 +13,13 @@ import type { Subject } from "../subject.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, REPLACING, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
+
+/** Lets its followers count the votes, as a leader without a lease does. */
+class MasterWithLearners extends MasterNode {
+  override addressed(message: PaxosMessage<Entry>): ChainMessage {
+    return { ...super.addressed(message), ...(message.type === "accept" && { learners: this.peers }) };
+  }
+}
 
 /** After a wipe, the old node keeps answering messages beside its replacement. It receives no snapshots. */
 class ZombieHost extends Host {
@@ -120,6 +129,14 @@ export const READ_BUGS: readonly BugDefinition[] = [
     ruleRef: "L6",
     source: "https://github.com/adjoint-io/raft/issues/41",
     ...withChange({ nodeClass: nodeWithReads(LeaselessLocalReads, MasterNode) }, WITH_MASTER),
+    kinds: ["linearizability"],
+  },
+  {
+    // B counts master A's vote for x and its own, and serves a read of x. A still waits for a vote, and serves the old value.
+    name: "follower-learns-first",
+    rule: "only the master counts the votes for its proposals, because it reads alone",
+    ruleRef: "L6",
+    ...withChange({ nodeClass: MasterWithLearners }, WITH_MASTER),
     kinds: ["linearizability"],
   },
   {

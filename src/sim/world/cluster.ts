@@ -56,6 +56,12 @@ export interface Cluster {
    * @internal
    */
   readonly logging?: Logging;
+  /**
+   * Whether the leader stays without load, as on servers that are apart.
+   *
+   * @internal
+   */
+  readonly keepsLeader?: boolean;
   /** Whether the nodes check for rollback after each start, as servers do. */
   readonly recalls?: boolean;
   /** Whether the run begins after bootstrap. */
@@ -66,7 +72,7 @@ export interface Cluster {
 
 /** Returns the options for a world with this cluster. */
 export function worldOf(
-  { hosts, maxSessions, founded, version, recalls, logging, crowded = false }: Cluster,
+  { hosts, maxSessions, founded, version, recalls, logging, crowded = false, keepsLeader }: Cluster,
   subject: Subject,
 ): Pick<WorldOptions, "hosts" | "hostClass" | "checkers" | "chain" | "apart" | "tolerates" | "describeError"> {
   const { createMachine, hostClass, tolerates, describeError, nodeClass: givenClass = DEFAULT_NODE } = subject;
@@ -96,6 +102,8 @@ export function worldOf(
       return { chain, checkers: stepCheckers(chain, createMachine !== undefined) };
     },
   );
+  // The short lease of other storms does not outlast three round trips on a busy link.
+  const settings = subject.aimed || subject.faults?.includes("links") ? LEASE_STORM_SETTINGS : STORM_SETTINGS;
   return {
     hosts: hosts.map(({ name, clock, seed, joins, program, file }) => ({
       name,
@@ -103,8 +111,7 @@ export function worldOf(
       founders: file ? listOf(file) : founders,
       join: joins,
       ...(subject.faults?.includes("operator") && founded && { waitForAll: true }),
-      // The short lease of other storms does not outlast three round trips on a busy link.
-      settings: subject.aimed || subject.faults?.includes("links") ? LEASE_STORM_SETTINGS : STORM_SETTINGS,
+      settings: keepsLeader ? { ...settings, keepsLeader } : settings,
       nodeClass: windowsDiffer ? withChangingWindow(nodeClass) : nodeClass,
       clock,
       seed,
