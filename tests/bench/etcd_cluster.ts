@@ -9,8 +9,9 @@ type Address = Pick<Deno.NetAddr, "hostname" | "port">;
 
 /** Returns each member's command-line arguments, given the members' client and peer addresses. */
 export function memberArguments(directory: string, clients: readonly string[], peers: readonly string[]): string[][] {
-  const members = NAMES.map((name, i) => `${name}=http://${peers[i]}`).join(",");
-  return NAMES.map((name, i) => {
+  const names = peers.map((_, i) => String.fromCharCode(97 + i));
+  const members = names.map((name, i) => `${name}=http://${peers[i]}`).join(",");
+  return names.map((name, i) => {
     const options = {
       "name": name,
       "data-dir": join(directory, name),

@@ -3,6 +3,7 @@ import { selfCommand } from "../../src/cli/shared/self.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { type Requirement, succeeds } from "../permissions.ts";
 import { until } from "../support/until.ts";
+import { enterNamespace } from "./namespace.ts";
 
 async function run(command: string, ...args: string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   const { code, stdout, stderr } = await new Deno.Command(command, { args, stdin: "null" }).output();
@@ -38,6 +39,7 @@ export const NAMESPACES: Requirement = succeeds(
 export class Hosts implements AsyncDisposable {
   readonly #name = newName();
   readonly #children = new Set<HostProcess>();
+  #router: HostProcess | null = null;
 
   private constructor(readonly count: number) {}
 
@@ -54,10 +56,9 @@ export class Hosts implements AsyncDisposable {
     if (roundTripMs === 0) await runOrThrow("ip", "-n", bridge, "link", "add", bridge, "up", "type", "bridge");
     else {
       const devices = Array.from({ length: count }, (_, index) => hosts.#nameOf(index + 1));
-      await hosts.#spawn("ip", "netns", "exec", bridge, ...denoRun("router.ts"), `${roundTripMs / 2}`, ...devices)
-        .waitForLine(
-          /^ready$/,
-        );
+      const router = [...denoRun("router.ts"), `${roundTripMs / 2}`, ...devices];
+      hosts.#router = hosts.#spawn("ip", "netns", "exec", bridge, ...router);
+      await hosts.#router.waitForLine(/^ready$/);
     }
     for (let host = 1; host <= count; host++) {
       const name = hosts.#nameOf(host);
@@ -88,6 +89,11 @@ export class Hosts implements AsyncDisposable {
     }
     undo.move();
     return hosts;
+  }
+
+  /** Gives the router real-time priority, so that busy CPUs do not lengthen the delay. Returns whether that is permitted. */
+  async prioritizeRouter(): Promise<boolean> {
+    return (await run("chrt", "--fifo", "--all-tasks", "--pid", "1", `${this.#router!.child.pid}`)).code === 0;
   }
 
   /** Replaces a host's IP address. */
@@ -131,6 +137,15 @@ export class Hosts implements AsyncDisposable {
   /** Runs shell commands on a host, and returns their output. Throws if one fails. */
   shell(host: number, ...commands: string[]): Promise<string> {
     return runOrThrow("ip", "netns", "exec", this.#nameOf(host), "sh", "-ec", commands.join("\n"));
+  }
+
+  /**
+   * Runs `open` with this thread on a host. The sockets that it opens stay there. Calls must not overlap with each other, or
+   * with anything else that opens sockets.
+   */
+  async openOn<T>(host: number, open: () => T | Promise<T>): Promise<T> {
+    using _ = enterNamespace(`/run/netns/${this.#nameOf(host)}`);
+    return await open();
   }
 
   /** Starts a `paxos` command on a host. */
