@@ -15,6 +15,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],
     "connections": ["tests/bench/connections.ts", "A node's memory for each HTTP connection with a long poll"],
+    "distance": ["tests/bench/distance.ts", "Latency when the nodes are apart, beside etcd or a release (needs root)"],
     "round-trips": ["tests/network/table.ts", "High-latency networks (needs root)"],
     "long-links": ["tests/network/throughput.ts", "Many writers on a high-latency network (needs root)"],
     "failover": ["tests/bench/failover.ts", "The outage after a master's crash"],
