@@ -36,7 +36,6 @@ interface Family {
   readonly type: "counter" | "gauge" | "info" | "histogram";
   readonly help: string;
   readonly samples: readonly Sample[];
-  readonly unit?: string;
 }
 
 /** Renders the metrics in the given media type. */
@@ -51,48 +50,32 @@ function familiesOf({ name, status, counts, traffic, requests, users = [] }: Met
   const { learned, updates, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
   const { read, write } = requests.durations;
+  const answers = [...requests.answers].map(([key, count]): Sample => {
+    const [method = "", code = ""] = key.split(" ");
+    return [{ method, code }, count];
+  });
   return [
-    {
-      name: "paxos_build",
-      type: "info",
-      help: "Program version and node name",
-      samples: [[{ version: VERSION, node: name }, 1]],
-    },
+    family("info", "paxos_build", "Program version and node name", [[{ version: VERSION, node: name }, 1]]),
     ...status === null ? [] : statusGauges(name, status),
     counter("paxos_instances_learned", "Instances that this node has learned one by one", learned),
     counter("paxos_updates_learned", "Client writes in those instances, whichever node received them", updates),
     counter("paxos_snapshots", "Snapshots installed from peers", snapshots),
-    {
-      ...counter("paxos_proposals", "Responses to client writes, by outcome", 0),
-      samples: Object.entries(outcomes).map(([outcome, count]) => [{ outcome }, count]),
-    },
+    counter("paxos_proposals", "Responses to client writes, by outcome", byLabel("outcome", Object.entries(outcomes))),
     counter("paxos_datagrams_sent", "Datagrams sent", sent),
     counter("paxos_datagrams_received", "Datagrams received, including invalid ones", received),
-    counter("paxos_sent_bytes", "Payload bytes sent", sentBytes, "bytes"),
-    counter("paxos_received_bytes", "Payload bytes received", receivedBytes, "bytes"),
-    {
-      ...counter("paxos_drops", "Dropped messages, by reason", 0),
-      samples: [...drops].map(([reason, count]) => [{ reason }, count]),
-    },
+    counter("paxos_sent_bytes", "Payload bytes sent", sentBytes),
+    counter("paxos_received_bytes", "Payload bytes received", receivedBytes),
+    counter("paxos_drops", "Dropped messages, by reason", byLabel("reason", [...drops])),
     histogram("paxos_save_seconds", "How long saves took", samplesOf(saves)),
-    {
-      ...counter("paxos_http_requests", "HTTP requests, by method and status", 0),
-      samples: [...requests.answers].map(([key, count]) => {
-        const [method = "", code = ""] = key.split(" ");
-        return [{ method, code }, count];
-      }),
-    },
+    counter("paxos_http_requests", "HTTP requests, by method and status", answers),
     histogram("paxos_http_request_seconds", "How long reads and writes of values over HTTP took", [
       ...samplesOf(read, { operation: "read" }),
       ...samplesOf(write, { operation: "write" }),
     ]),
-    ...Object.entries(USER_FIELDS).map(([field, help]): Family => ({
-      ...gauge(`paxos_token_${field}`, help, 0, field.endsWith("_bytes") ? "bytes" : undefined),
-      samples: users.flatMap((user): Sample[] => {
-        const value = user[field as keyof typeof USER_FIELDS];
-        return value === null ? [] : [[{ token: user.name }, value]];
-      }),
-    })),
+    ...Object.entries(USER_FIELDS).map(([field, help]) => {
+      const values = users.map((user) => [user.name, user[field as keyof typeof USER_FIELDS]] as const);
+      return gauge(`paxos_token_${field}`, help, byLabel("token", values));
+    }),
   ];
 }
 
@@ -101,46 +84,36 @@ function statusGauges(name: string, status: StatusResult): Family[] {
   const { transfer, capacity = [] } = status;
   const findings = nodeFindings(name, status);
   const shortages = findings.filter(({ level }) => level === "warning");
+  const findingCounts = [...Map.groupBy(findings, ({ code, level, token }) => `${code} ${level} ${token}`).values()]
+    .map((same): Sample => [{ code: same[0]!.code, level: same[0]!.level, token: same[0]!.token ?? "" }, same.length]);
+  const peersUp = byLabel("peer", peers.map(({ name, answers }) => [name, answers]));
+  const remainingBytes = transfer === undefined ? 0 : Math.max(transfer.totalBytes - transfer.bytes, 0);
   const leases = mode === "plain" ? [] : [
     gauge("paxos_lease_held", "Whether this node is the master", Number(master === name)),
     gauge("paxos_lease_known", "Whether this node knows of a master", Number(master !== null)),
-    gauge("paxos_lease_remaining_seconds", "Time until the lease expires", (leaseRemainingMs ?? 0) / 1000, "seconds"),
+    gauge("paxos_lease_remaining_seconds", "Time until the lease expires", (leaseRemainingMs ?? 0) / 1000),
   ];
   return [
-    gauge("paxos_uptime_seconds", "Time since the node started", uptimeMs / 1000, "seconds"),
+    gauge("paxos_uptime_seconds", "Time since the node started", uptimeMs / 1000),
     gauge("paxos_instance_number", "The instance that this node is deciding", nodeInstanceNumber),
     gauge("paxos_votes", "Whether this node has a vote", Number(votes)),
     gauge("paxos_quorum", "Whether a majority of voters responded during this scrape", Number(hasQuorum(status))),
     gauge("paxos_stalled", "Whether updates are not decided despite a quorum", Number(troubles.some(isStall))),
     gauge("paxos_troubles", "Number of active diagnostics and shortages", troubles.length + shortages.length),
-    {
-      ...gauge("paxos_findings", "Number of findings, as /status lists them", 0),
-      samples: [...Map.groupBy(findings, ({ code, level, token }) => `${code} ${level} ${token}`).values()]
-        .map((same) => [{ code: same[0]!.code, level: same[0]!.level, token: same[0]!.token ?? "" }, same.length]),
-    },
-    {
-      ...gauge("paxos_peer_up", "Whether the peer responded during this scrape", 0),
-      samples: peers.flatMap(({ name: peer, answers }): Sample[] =>
-        answers === null ? [] : [[{ peer }, Number(answers)]]
-      ),
-    },
+    gauge("paxos_findings", "Number of findings, as /status lists them", findingCounts),
+    gauge("paxos_peer_up", "Whether the peer responded during this scrape", peersUp),
     ...leases,
     ...usage === undefined ? [] : [
-      gauge("paxos_store_bytes", "Size of the replicated state", usage.bytes, "bytes"),
-      gauge("paxos_store_limit_bytes", "Size at which the store is full", usage.maxBytes, "bytes"),
+      gauge("paxos_store_bytes", "Size of the replicated state", usage.bytes),
+      gauge("paxos_store_limit_bytes", "Size at which the store is full", usage.maxBytes),
       gauge("paxos_store_no_room", "Whether the hosts lack room for the store to grow", Number("noRoom" in status)),
       gauge("paxos_store_keys", "Number of keys", usage.keys),
       gauge("paxos_store_leases", "Number of key leases and Consul sessions", usage.leases),
-      gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes, "bytes"),
-      gauge("paxos_store_lease_limit_bytes", "Size at which new leases are refused", usage.maxLeaseBytes, "bytes"),
+      gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes),
+      gauge("paxos_store_lease_limit_bytes", "Size at which new leases are refused", usage.maxLeaseBytes),
     ],
     gauge("paxos_receiving", "Whether this node is receiving the store", Number(transfer !== undefined)),
-    gauge(
-      "paxos_transfer_remaining_bytes",
-      "Size of the keys that this node has yet to receive",
-      transfer === undefined ? 0 : Math.max(transfer.totalBytes - transfer.bytes, 0),
-      "bytes",
-    ),
+    gauge("paxos_transfer_remaining_bytes", "Size of the keys that this node has yet to receive", remainingBytes),
     ...capacityGauges(capacity),
     ...credentialGauges(status),
   ];
@@ -153,20 +126,18 @@ function credentialGauges({ credentials }: StatusResult): Family[] {
     gauge("paxos_credential_warnings", "Expiring certificates and failed reloads", warnings.length),
     ...atMs === null
       ? []
-      : [gauge("paxos_certificate_expiry_timestamp_seconds", "When the certificate expires", atMs / 1000, "seconds")],
+      : [gauge("paxos_certificate_expiry_timestamp_seconds", "When the certificate expires", atMs / 1000)],
   ];
 }
 
 function capacityGauges(capacity: readonly CapacityReport[]): Family[] {
-  const family = (name: string, help: string, valueOf: (report: CapacityReport) => number, unit?: string): Family => ({
-    ...gauge(`paxos_capacity_${name}`, help, 0, unit),
-    samples: capacity.map((report) => [{ resource: report.resource }, valueOf(report)]),
-  });
+  const perResource = (name: string, help: string, valueOf: (report: CapacityReport) => number): Family =>
+    gauge(`paxos_capacity_${name}`, help, byLabel("resource", capacity.map((one) => [one.resource, valueOf(one)])));
   return capacity.length === 0 ? [] : [
-    family("limit_bytes", "What the host offers this node", (report) => report.limitBytes, "bytes"),
-    family("needed_bytes", "Estimated need of the present store", (report) => report.neededBytes, "bytes"),
-    family("needed_at_quota_bytes", "Estimated need of a full store", (report) => report.neededAtQuotaBytes, "bytes"),
-    family("warning", "Whether the resource is nearly exhausted", ({ level }) => Number(level === "warning")),
+    perResource("limit_bytes", "What the host offers this node", (report) => report.limitBytes),
+    perResource("needed_bytes", "Estimated need of the present store", (report) => report.neededBytes),
+    perResource("needed_at_quota_bytes", "Estimated need of a full store", (report) => report.neededAtQuotaBytes),
+    perResource("warning", "Whether the resource is nearly exhausted", ({ level }) => Number(level === "warning")),
   ];
 }
 
@@ -176,29 +147,30 @@ function samplesOf({ boundsMs, buckets, count, sumMs }: Histogram, labels: Label
     buckets[index] ?? 0,
     "_bucket",
   ]);
-  return [...samples, [{ ...labels, le: "+Inf" }, count, "_bucket"], [labels, count, "_count"], [
-    labels,
-    sumMs / 1000,
-    "_sum",
-  ]];
+  const totals: Sample[] = [[labels, count, "_count"], [labels, sumMs / 1000, "_sum"]];
+  return [...samples, [{ ...labels, le: "+Inf" }, count, "_bucket"], ...totals];
 }
 
-function counter(name: string, help: string, value: number, unit?: string): Family {
-  return { name, type: "counter", help, samples: [[{}, value]], ...(unit !== undefined && { unit }) };
+/** Returns a sample for each value of the label, except for those that are not measured. */
+function byLabel(label: string, values: readonly (readonly [string, number | boolean | null])[]): Sample[] {
+  return values.flatMap(([key, value]): Sample[] => value === null ? [] : [[{ [label]: key }, Number(value)]]);
 }
 
-function gauge(name: string, help: string, value: number, unit?: string): Family {
-  return { name, type: "gauge", help, samples: [[{}, value]], ...(unit !== undefined && { unit }) };
+/** A number is the only sample, without labels. */
+function family(type: Family["type"], name: string, help: string, value: number | readonly Sample[]): Family {
+  return { name, type, help, samples: typeof value === "number" ? [[{}, value]] : value };
 }
 
-function histogram(name: string, help: string, samples: readonly Sample[]): Family {
-  return { name, type: "histogram", help, samples, unit: "seconds" };
-}
+const counter = family.bind(null, "counter");
+const gauge = family.bind(null, "gauge");
+const histogram = family.bind(null, "histogram");
 
 /** What OpenMetrics adds to the names of samples. In the classic format it is part of the metric's name. */
 const SUFFIX = { counter: "_total", info: "_info", gauge: "", histogram: "" } as const;
 
-function openMetrics({ name, type, help, unit, samples }: Family): string[] {
+function openMetrics({ name, type, help, samples }: Family): string[] {
+  // OpenMetrics requires the name to end with the unit.
+  const unit = /_(bytes|seconds)$/.exec(name)?.[1];
   return [
     `# TYPE ${name} ${type}`,
     ...unit === undefined ? [] : [`# UNIT ${name} ${unit}`],
