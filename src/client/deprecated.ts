@@ -1,8 +1,8 @@
 // Deprecated call signatures, which take the node as first argument and a condition as an object.
 import { jsonBytes, MAX_COMMAND_BYTES } from "../state/limits.ts";
-import { platform } from "../platform/platform.ts";
 import type { CallOptions, ClientOptions, ProposeOptions } from "./options.ts";
 import type { ProposeOutcome } from "./outcomes.ts";
+import { within } from "./within.ts";
 
 /** Maximum time that `proposeWithoutAnswer` waits before returning. */
 const SEND_WAIT_MS = 500;
@@ -59,10 +59,7 @@ export abstract class DeprecatedCalls {
   async proposeWithoutAnswer(node: string, value: string): Promise<void> {
     const sizeError = unansweredSizeError(value);
     if (sizeError !== null) throw new RangeError(sizeError);
-    // Node.js 20 has no `Promise.withResolvers`.
-    let stopTimer = () => {};
-    const promise = new Promise<void>((resolve) => stopTimer = platform.startTimer(SEND_WAIT_MS, resolve));
-    await Promise.race([this.propose(value, { node }), promise]).finally(stopTimer);
+    await within(SEND_WAIT_MS, this.propose(value, { node }));
   }
 }
 

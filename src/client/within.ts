@@ -1,9 +1,9 @@
 import { platform } from "../platform/platform.ts";
 
-/** Waits for the promise for at most `ms`. */
-export function within(ms: number, promise: Promise<unknown>): Promise<void> {
-  return new Promise((resolve) => {
-    const stopTimer = platform.startTimer(Math.max(Math.ceil(ms), 0), resolve);
-    promise.then(stopTimer).then(resolve);
+/** Waits for the promise for at most `ms`. Resolves with `undefined` if it takes longer. */
+export function within<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve, reject) => {
+    const stopTimer = platform.startTimer(Math.max(Math.ceil(ms), 0), () => resolve(undefined));
+    promise.then(resolve, reject).then(stopTimer);
   });
 }

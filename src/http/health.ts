@@ -1,5 +1,6 @@
 // Health checks for operators, load balancers and service managers.
 import type { PaxosClient } from "../client/client.ts";
+import { within } from "../client/within.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { isDivergence, isStall } from "../protocol/diagnostic.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
@@ -65,11 +66,8 @@ export class Health {
   /** Like `status`, but does not wait for unresponsive peers once a quorum has replied. */
   async #quorumStatus(): Promise<StatusResult | null> {
     const complete = this.status();
-    const { promise: late, resolve } = Promise.withResolvers<"late">();
-    const timer = setTimeout(() => resolve("late"), PEER_WAIT_MS);
-    const first = await Promise.race([complete, late]);
-    clearTimeout(timer);
-    if (first !== "late") return first;
+    const first = await within(PEER_WAIT_MS, complete);
+    if (first !== undefined) return first;
     const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
     return status !== null && hasQuorum(status) ? status : await complete;
   }

@@ -1,5 +1,6 @@
 import { constants } from "node:os";
 import type { ValueCalls } from "../../client/same_cluster.ts";
+import { within } from "../../client/within.ts";
 import { type Contender, ELECT_EXIT, type Log } from "../../jobs/contender.ts";
 import { type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 import type { GuardedCommand } from "./guarded.ts";
@@ -57,7 +58,8 @@ export class Candidacy {
           await this.#wakeup.promise;
           break;
         case "wait":
-          await this.#pause(step.untilMs - this.#now());
+          // A signal or the command's exit ends the wait early.
+          await within(step.untilMs - this.#now(), this.#wakeup.promise);
           break;
         case "read": {
           const found = await Promise.race([client.get({ ...named, timeoutMs: step.timeoutMs }), this.#wakeup.promise]);
@@ -129,13 +131,6 @@ export class Candidacy {
     });
   }
 
-  /** Sleeps until the timeout, a signal, or the command's exit. */
-  async #pause(ms: number): Promise<void> {
-    const timer = setTimeout(() => this.#wakeup.resolve(null), Math.max(Math.ceil(ms), 0));
-    await this.#wakeup.promise;
-    clearTimeout(timer);
-  }
-
   /** Awaits a write. After a signal with no command running, gives up after a grace period and returns `null`. */
   async #awaitWrite<T>(written: Promise<T>): Promise<T | null> {
     do {
@@ -145,10 +140,6 @@ export class Candidacy {
     } while (this.#command !== null && !(this.#wasInterrupted && this.#ended !== null));
     // The release of a lease must name its last renewal, so that gets more time.
     const graceMs = this.#command === null ? LAST_WRITE_MS : RELEASE_MS;
-    const { promise: late, resolve } = Promise.withResolvers<null>();
-    const timer = setTimeout(() => resolve(null), graceMs);
-    const outcome = await Promise.race([written, late]);
-    clearTimeout(timer);
-    return outcome;
+    return await within(graceMs, written) ?? null;
   }
 }

@@ -1,5 +1,6 @@
 // The starter files, and the answers that a learner makes of them.
 import { basename, resolve } from "node:path";
+import { within } from "../../client/within.ts";
 import { MalformedAnswer, partOf, ROLE_FUNCTIONS } from "../../exercises/answer.ts";
 import { type Exercise, EXERCISES } from "../../exercises/catalog.ts";
 import type { PartName, Strategy } from "../../exercises/parts.ts";
@@ -95,7 +96,11 @@ export interface Answer {
 
 /** Throws a `UserFileError` if the file has a mistake. */
 export async function loadAnswer(exercise: Exercise, path: string): Promise<Answer> {
-  const exports = await importInTime(path);
+  const exports = await within(LOAD_TIMEOUT_MS, importUserFile(path));
+  if (exports === undefined) {
+    const reason = `it has not finished loading after ${LOAD_TIMEOUT_MS / 1000} s. Remove its top-level await.`;
+    throw new UserFileError(`${path}: ${reason}`, {});
+  }
   refuseDeferredCode(
     exercise.name === "acceptor" ? ROLE_FUNCTIONS.map((name) => exports[name]) : [exports.default],
     path,
@@ -105,13 +110,6 @@ export async function loadAnswer(exercise: Exercise, path: string): Promise<Answ
   } catch (error) {
     throw userFileError(error, path);
   }
-}
-
-async function importInTime(path: string): Promise<Record<string, unknown>> {
-  const { promise: timeout, reject } = Promise.withResolvers<never>();
-  const reason = `${path}: it has not finished loading after ${LOAD_TIMEOUT_MS / 1000} s. Remove its top-level await.`;
-  const timer = setTimeout(() => reject(new UserFileError(reason, {})), LOAD_TIMEOUT_MS);
-  return await Promise.race([importUserFile(path), timeout]).finally(() => clearTimeout(timer));
 }
 
 /** Code that waits for a promise would run after the simulation has ended, and so would its errors. */

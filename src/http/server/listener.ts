@@ -1,4 +1,5 @@
 // Accepts connections, and serves HTTP/1.1 or HTTP/2 on them, with or without TLS.
+import { within } from "../../client/within.ts";
 import { ACCEPTS_PER_TURN, BACKLOG } from "../../net/connection_listener.ts";
 import { ALPN_PROTOCOLS, secureContext, type SecureStream, terminateTls } from "../../net/tls_termination.ts";
 import { isNamed, isOutOfDescriptors } from "../../platform/errors.ts";
@@ -51,10 +52,7 @@ export class HttpListener {
     this.#listener.close();
     await this.#accepting;
     for (const link of this.#connections.keys()) link.drain();
-    const { promise: timeout, resolve } = Promise.withResolvers<void>();
-    const timer = setTimeout(resolve, DRAIN_TIMEOUT_MS);
-    await Promise.race([Promise.all(this.#connections.values()), timeout]);
-    clearTimeout(timer);
+    await within(DRAIN_TIMEOUT_MS, Promise.all(this.#connections.values()));
     for (const link of this.#connections.keys()) link.giveWay();
   }
 
