@@ -12,7 +12,7 @@ import { boundsLine, checkJson, exitCodeOf, reportLines } from "./report.ts";
 import { type Command, command, EXIT, JSON_OUTPUT } from "../shared/command.ts";
 import { colours, escapeForTerminal } from "../shared/escape.ts";
 import { Progress } from "../shared/progress.ts";
-import { onStopSignal } from "../shared/signals.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { writeTraceFile } from "../shared/trace_file.ts";
 
@@ -113,16 +113,10 @@ function findPlan(name: string): Plan {
 }
 
 async function explore(jobs: readonly CheckJob[]): Promise<{ done: readonly JobResult[]; interrupted: boolean }> {
-  const progress = new Progress();
-  const abort = new AbortController();
-  const stopListening = onStopSignal(() => abort.abort());
-  try {
-    const done = await runJobs(jobs, abort.signal, (all) => progress.show(progressLine(jobs, all)));
-    return { done, interrupted: abort.signal.aborted };
-  } finally {
-    stopListening();
-    progress.clear();
-  }
+  using progress = new Progress();
+  using stop = abortOnStopSignal();
+  const done = await runJobs(jobs, stop.signal, (all) => progress.show(progressLine(jobs, all)));
+  return { done, interrupted: stop.signal.aborted };
 }
 
 function progressLine(jobs: readonly CheckJob[], all: readonly Explored[]): string {

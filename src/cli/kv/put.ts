@@ -3,12 +3,13 @@ import { textOf } from "../../client/kv/encoding.ts";
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { checkLease, ttlOf } from "../lease/arguments.ts";
-import { keepAlive, untilStopped } from "../lease/keep_alive.ts";
+import { keepAlive } from "../lease/keep_alive.ts";
 import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { hintFile } from "../shared/hints.ts";
 import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { checkKey, COMMON } from "./shared.ts";
 import { CONDITIONS, conditionsOf, EXPECT_NONE, type Send, withLease, write } from "./writes.ts";
@@ -61,18 +62,17 @@ export const put: Command = command({
   };
   if (!given["keep-alive"]) return await write(given, terminal, send);
   // Listening from the start leaves no moment in which a signal would skip the deletion.
-  return await untilStopped((signal) =>
-    write(given, terminal, send, async ({ lease }, client) => {
-      if (!await keepAlive(client, lease!, options.ttlMs, signal, terminal)) {
-        terminal.note("the key has expired, or was deleted or replaced");
-        return EXIT.no;
-      }
-      const outcome = await client.kv.revoke(lease!);
-      if (outcome.outcome === "chosen" || "failure" in outcome) return EXIT.done;
-      terminal.note(`the key stays until it expires: ${failureText(outcome)}`);
-      return WRITE_EXIT[outcome.outcome];
-    })
-  );
+  using stop = abortOnStopSignal();
+  return await write(given, terminal, send, async ({ lease }, client) => {
+    if (!await keepAlive(client, lease!, options.ttlMs, stop.signal, terminal)) {
+      terminal.note("the key has expired, or was deleted or replaced");
+      return EXIT.no;
+    }
+    const outcome = await client.kv.revoke(lease!);
+    if (outcome.outcome === "chosen" || "failure" in outcome) return EXIT.done;
+    terminal.note(`the key stays until it expires: ${failureText(outcome)}`);
+    return WRITE_EXIT[outcome.outcome];
+  });
 });
 
 function expiryOf(given: Given<{ options: typeof EXPIRY }>): KvPutOptions {

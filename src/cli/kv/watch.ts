@@ -9,7 +9,7 @@ import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
-import { onStopSignal } from "../shared/signals.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
 import { runHandler } from "../watch/handler.ts";
 import { PROCESS_OPTIONS, scopeFor } from "../watch/scope.ts";
@@ -53,8 +53,11 @@ export const watch: Command = command({
   if (program.length > 0 && json) throw new UsageError("use only one of --json and COMMAND");
   if (program.length > 0 && from !== undefined) throw new UsageError("use only one of --from and COMMAND");
   const after = from === undefined ? null : parseRevision(from);
-  const end = new AbortController();
+  const limit = outageLimit(maxOutage);
+  if (program.length > 0) warnIfInit(terminal);
+  using end = abortOnStopSignal();
   const { signal } = end;
+  using _reader = program.length === 0 ? onStdoutClosed(() => end.abort()) : null;
   let lastValues: string | undefined;
 
   function print({ revision, written, deleted, gap }: KvUpdate & Pick<KvChange, "gap">): number {
@@ -89,11 +92,6 @@ export const watch: Command = command({
     return await runHandler({ command: program, env, input, signal, terminal, scope, keepsDaemons });
   }
 
-  const limit = outageLimit(maxOutage);
-  if (program.length > 0) warnIfInit(terminal);
-  using cleanUp = new DisposableStack();
-  cleanUp.defer(onStopSignal(() => end.abort()));
-  if (program.length === 0) cleanUp.defer(onStdoutClosed(() => end.abort()));
   return await withClient(terminal, given, async (client, configuration) => {
     await checkSmallStore(client, { key });
     using _ = noteOutages(client, terminal, given.node);

@@ -5,7 +5,6 @@ import { ReportedError } from "../../platform/errors.ts";
 import { platform } from "../../platform/platform.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { failureText } from "../shared/requests.ts";
-import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /** Leaves time for a second attempt if a renewal fails. */
@@ -13,13 +12,6 @@ const RENEWALS_PER_TTL = 3;
 const MAX_INTERVAL_MS = 3_600_000;
 /** A lease without a TTL is renewed only to notice its revocation. */
 const NO_TTL_INTERVAL_MS = 10_000;
-
-/** Runs a function with a signal that aborts when the command is asked to stop. */
-export async function untilStopped<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const stopped = new AbortController();
-  const removeListeners = onStopSignal(() => stopped.abort());
-  return await run(stopped.signal).finally(removeListeners);
-}
 
 /**
  * Renews a lease until the signal aborts. Returns `false` as soon as the lease has ended. It keeps trying in an outage, which a lease

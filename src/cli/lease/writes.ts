@@ -8,9 +8,10 @@ import { timeoutMs, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { checkLease, ttlOf } from "./arguments.ts";
-import { keepAlive, untilStopped } from "./keep_alive.ts";
+import { keepAlive } from "./keep_alive.ts";
 
 const MAX_NAME_UNITS = 200;
 /** Each revocation's timeout runs while it waits for its turn in the client. */
@@ -53,7 +54,7 @@ export const renew: Command = command({
   },
   help: ["Exits with code 1 if the lease has ended."],
   examples: { "paxos lease renew ID --keep-alive": "keep its keys while this command runs" },
-}, (given, terminal) => {
+}, async (given, terminal) => {
   const lease = checkLease("ID", given.ID);
   const renewOnce: Send = async ({ kv }, call) => withLease(await kv.renew(lease, call), lease);
   if (!given["keep-alive"]) return write(given, terminal, renewOnce);
@@ -66,13 +67,12 @@ export const renew: Command = command({
     ttlMs = found.leases[0]?.ttlMs;
     return await renewOnce(client, call);
   };
-  return untilStopped((signal) =>
-    write(given, terminal, readAndRenew, async (_, client) => {
-      if (await keepAlive(client, lease, ttlMs, signal, terminal)) return EXIT.done;
-      terminal.note(`lease ${lease} has expired, or was revoked`);
-      return EXIT.no;
-    })
-  );
+  using stop = abortOnStopSignal();
+  return await write(given, terminal, readAndRenew, async (_, client) => {
+    if (await keepAlive(client, lease, ttlMs, stop.signal, terminal)) return EXIT.done;
+    terminal.note(`lease ${lease} has expired, or was revoked`);
+    return EXIT.no;
+  });
 });
 
 export const revoke: Command = command({

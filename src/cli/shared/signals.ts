@@ -37,6 +37,12 @@ export function onStopSignal(stop: (signal: Deno.Signal) => void, survives = fal
   };
 }
 
+/** Returns a controller that a stop signal aborts, until it is disposed. */
+export function abortOnStopSignal(): AbortController & Disposable {
+  const controller = new AbortController();
+  return Object.assign(controller, { [Symbol.dispose]: onStopSignal(() => controller.abort()) });
+}
+
 /**
  * Exits on a stop signal that the command does not handle. PID 1 needs this: Deno would raise the signal again with its
  * default action, which the kernel ignores for PID 1, and then crash.

@@ -18,7 +18,7 @@ import { type Finding, findingLines, replayCommand, shrinkFailure } from "./find
 import { labCommand } from "./lab_command.ts";
 import { asyncWarnings, superHints } from "../user_code/overrides.ts";
 import { blamingUserFile, runWarnings } from "./mistakes.ts";
-import { onStopSignal } from "../shared/signals.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { writeTraceFile } from "../shared/trace_file.ts";
@@ -204,55 +204,42 @@ function readShard(shard: string = "1/1"): Shard {
 async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }: Range): Promise<Summary> {
   const bug = findBug(job.bug ?? "");
   const { kinds } = bug ?? {};
-  const summary: Summary = {
-    seeds: 0,
-    events: 0,
-    virtualMs: 0,
-    last: null,
-    finding: null,
-    interrupted: false,
-  };
-  const progress = new Progress();
-  const interrupt = () => void (summary.interrupted = true);
-  const stopListening = onStopSignal(interrupt);
+  const summary: Omit<Summary, "interrupted"> = { seeds: 0, events: 0, virtualMs: 0, last: null, finding: null };
+  using progress = new Progress();
+  using stop = abortOnStopSignal();
   const goesOn = (events: number) => {
     failed?.throwIfAborted();
     progress.show(`shrinking the run of seed ${summary.last?.seed}: ${events} events left`);
-    return !summary.interrupted;
+    return !stop.signal.aborted;
   };
-  try {
-    const outcomes = sweep(job, subject, seeds, shard);
-    let [found, seedLimit] = [0, Infinity];
-    let [block, examined] = [-1, 0];
-    for await (const outcome of outcomes) {
-      failed?.throwIfAborted();
-      const { result } = outcome;
-      summary.seeds++;
-      summary.last = outcome;
-      summary.events += result.events;
-      summary.virtualMs += result.virtualMs;
-      progress.show(
-        `${summary.seeds} of ${Math.ceil(seeds.count / shard.of)} seeds${found === 0 ? "" : `, ${found} failed`}`,
-      );
-      if (result.violation !== null && (kinds === undefined || kinds.includes(result.violation.kind))) {
-        if (++found === 1) seedLimit = 2 * summary.seeds + EXTRA_SEEDS;
-        const inBlock = Math.floor(outcome.seed / blockOf(subject));
-        examined = inBlock === block ? examined + 1 : 1;
-        block = inBlock;
-        if (examined <= SHRINKS_PER_BLOCK) {
-          // No more seeds are needed, and busy workers would slow shrinking down.
-          if (job.bug === null) await outcomes.return();
-          summary.finding = shorter(summary.finding, await shrinkFailure(outcome, subject, bug, goesOn));
-          if (job.bug === null || lengthOf(summary.finding) <= SHORT_RUN_EVENTS) break;
-        }
+  const outcomes = sweep(job, subject, seeds, shard);
+  let [found, seedLimit] = [0, Infinity];
+  let [block, examined] = [-1, 0];
+  for await (const outcome of outcomes) {
+    failed?.throwIfAborted();
+    const { result } = outcome;
+    summary.seeds++;
+    summary.last = outcome;
+    summary.events += result.events;
+    summary.virtualMs += result.virtualMs;
+    progress.show(
+      `${summary.seeds} of ${Math.ceil(seeds.count / shard.of)} seeds${found === 0 ? "" : `, ${found} failed`}`,
+    );
+    if (result.violation !== null && (kinds === undefined || kinds.includes(result.violation.kind))) {
+      if (++found === 1) seedLimit = 2 * summary.seeds + EXTRA_SEEDS;
+      const inBlock = Math.floor(outcome.seed / blockOf(subject));
+      examined = inBlock === block ? examined + 1 : 1;
+      block = inBlock;
+      if (examined <= SHRINKS_PER_BLOCK) {
+        // No more seeds are needed, and busy workers would slow shrinking down.
+        if (job.bug === null) await outcomes.return();
+        summary.finding = shorter(summary.finding, await shrinkFailure(outcome, subject, bug, goesOn));
+        if (job.bug === null || lengthOf(summary.finding) <= SHORT_RUN_EVENTS) break;
       }
-      if (summary.interrupted || summary.seeds >= seedLimit) break;
     }
-  } finally {
-    stopListening();
-    progress.clear();
+    if (stop.signal.aborted || summary.seeds >= seedLimit) break;
   }
-  return summary;
+  return { ...summary, interrupted: stop.signal.aborted };
 }
 
 function lengthOf({ shrunk }: Finding): number {

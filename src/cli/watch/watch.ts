@@ -10,7 +10,7 @@ import { explainWait } from "../shared/explain_wait.ts";
 import { hintKey, hintMachine, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
-import { onStopSignal } from "../shared/signals.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
@@ -60,43 +60,33 @@ export const watch: Command = command({
   const limit = outageLimit(given["max-outage"]);
   if (program.length > 0) warnIfInit(terminal);
   hintPrefix("watch", key, terminal);
-  const end = new AbortController();
+  using end = abortOnStopSignal();
   const { signal } = end;
-  const removeListeners = onStopSignal(() => end.abort());
-  try {
-    return await withClient(terminal, given, async (client, configuration) => {
-      using _ = noteOutages(client, terminal, node);
-      const advice =
-        "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
-      if (!key || isQuery(key)) void hintMachine(client, node ?? client.preferredNode, advice, terminal);
-      if (program.length > 0) {
-        const options = {
-          client,
-          command: program,
-          sharesGroup,
-          keepsDaemons,
-          node,
-          key,
-          from: from ?? 0,
-          signal,
-          terminal,
-        };
-        return await new Runner(options).run();
-      }
-      const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
-      const watched = watchAcrossRecovery(client, { ...options, signal });
-      const stop = onStdoutClosed(() => end.abort());
-      try {
-        let next = await explainWait(client, configuration, terminal, watched.next());
-        while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
-      } finally {
-        stop();
-      }
-      return EXIT.done;
-    }, limit).catch(hintKey("watch", node));
-  } finally {
-    removeListeners();
-  }
+  return await withClient(terminal, given, async (client, configuration) => {
+    using _ = noteOutages(client, terminal, node);
+    const advice = "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
+    if (!key || isQuery(key)) void hintMachine(client, node ?? client.preferredNode, advice, terminal);
+    if (program.length > 0) {
+      const options = {
+        client,
+        command: program,
+        sharesGroup,
+        keepsDaemons,
+        node,
+        key,
+        from: from ?? 0,
+        signal,
+        terminal,
+      };
+      return await new Runner(options).run();
+    }
+    const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
+    const watched = watchAcrossRecovery(client, { ...options, signal });
+    using _reader = onStdoutClosed(() => end.abort());
+    let next = await explainWait(client, configuration, terminal, watched.next());
+    while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
+    return EXIT.done;
+  }, limit).catch(hintKey("watch", node));
 });
 
 /** Prints an event; returns `false` if that fails. */
