@@ -1,10 +1,10 @@
 import type { GetOutcome } from "../client/client.ts";
 import { ALL_VALUES } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
-import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
+import { timeoutMs } from "./shared/arguments.ts";
+import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
-import { explainWait } from "./shared/explain_wait.ts";
 import { hintKey, hintMachine, hintPrefix } from "./shared/hints.ts";
 import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
@@ -43,10 +43,10 @@ export const get: Command = command({
   const { NODE: node, key, local, all, json } = given;
   if (all && key !== undefined) throw new UsageError("use only one of --key and --all");
   const waitMs = timeoutMs(given.timeout);
-  return await withClient(terminal, given, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, { explained }) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
-    const found = await explainWait(client, configuration, terminal, client.get(options)).catch(hintKey("get", node));
+    const found = await explained(client.get(options)).catch(hintKey("get", node));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     if (all) {
       const code = printAll(found.value, json, terminal);

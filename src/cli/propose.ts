@@ -3,8 +3,8 @@ import { unansweredSizeError } from "../client/deprecated.ts";
 import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
-import { integerInRange, LITERAL, refuseGarbled } from "./shared/arguments.ts";
-import { timeoutMs, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
+import { integerInRange, LITERAL, refuseGarbled, timeoutMs } from "./shared/arguments.ts";
+import { withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { escapeLine } from "./shared/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
@@ -71,7 +71,7 @@ export const propose: Command = command({
   if (given["no-wait"] && node === undefined) throw new UsageError("--no-wait needs both NODE and VALUE");
   const unanswered = given["no-wait"] ? unansweredSizeError(value!) : null;
   if (unanswered !== null) throw new UsageError(unanswered);
-  return await withClient(terminal, given, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, { explained }) => {
     if (isValueAlone && node === undefined && !given.literal && await isNodeName(client, typed!)) {
       throw new UsageError(`${typed} is a node: give either VALUE or --delete. To store its name, write it twice`);
     }
@@ -87,7 +87,7 @@ export const propose: Command = command({
       ...condition,
     };
     const proposing = client.propose(value, options).catch(hintKey(value === null ? "del" : "put", node));
-    const outcome = await awaitWrite(client, configuration, terminal, proposing);
+    const outcome = await awaitWrite(explained(proposing));
     if (value === null) hintPrefix("del", key, terminal);
     terminal.print(
       given.json

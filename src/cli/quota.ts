@@ -1,11 +1,10 @@
 import type { QuotaOutcome } from "../client/client.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { parseQuota } from "./shared/byte_size.ts";
-import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
-import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, nodeOf, QUIET } from "./shared/command.ts";
+import { callOf, TIMEOUT, withClient } from "./shared/cluster.ts";
+import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { counted } from "./shared/counted.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { explainWait } from "./shared/explain_wait.ts";
 import { awaitWrite, failureText, reportFailedRead, WRITE_EXIT } from "./shared/requests.ts";
 import { answersOf, askNodes } from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
@@ -29,17 +28,17 @@ export const quota: Command = command({
   examples: { "paxos quota": "how full the store is", "paxos quota 1GB": "raise the limit" },
 }, (given, terminal) => {
   const bytes = given.SIZE === undefined ? null : parseQuota(given.SIZE);
-  const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
+  const options = callOf(given);
   const display = (text: string) => escapeForTerminal(asTyped(text));
-  return withClient(terminal, given, async (client, configuration) => {
+  return withClient(terminal, given, async (client, { explained }) => {
     if (bytes === null) {
-      const found = await explainWait(client, configuration, terminal, client.quota(options));
+      const found = await explained(client.quota(options));
       if (found.outcome !== "value") return reportFailedRead(found, terminal);
       if (given.json) terminal.print(JSON.stringify({ ...usageToJson(found), node: found.node, reason: found.reason }));
       else for (const line of linesOf(found)) terminal.print(display(line));
       return EXIT.done;
     }
-    const outcome = await awaitWrite(client, configuration, terminal, client.setQuota(bytes, options));
+    const outcome = await awaitWrite(explained(client.setQuota(bytes, options)));
     const found = outcome.outcome === "chosen" ? await client.quota(options) : null;
     const usage = found?.outcome === "value" ? found : null;
     if (given.json) {

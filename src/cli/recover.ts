@@ -49,7 +49,7 @@ export const recover: Command = command(
     },
   },
   ({ NODE: name, from, above = "0", "dry-run": isDryRun, config, "state-dir": directory }, terminal) =>
-    withClient(terminal, config, async (client, configuration) => {
+    withClient(terminal, config, async (client, { configuration }) => {
       const print = (text: string) => terminal.print(escapeForTerminal(text));
       const note = (text: string) => terminal.note(escapeForTerminal(text));
       if (!/^\d+$/.test(above) || Number(above) > MAX_SKIP_TO) {

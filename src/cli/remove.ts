@@ -1,8 +1,8 @@
 import type { PaxosClient } from "../client/client.ts";
-import { TIMEOUT, timeoutMs, withClient } from "./shared/cluster.ts";
+import { timeoutMs } from "./shared/arguments.ts";
+import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { escapeForTerminal } from "./shared/escape.ts";
-import { explainWait } from "./shared/explain_wait.ts";
 import { answersOf, askNodes, membersOf } from "./diagnosis/reports.ts";
 import { failureText, WRITE_EXIT } from "./shared/requests.ts";
 
@@ -32,13 +32,8 @@ export const remove: Command = command({
   terminal.note(
     escapeForTerminal(`note: disable the service of ${name} on its host first, or it will be started again`),
   );
-  return await withClient(terminal, config, async (client, configuration) => {
-    const outcome = await explainWait(
-      client,
-      configuration,
-      terminal,
-      client.remove(name, { timeoutMs: waitMs, force }),
-    );
+  return await withClient(terminal, config, async (client, { explained }) => {
+    const outcome = await explained(client.remove(name, { timeoutMs: waitMs, force }));
     const report = (code: number, text: string): number => {
       const [instance_number, reason] = outcome.outcome === "chosen"
         ? [outcome.instanceNumber, null]

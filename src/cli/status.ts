@@ -38,7 +38,7 @@ export const status: Command = command({
   ],
   examples: { "paxos status": "all nodes", "paxos status B --json": "one node, for a script" },
 }, (given, terminal) =>
-  withClient(terminal, given, async (client, configuration) => {
+  withClient(terminal, given, async (client, { configuration }) => {
     const names = given.NODE.length > 0 ? given.NODE : undefined;
     const timeoutMs = statusTimeoutMs(given.timeout);
     const reports = await askNodes(client, { timeoutMs, reach: true }, names);

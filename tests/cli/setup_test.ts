@@ -1,5 +1,5 @@
 // The shortcuts for new users: `init` with hosts, `serve --dev`, `propose` without a node, and hints.
-import { timeoutMs } from "../../src/cli/shared/cluster.ts";
+import { timeoutMs } from "../../src/cli/shared/arguments.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

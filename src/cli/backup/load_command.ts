@@ -1,8 +1,8 @@
 // What `restore` and `kv import` do once they have read their input.
 import { UsageError } from "../../platform/errors.ts";
 import { advancePastBackup } from "../shared/advance.ts";
-import type { Given } from "../shared/arguments.ts";
-import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
+import { type Given, timeoutMs } from "../shared/arguments.ts";
+import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { CONNECTION, EXIT, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal, escapeLine } from "../shared/escape.ts";

@@ -11,14 +11,14 @@ import { type Failure, ReadError, readPage } from "../../backup/store_contents.t
 import { copyStore, InconsistentCopy, type StoreCopy } from "../../backup/store_copy.ts";
 import { TaskProgress } from "./task_progress.ts";
 import { asciiJson, writeBackup } from "../../backup/writer.ts";
-import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
+import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { CONNECTION, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { commandLine } from "../diagnosis/findings.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import type { Given } from "../shared/arguments.ts";
+import { type Given, timeoutMs } from "../shared/arguments.ts";
 
 /** Deno would open the second only with `--allow-all`. */
 const STANDARD_OUTPUT = ["-", "/dev/stdout"];
@@ -97,7 +97,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     return EXIT.done;
   };
 
-  return await withClient(terminal, given, async (client, { cluster }) => {
+  return await withClient(terminal, given, async (client, { configuration: { cluster } }) => {
     let found: StoreCopy;
     try {
       const node = given.node ?? (local ? await newestNode(client, waitMs) : undefined);

@@ -99,7 +99,7 @@ async function withLocalCluster(
 
 /** Asks the nodes of a running cluster for their status. At least one must answer. */
 function inspectCluster(configFile: string, { master, secret }: ClusterFlags, terminal: Terminal): Promise<Subject> {
-  return withClient(terminal, configFile, async (client, { cluster, nodes, secretFile }) => {
+  return withClient(terminal, configFile, async (client, { configuration: { cluster, nodes, secretFile } }) => {
     if (secret && secretFile === undefined) {
       throw new ConfigurationError("The cluster has no secret: omit --secret.");
     }

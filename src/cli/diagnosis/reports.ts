@@ -3,7 +3,7 @@ import type { AuthFailure, PaxosClient, StatusResult } from "../../client/client
 import { REACH_MS } from "../../service/health.ts";
 import type { Member } from "../../state/members.ts";
 import type { VersionReport } from "../../protocol/requests.ts";
-import { timeoutMs } from "../shared/cluster.ts";
+import { timeoutMs } from "../shared/arguments.ts";
 
 export const STATUS_TIMEOUT = {
   "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",

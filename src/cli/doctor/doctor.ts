@@ -50,7 +50,7 @@ export const doctor: Command = command({
     "paxos doctor --config /etc/paxos/paxos.json": "use this configuration file",
   },
 }, (given, terminal) =>
-  withClient(terminal, given.config, async (client, configuration) => {
+  withClient(terminal, given.config, async (client, { configuration }) => {
     const stateDir = stateDirectory(given["state-dir"], configuration, terminal);
     const reports = await askNodes(client, { timeoutMs: statusTimeoutMs(given.timeout), reach: true });
     const { secretFile, join } = configuration;

@@ -108,7 +108,7 @@ export const elect: Command = command({
     if (text !== last && (isWarning || isVerbose)) terminal.note(escapeForTerminal(text));
     last = text;
   };
-  return await withClient(terminal, given, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, { configuration }) => {
     await checkSmallStore(client, { key, bytes });
     const configHint = missingConfiguration([], configuration) ?? `asked the nodes of ${configuration.source}`;
     const deleteCommand = commandLine(`propose ${client.nodes[0]} --delete`, { key, ...connectionOf(given) });

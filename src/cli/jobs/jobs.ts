@@ -4,10 +4,9 @@ import { resultText, STATES } from "../../jobs/summary.ts";
 import { TaskProgress } from "../backup/task_progress.ts";
 import { COMMON } from "../kv/shared.ts";
 import { duration } from "../shared/arguments.ts";
-import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
+import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { keyField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import { awaitRenewals, findElected } from "./survey.ts";
@@ -41,15 +40,10 @@ export const jobs: Command = command({
 }, (given, terminal) => {
   const { PREFIX: prefix = "", json } = given;
   const waitMs = duration("--wait", given.wait ?? "5", 0, MAX_WAIT_SECONDS);
-  const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given, async (client, configuration) => {
+  const options = callOf(given);
+  return withClient(terminal, given, async (client, { explained }) => {
     // Only this short read may be explained as an outage: the scan takes long in a healthy cluster too.
-    const reached = await explainWait(
-      client,
-      configuration,
-      terminal,
-      client.get({ ...options, key: client.probeKey }),
-    );
+    const reached = await explained(client.get({ ...options, key: client.probeKey }));
     if (reached.outcome === "unknown") return reportFailedRead(reached, terminal);
     using progress = new TaskProgress();
     try {

@@ -1,8 +1,8 @@
 // `kv del --dry-run`.
 import type { KeyConditions, KvEntry } from "../../client/client.ts";
 import type { Given } from "../shared/arguments.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { EXIT, type NODE, nodeOf } from "../shared/command.ts";
+import { callOf, withClient } from "../shared/cluster.ts";
+import { EXIT, type NODE } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { textField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
@@ -21,7 +21,7 @@ export function previewDeletion(
   given: Given<{ options: typeof COMMON & typeof NODE }>,
   terminal: Terminal,
 ): Promise<number> {
-  const options = { ...nodeOf(given), keysOnly: isPrefix, timeoutMs: timeoutMs(given.timeout) };
+  const options = { ...callOf(given), keysOnly: isPrefix };
   const matches = ({ text, revision }: KvEntry): boolean =>
     text === (ifValue ?? text) && revision === (ifRevision ?? revision);
   return withClient(terminal, given, async ({ kv }) => {

@@ -1,10 +1,9 @@
 import { DEFAULT_VERSIONS, readHistory, type Version } from "../../client/kv/history.ts";
 import { historyToJson } from "../../http/store_json.ts";
-import { integerInRange } from "../shared/arguments.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { integerInRange, timeoutMs } from "../shared/arguments.ts";
+import { withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { valueField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
@@ -35,9 +34,9 @@ export const history: Command = command({
   };
   const lineOf = (version: Version): string =>
     `${version.revision} ${"deleted" in version ? "del" : `put ${valueField(version, terminal.isInteractive)}`}`;
-  return withClient(terminal, given, async (client, configuration) => {
+  return withClient(terminal, given, async (client, { explained }) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
-    const found = await explainWait(client, configuration, terminal, readHistory(client, key, options));
+    const found = await explained(readHistory(client, key, options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { versions, current, since, more } = found;
     const lines = given.json ? [JSON.stringify(historyToJson(found))] : versions.map(lineOf);

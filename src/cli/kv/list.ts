@@ -4,11 +4,10 @@ import { UsageError } from "../../platform/errors.ts";
 import { quoted } from "../../platform/shell.ts";
 import { tryParse } from "../../state/try_parse.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
+import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { entryLine, textField } from "../shared/listing.ts";
 import { Progress } from "../shared/progress.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
@@ -44,14 +43,7 @@ export const list: Command = command({
   const { PREFIX: prefix = "", json } = given;
   const after = afterOf(given.after, given["after-json"]);
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
-  const options = {
-    ...nodeOf(given),
-    local: given.local,
-    keysOnly: given.keys,
-    limit,
-    after,
-    timeoutMs: timeoutMs(given.timeout),
-  };
+  const options = { ...callOf(given), local: given.local, keysOnly: given.keys, limit, after };
   const { isInteractive } = terminal;
   const toJson = (entry: KvEntry) => ({
     ...entryToJson(entry),
@@ -59,11 +51,11 @@ export const list: Command = command({
   });
   const lineOf = (entry: KvEntry) =>
     `${given.keys ? textField(entry.key, isInteractive) : entryLine(entry, isInteractive)}\n`;
-  return withClient(terminal, given, async (client, configuration) => {
+  return withClient(terminal, given, async (client, { explained }) => {
     using progress = new Progress();
     const startedMs = performance.now();
     const pages = client.kv.pages(prefix, options);
-    let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
+    let page = (await explained(pages.next())).value!;
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
     const isOnePage = !page.more || page.entries.length === limit;
     const total = progress.isShown && !isOnePage ? await totalOf(client, page.node, prefix, options) : undefined;

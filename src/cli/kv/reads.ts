@@ -1,9 +1,8 @@
 import { absentToJson, entryToJson } from "../../http/store_json.ts";
 import { UsageError } from "../../platform/errors.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
+import { callOf, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
@@ -29,13 +28,13 @@ export const get: Command = command({
   const revision = given.revision === undefined ? null : checkRevision("--revision", given.revision);
   if (revision !== null && given.local) throw new UsageError("use only one of --revision and --local");
   if (revision !== null && given.node !== undefined) throw new UsageError("use only one of --revision and --node");
-  const options = { ...nodeOf(given), local: given.local, timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given, async (client, configuration) => {
+  const options = { ...callOf(given), local: given.local };
+  return withClient(terminal, given, async (client, { explained }) => {
     await checkSmallStore(client, { key }, options.timeoutMs);
     const read = revision === null
       ? client.kv.get(key, options)
       : readVersion(client, key, revision, options.timeoutMs);
-    const found = await explainWait<Awaited<typeof read>>(client, configuration, terminal, read);
+    const found = await explained<Awaited<typeof read>>(read);
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const { entry } = found;
     if (entry === null) {

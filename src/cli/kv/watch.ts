@@ -5,7 +5,6 @@ import { instanceOf } from "../../state/store/steps.ts";
 import { warnIfInit } from "../shared/child.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, NODE, nodeOf } from "../shared/command.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
@@ -92,13 +91,13 @@ export const watch: Command = command({
     return await runHandler({ command: program, env, input, signal, terminal, scope, keepsDaemons });
   }
 
-  return await withClient(terminal, given, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, { explained }) => {
     await checkSmallStore(client, { key });
     using _ = noteOutages(client, terminal, given.node);
     if (after !== null) {
       try {
         // The first change may be long in coming, so only a read shows whether the cluster answers.
-        await explainWait(client, configuration, terminal, client.kv.get(key, { ...nodeOf(given), keysOnly: true }));
+        await explained(client.kv.get(key, { ...nodeOf(given), keysOnly: true }));
         for await (const update of client.kv.watch(key, { ...nodeOf(given), prefix, signal, from: after })) {
           print(update);
         }
@@ -110,7 +109,7 @@ export const watch: Command = command({
       }
     }
     const changes = client.kv.watch(key, { ...nodeOf(given), prefix, signal });
-    let next = await explainWait(client, configuration, terminal, changes.next());
+    let next = await explained(changes.next());
     for (; !next.done; next = await changes.next()) {
       const code = await (program.length > 0 ? run : print)(next.value);
       if (code !== EXIT.done && !signal.aborted) return code;

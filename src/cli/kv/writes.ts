@@ -1,12 +1,12 @@
 // What the commands that write keys and leases share.
-import type { CallOptions, KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
+import type { KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
+import { type Call, callOf, withClient } from "../shared/cluster.ts";
 import { counted } from "../shared/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { COMMON } from "./shared.ts";
-import { type NODE, nodeOf } from "../shared/command.ts";
+import type { NODE } from "../shared/command.ts";
 
 export const CONDITIONS = {
   "expect VALUE": "only if this is the current value",
@@ -26,7 +26,6 @@ export function conditionsOf(
   };
 }
 
-export type Call = CallOptions & { readonly timeoutMs: number };
 export type Send = (client: PaxosClient, call: Call) => Promise<KvWriteOutcome>;
 export type Chosen = Extract<KvWriteOutcome, { outcome: "chosen" }>;
 
@@ -38,20 +37,15 @@ export function write(
   then: (outcome: Chosen, client: PaxosClient) => Promise<number> | void = () => {},
   isLongTask = false,
 ): Promise<number> {
-  const waitMs = timeoutMs(given.timeout);
-  return withClient(terminal, given, async (client, configuration) => {
-    const outcome = await awaitWrite(
-      client,
-      configuration,
-      terminal,
-      send(client, { ...nodeOf(given), timeoutMs: waitMs }),
-    );
+  const call = callOf(given);
+  return withClient(terminal, given, async (client, { explained }) => {
+    const outcome = await awaitWrite(explained(send(client, call)));
     const isChosen = outcome.outcome === "chosen";
     terminal.print(
       given.json ? writeJson(outcome) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),
     );
     return (isChosen ? await then(outcome, client) : undefined) ?? WRITE_EXIT[outcome.outcome];
-  }, isLongTask ? { taskTimeoutMs: waitMs } : {});
+  }, isLongTask ? { taskTimeoutMs: call.timeoutMs } : {});
 }
 
 export function writeJson(outcome: KvWriteOutcome): string {

@@ -1,10 +1,9 @@
 import { leaseToJson } from "../../http/store_json.ts";
 import { COMMON } from "../kv/shared.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { TASK_TIMEOUT, timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT, NODE, nodeOf } from "../shared/command.ts";
+import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT, NODE } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
 import { checkLease } from "./arguments.ts";
 import { lacksRemainingTime, leaseLine, leaseLines } from "./format.ts";
@@ -34,10 +33,10 @@ export const list: Command = command({
   const limit = given.limit === undefined ? Infinity : integerInRange("--limit", given.limit, 1, 2 ** 52);
   const after = given.after === undefined ? "" : checkLease("--after", given.after);
   const maxKeys = json ? Infinity : KEYS_PER_LINE;
-  const options = { ...nodeOf(given), details: true, maxKeys, limit, after, timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given, async (client, configuration) => {
+  const options = { ...callOf(given), details: true, maxKeys, limit, after };
+  return withClient(terminal, given, async (client, { explained }) => {
     const pages = client.kv.leasePages(options);
-    let page = (await explainWait(client, configuration, terminal, pages.next())).value!;
+    let page = (await explained(pages.next())).value!;
     if (page.outcome !== "value") return reportFailedRead(page, terminal);
     // Nodes of 0.3 have so few leases that they fit in one page.
     if (page.leases.some(lacksRemainingTime)) terminal.note(NO_ESTIMATE);
@@ -78,14 +77,9 @@ export const show: Command = command({
   options: { ...NODE, ...COMMON },
   help: [`${ESTIMATE} Exits with code 1 if the lease has ended. \`paxos kv get KEY --json\` names the lease of a key.`],
 }, (given, terminal) => {
-  const options = {
-    ...nodeOf(given),
-    lease: checkLease("ID", given.ID),
-    details: true,
-    timeoutMs: timeoutMs(given.timeout),
-  };
-  return withClient(terminal, given, async (client, configuration) => {
-    const found = await explainWait(client, configuration, terminal, client.kv.leases(options));
+  const options = { lease: checkLease("ID", given.ID), details: true, ...callOf(given) };
+  return withClient(terminal, given, async (client, { explained }) => {
+    const found = await explained(client.kv.leases(options));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     const [lease] = found.leases;
     if (lease === undefined) {

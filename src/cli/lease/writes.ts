@@ -4,8 +4,8 @@ import { splitNote } from "../../security/lease_owner.ts";
 import { COMMON } from "../kv/shared.ts";
 import { deletedText, type Send, withLease, write, writeJson } from "../kv/writes.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
-import { timeoutMs, withClient } from "../shared/cluster.ts";
-import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
+import { type Call, callOf, withClient } from "../shared/cluster.ts";
+import { type Command, command, EXIT, NODE, QUIET } from "../shared/command.ts";
 import { counted } from "../shared/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
@@ -31,9 +31,9 @@ export const grant: Command = command({
     throw new UsageError(`--name has ${name.length} characters: use at most ${MAX_NAME_UNITS}`);
   }
   const settings = { ttlMs: ttlOf("TTL", given.TTL), ...(name && { name }) };
-  const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
-  return withClient(terminal, given, async (client, configuration) => {
-    const outcome = await awaitWrite(client, configuration, terminal, client.kv.grant(settings, options));
+  const options = callOf(given);
+  return withClient(terminal, given, async (client, { explained }) => {
+    const outcome = await awaitWrite(explained(client.kv.grant(settings, options)));
     if (given.json) terminal.print(writeJson(outcome));
     // A script must not take a failure for an ID.
     else if (outcome.outcome !== "chosen") terminal.note(failureText(outcome));
@@ -93,7 +93,7 @@ export const revoke: Command = command({
   const token = given["granted-by"];
   if (token !== undefined) {
     if (given.ID !== undefined) throw new UsageError("give either an ID or --granted-by");
-    const options = { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
+    const options = callOf(given);
     return withClient(terminal, given, (client) => revokeAll(client, token, options, given, terminal));
   }
   if (given.ID === undefined) throw new UsageError("ID is missing: name a lease, or use --granted-by TOKEN");
@@ -106,7 +106,7 @@ export const revoke: Command = command({
 async function revokeAll(
   { kv }: PaxosClient,
   token: string,
-  options: { readonly timeoutMs: number; readonly node?: string },
+  options: Call,
   { json, quiet }: { readonly json: boolean; readonly quiet: boolean },
   terminal: Terminal,
 ): Promise<number> {

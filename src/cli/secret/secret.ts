@@ -34,7 +34,7 @@ export const secret: Command = command({
 }, (given, terminal) => {
   const step = parseStep(given.STEP, given.FINGERPRINT);
   const print = (text: string) => terminal.print(escapeForTerminal(text));
-  return withClient(terminal, given.config, async (client, configuration) => {
+  return withClient(terminal, given.config, async (client, { configuration }) => {
     const { secretFile, source } = configuration;
     const path = secretFile ?? firstSecretFile(configuration, step);
     if (step !== undefined && variableAt(path) !== undefined) {

@@ -198,6 +198,15 @@ export function duration(name: string, text: string, minSeconds: number, maxSeco
   );
 }
 
+const MAX_TIMEOUT_SECONDS = 86_400;
+
+/** The value of `--timeout`, in milliseconds: at least 1. */
+export function timeoutMs(time: string = "5"): number {
+  // Releases before 0.4 round less than a millisecond up.
+  const isTiny = /^0*\.000\d*[1-9]\d*$/.test(time);
+  return isTiny ? 1 : duration("--timeout", time, 0.001, MAX_TIMEOUT_SECONDS);
+}
+
 /** Parses an integer from `min` to `max`. `name` appears in the `UsageError`. */
 export function integerInRange(name: string, text: string, min: number, max: number): number {
   const value = /^-?\d+$/.test(text) ? Number(text) : NaN;

@@ -9,8 +9,9 @@ import {
 } from "../../config/configuration.ts";
 import { ENVIRONMENT_SOURCE, textOf } from "../../config/environment.ts";
 import { UsageError } from "../../platform/errors.ts";
-import type { Connection } from "./command.ts";
-import { duration } from "./arguments.ts";
+import { type Connection, nodeOf } from "./command.ts";
+import { timeoutMs } from "./arguments.ts";
+import { explainWait } from "./explain_wait.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../security/secret.ts";
 import { escapeForTerminal } from "./escape.ts";
@@ -25,7 +26,12 @@ export const TASK_TIMEOUT = {
   "timeout TIME": "how long to wait for the first answer (default: 5s); later requests may take 2 to 12 times as long",
 } as const;
 
-const MAX_TIMEOUT_SECONDS = 86_400;
+/** What a command gets besides its client. */
+export interface ClientContext {
+  readonly configuration: ClusterConfiguration;
+  /** `explainWait` for this client. */
+  explained<T>(outcome: Promise<T>): Promise<T>;
+}
 
 /**
  * Opens a client for the configured cluster, runs the function, and closes the client. A command that needs the cluster's secret
@@ -34,7 +40,7 @@ const MAX_TIMEOUT_SECONDS = 86_400;
 export async function withClient<T>(
   terminal: Terminal,
   given: Connection | string | undefined,
-  use: (client: PaxosClient, configuration: ClusterConfiguration) => Promise<T>,
+  use: (client: PaxosClient, context: ClientContext) => Promise<T>,
   options: Pick<ClientOptions, "maxOutageMs" | "taskTimeoutMs"> = {},
 ): Promise<T> {
   const configuration = configurationFor(given, terminal);
@@ -48,7 +54,8 @@ export async function withClient<T>(
   });
   client.outages.findCause = () => outageCause(client, configuration);
   try {
-    return await use(client, configuration);
+    const explained = <T>(outcome: Promise<T>) => explainWait(client, configuration, terminal, outcome);
+    return await use(client, { configuration, explained });
   } finally {
     const isRejected = client.nodes.some((node) => client.objectionOf(node)?.kind === "wrong_secret");
     client.close();
@@ -82,11 +89,11 @@ function load(configFile: string | undefined, allowsUrls: boolean, terminal: Ter
   return configuration;
 }
 
-/** The value of `--timeout`, in milliseconds: at least 1. */
-export function timeoutMs(time: string = "5"): number {
-  // Releases before 0.4 round less than a millisecond up.
-  const isTiny = /^0*\.000\d*[1-9]\d*$/.test(time);
-  return isTiny ? 1 : duration("--timeout", time, 0.001, MAX_TIMEOUT_SECONDS);
+export type Call = CallOptions & { readonly timeoutMs: number };
+
+/** Converts `--node` and `--timeout` to the client's options. */
+export function callOf(given: { readonly node?: string | undefined; readonly timeout: string | undefined }): Call {
+  return { ...nodeOf(given), timeoutMs: timeoutMs(given.timeout) };
 }
 
 /** Without `--timeout`, the client chooses one from the size of the write. */

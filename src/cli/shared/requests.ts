@@ -1,11 +1,9 @@
 // The parts that `propose`, `get` and the `kv` commands share.
-import type { GetOutcome, PaxosClient, ProposeOutcome } from "../../client/client.ts";
-import type { ClusterConfiguration } from "../../config/configuration.ts";
+import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
 import { decodeText, MAX_FILE_BYTES, readText } from "../../config/text_file.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { EXIT } from "./command.ts";
 import { escapeLine } from "./escape.ts";
-import { explainWait } from "./explain_wait.ts";
 import { onStopSignal } from "./signals.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -16,17 +14,12 @@ export const STANDARD_INPUT: readonly string[] = ["-", "/dev/stdin"];
 
 type Unknown = Extract<ProposeOutcome, { outcome: "unknown" }>;
 
-/** Awaits the outcome of a write, explaining a long wait. Returns `unknown` on a stop signal. */
-export async function awaitWrite<T extends ProposeOutcome>(
-  client: PaxosClient,
-  configuration: ClusterConfiguration,
-  terminal: Terminal,
-  outcome: Promise<T>,
-): Promise<T | Unknown> {
+/** Awaits the outcome of a write. Returns `unknown` on a stop signal. */
+export async function awaitWrite<T extends ProposeOutcome>(outcome: Promise<T>): Promise<T | Unknown> {
   const { promise, resolve } = Promise.withResolvers<Unknown>();
   const reason = "interrupted; the value may still be chosen";
   const removeListeners = onStopSignal(() => resolve({ outcome: "unknown", reason, node: null }));
-  return await Promise.race([explainWait(client, configuration, terminal, outcome), promise]).finally(removeListeners);
+  return await Promise.race([outcome, promise]).finally(removeListeners);
 }
 
 /** Formats a failed read or write, such as `not chosen: REASON`. `Terminal` escapes direction marks where it writes to a terminal. */

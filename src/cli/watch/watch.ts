@@ -6,7 +6,6 @@ import { isQuery } from "../../state/keyed/program.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
-import { explainWait } from "../shared/explain_wait.ts";
 import { hintKey, hintMachine, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
@@ -62,7 +61,7 @@ export const watch: Command = command({
   hintPrefix("watch", key, terminal);
   using end = abortOnStopSignal();
   const { signal } = end;
-  return await withClient(terminal, given, async (client, configuration) => {
+  return await withClient(terminal, given, async (client, { explained }) => {
     using _ = noteOutages(client, terminal, node);
     const advice = "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
     if (!key || isQuery(key)) void hintMachine(client, node ?? client.preferredNode, advice, terminal);
@@ -83,7 +82,7 @@ export const watch: Command = command({
     const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
     const watched = watchAcrossRecovery(client, { ...options, signal });
     using _reader = onStdoutClosed(() => end.abort());
-    let next = await explainWait(client, configuration, terminal, watched.next());
+    let next = await explained(watched.next());
     while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
     return EXIT.done;
   }, limit).catch(hintKey("watch", node));
