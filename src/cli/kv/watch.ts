@@ -10,8 +10,8 @@ import { entryLine, keyField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import { checkSmallStore } from "../shared/small_store.ts";
-import { runHandler } from "../watch/handler.ts";
-import { PROCESS_OPTIONS, scopeFor } from "../watch/scope.ts";
+import { handlerOf } from "../watch/handler.ts";
+import { PROCESS_OPTIONS } from "../watch/scope.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
@@ -86,9 +86,7 @@ export const watch: Command = command({
       PAXOS_INSTANCE: revision === 0 ? "" : String(instanceOf(revision)),
       ...(entries.length === 0 && { PAXOS_DELETED: "1" }),
     };
-    const keepsDaemons = given["keep-daemons"];
-    const scope = scopeFor(program, given["no-process-group"]);
-    return await runHandler({ command: program, env, input, signal, terminal, scope, keepsDaemons });
+    return await handlerOf(given, signal, terminal)(env, input);
   }
 
   return await withClient(terminal, given, async (client, { explained }) => {

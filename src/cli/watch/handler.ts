@@ -1,9 +1,10 @@
 // Runs the command of a watch, and stops it together with its steps: the processes that it has started.
+import type { Given } from "../shared/arguments.ts";
 import { signalChild, startCommand } from "../shared/child.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { Descendants, markerFor, type Origin } from "../processes/descendants.ts";
 import { OrphanKiller } from "../processes/orphan_killer.ts";
-import { type Scope, scopeFor } from "./scope.ts";
+import { type PROCESS_OPTIONS, type Scope, scopeFor } from "./scope.ts";
 
 /** Ctrl+C or a service manager may end the handler this long before this process's listener runs. */
 const SIGNAL_DELAY_MS = 50;
@@ -18,6 +19,19 @@ export interface HandlerOptions {
   readonly graceMs?: number;
   readonly scope?: Scope;
   readonly keepsDaemons?: boolean;
+}
+
+/** Runs the COMMAND of a watch once, and returns its exit code. */
+export type Handler = (env: HandlerOptions["env"], input: HandlerOptions["input"]) => Promise<number>;
+
+export function handlerOf(
+  given: Given<{ options: typeof PROCESS_OPTIONS }> & { readonly COMMAND: readonly string[] },
+  signal: AbortSignal,
+  terminal: Terminal,
+): Handler {
+  const { COMMAND: command, "keep-daemons": keepsDaemons, "no-process-group": sharesGroup } = given;
+  return (env, input) =>
+    runHandler({ command, env, input, signal, terminal, keepsDaemons, scope: scopeFor(command, sharesGroup) });
 }
 
 /**

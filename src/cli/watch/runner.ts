@@ -3,8 +3,7 @@ import { EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { ReportedError } from "../../platform/errors.ts";
-import { runHandler } from "./handler.ts";
-import { scopeFor } from "./scope.ts";
+import type { Handler } from "./handler.ts";
 
 interface Version {
   readonly value: string | null;
@@ -14,10 +13,7 @@ interface Version {
 
 export interface RunnerOptions {
   readonly client: Pick<PaxosClient, "get" | "watch" | "outages">;
-  readonly command: readonly string[];
-  /** Whether the command must stay in this process's group. */
-  readonly sharesGroup: boolean;
-  readonly keepsDaemons: boolean;
+  readonly handler: Handler;
   readonly node: string | undefined;
   readonly key: string | undefined;
   /** Values chosen before this instance do not trigger a run. */
@@ -102,20 +98,12 @@ export class Runner {
   }
 
   async #runWith({ value, instanceNumber }: Version): Promise<number> {
-    const { command, sharesGroup, keepsDaemons, key, signal, terminal } = this.options;
+    const { handler, key } = this.options;
     const env = {
       PAXOS_KEY: key ?? "",
       PAXOS_INSTANCE: String(instanceNumber ?? ""),
       ...(value === null && { PAXOS_DELETED: "1" }),
     };
-    return await runHandler({
-      command,
-      env,
-      input: value ?? "",
-      signal,
-      terminal,
-      keepsDaemons,
-      scope: scopeFor(command, sharesGroup),
-    });
+    return await handler(env, value ?? "");
   }
 }

@@ -11,6 +11,7 @@ import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
+import { handlerOf } from "./handler.ts";
 import { onStdoutClosed } from "./reader.ts";
 import { Runner } from "./runner.ts";
 import { PROCESS_OPTIONS } from "./scope.ts";
@@ -50,8 +51,7 @@ export const watch: Command = command({
     "paxos watch --key dark-mode -- ./reload": "run ./reload now, and when dark-mode changes",
   },
 }, async (given, terminal) => {
-  const { NODE: node, key, json, COMMAND: program, "no-process-group": sharesGroup, "keep-daemons": keepsDaemons } =
-    given;
+  const { NODE: node, key, json, COMMAND: program } = given;
   const from = given.from === undefined ? undefined : integerInRange("--from", given.from, 0, 2 ** 52);
   if (program.length > 0 && json) {
     throw new UsageError("use only one of --json and COMMAND");
@@ -66,18 +66,8 @@ export const watch: Command = command({
     const advice = "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
     if (!key || isQuery(key)) void hintMachine(client, node ?? client.preferredNode, advice, terminal);
     if (program.length > 0) {
-      const options = {
-        client,
-        command: program,
-        sharesGroup,
-        keepsDaemons,
-        node,
-        key,
-        from: from ?? 0,
-        signal,
-        terminal,
-      };
-      return await new Runner(options).run();
+      const handler = handlerOf(given, signal, terminal);
+      return await new Runner({ client, handler, node, key, from: from ?? 0, signal, terminal }).run();
     }
     const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
     const watched = watchAcrossRecovery(client, { ...options, signal });
