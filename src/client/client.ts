@@ -287,16 +287,8 @@ export class PaxosClient extends ComposedCalls {
    */
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
-    const router = this.#router;
-    return this.outages.limitWatch(optionsOf(first, second), (options) => {
-      const { node, signal } = options;
-      return watchEvents({
-        tracker: router.tracker,
-        ready: () => router.candidates(node, typeof first === "string" ? KEY_HINT : ""),
-        isClosed: () => router.exchange.closed,
-        ask: (request, untilMs, judge) => router.ask(router.nodes.candidates(node), request, untilMs, judge, signal),
-      }, options);
-    });
+    const hint = typeof first === "string" ? KEY_HINT : "";
+    return this.outages.limitWatch(optionsOf(first, second), (options) => watchEvents(this.#router, options, hint));
   }
 
   /**

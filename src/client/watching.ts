@@ -1,42 +1,31 @@
 // Turns a series of long polls into a stream of events.
 import type { ClientResponse } from "../protocol/requests.ts";
 import { judgeUpdates } from "./answers.ts";
-import type { ClusterTracker } from "./cluster_tracker.ts";
 import type { Question } from "./exchange.ts";
-import type { BestResponse, Verdict } from "./failover.ts";
 import { asksForPrefix, type WatchOptions } from "./options.ts";
 import { type WatchEvent, WatchRefusedError } from "./outcomes.ts";
+import type { Router } from "./router.ts";
 
 /** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
 export const WATCH_MS = 30_000;
 /** How long the other nodes have to disprove a gap. */
 const RECHECK_MS = 1000;
 
-export interface WatchSource {
-  readonly tracker: ClusterTracker;
-  /** Resolves when the first request can be sent. */
-  readonly ready: () => Promise<unknown>;
-  readonly isClosed: () => boolean;
-  readonly ask: <T>(
-    request: Question,
-    untilMs: number,
-    judge: (response: ClientResponse) => Verdict<T>,
-  ) => Promise<BestResponse<T> | null>;
-}
-
 /** `epoch` is evaluated by the call, not by the first `next`, because `from` belongs to the cluster that the caller has read. */
 export async function* watchEvents(
-  { tracker, ready, isClosed, ask }: WatchSource,
-  { key, prefix, signal, from: start }: WatchOptions,
-  epoch: number = tracker.epoch,
+  router: Router,
+  { node, key, prefix, signal, from: start }: WatchOptions,
+  hint: string,
+  epoch: number = router.tracker.epoch,
 ): AsyncGenerator<WatchEvent, void, void> {
+  const { tracker, nodes, exchange } = router;
   const target = { ...(key !== undefined && { key }), ...(prefix && asksForPrefix({ key, prefix }) && { prefix }) };
   let from = start ?? null;
   let isReplaced = false;
-  await ready();
+  await router.candidates(node, hint);
   // The first node to answer may be left over from an earlier cluster.
   if (!tracker.hasSurveyed) tracker.doubt();
-  while (!signal?.aborted && !isClosed()) {
+  while (!signal?.aborted && !exchange.closed) {
     if (epoch !== tracker.epoch) [epoch, isReplaced, from] = [tracker.epoch, isReplaced || from !== null, null];
     const request = { operation: "watch", from, timeoutMs: WATCH_MS, ...target } as const;
     let isBusy = false;
@@ -44,10 +33,12 @@ export async function* watchEvents(
       isBusy ||= response.result === "refused" && response.cause === "busy";
       return judgeUpdates(response, from);
     };
-    let found = await ask(request, performance.now() + WATCH_MS, judge);
+    const ask = (request: Question, forMs: number) =>
+      router.ask(nodes.candidates(node), request, performance.now() + forMs, judge, signal);
+    let found = await ask(request, WATCH_MS);
     // A node reports a gap, as after a refill. The others may have been silent because they know that nothing has changed.
     if (found?.kind === "inconclusive" && epoch === tracker.epoch) {
-      const other = await ask({ ...request, timeoutMs: 0 }, performance.now() + RECHECK_MS, judge);
+      const other = await ask({ ...request, timeoutMs: 0 }, RECHECK_MS);
       if (other?.kind === "final") found = other;
     }
     if (found === null || epoch !== tracker.epoch) continue;
