@@ -1,6 +1,7 @@
 // The header of a keyed machine's items names the machine, unless a restore has closed it.
 import { headerOf, MACHINE_PREFIX } from "../state/keyed/program.ts";
 import type { RunningMachine } from "../state/state_machine.ts";
+import { tryParse } from "../state/try_parse.ts";
 import type { Backup, Item, Items } from "./item.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
@@ -11,13 +12,9 @@ export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
 /** Returns the machine that a header names; `null` for any other item. */
 export function machineOf(item: Item | undefined): RunningMachine | null {
   if (item?.key !== MACHINE_PREFIX) return null;
-  try {
-    const { name, version } = JSON.parse(item.value);
-    const isValid = typeof name === "string" && Number.isSafeInteger(version) && version > 0;
-    return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
-  } catch {
-    return null;
-  }
+  const { name, version } = (tryParse(item.value) ?? {}) as RunningMachine;
+  const isValid = typeof name === "string" && Number.isSafeInteger(version) && version > 0;
+  return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
 }
 
 /** Returns why a copy has no usable state of its machine, if so. Earlier releases save no `backup_machine`. */

@@ -4,6 +4,7 @@ import { DEFAULT_PORT, parseNodeList } from "../config/environment.ts";
 import { isLoopback, literal } from "../net/addresses.ts";
 import { osReason, UsageError } from "../platform/errors.ts";
 import { newSecret, SECRET_FILE } from "../security/secret.ts";
+import { absentAsNull } from "../storage/atomic_file.ts";
 import { type Command, command, EXIT } from "./shared/command.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
@@ -113,10 +114,5 @@ function write(terminal: Terminal, path: string, text: string, mode?: number): b
 }
 
 function exists(path: string): boolean {
-  try {
-    return Deno.lstatSync(path).isFile;
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return false;
-    throw error;
-  }
+  return absentAsNull(() => Deno.lstatSync(path))?.isFile ?? false;
 }

@@ -1,5 +1,6 @@
 import type { PaxosClient, ProposeOptions, ProposeOutcome } from "../client/client.ts";
 import { unansweredSizeError } from "../client/deprecated.ts";
+import { textOf } from "../client/kv/encoding.ts";
 import { outcomeToJson } from "../http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
 import { UsageError } from "../platform/errors.ts";
@@ -122,12 +123,10 @@ async function readValue(terminal: Terminal): Promise<string> {
   const bytes = await readInput(terminal, "a value", MAX_UPDATE_BYTES);
   const isUtf16 = (bytes[0] === 0xff && bytes[1] === 0xfe) || (bytes[0] === 0xfe && bytes[1] === 0xff);
   if (isUtf16) throw new UsageError(`standard input is UTF-16 text; ${convertFrom("UTF-16")}`);
-  let value: string;
-  try {
-    value = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (error) {
+  const value = textOf(bytes);
+  if (value === null) {
     const advice = `${convertFrom("ISO-8859-1")}. If it is not text, encode it with base64, or use: paxos kv put KEY -`;
-    throw new UsageError(`standard input is not UTF-8 text; ${advice}`, { cause: error });
+    throw new UsageError(`standard input is not UTF-8 text; ${advice}`);
   }
   if (!value.startsWith("\ufeff")) return value;
   terminal.note("removed the byte-order mark at the start of standard input");

@@ -1,4 +1,5 @@
 // The parameters and headers of lists in pages.
+import { tryParse } from "../state/try_parse.ts";
 import { parseNumber, RequestError } from "./requests.ts";
 import type { HttpResponse } from "./responses.ts";
 
@@ -16,13 +17,9 @@ export function pageOf(query: URLSearchParams): PageParameters {
 
 /** A URL cannot contain a lone surrogate, so a cursor may be a JSON string instead of the key itself. */
 function keyOfCursor(cursor: string): string {
-  try {
-    return cursor.startsWith('"') ? JSON.parse(cursor) : cursor;
-  } catch {
-    throw new RequestError(
-      "?cursor begins with a quotation mark, but is no JSON string: use the URL in the Link header",
-    );
-  }
+  const key = cursor.startsWith('"') ? tryParse(cursor) : cursor;
+  if (typeof key === "string") return key;
+  throw new RequestError("?cursor begins with a quotation mark, but is no JSON string: use the URL in the Link header");
 }
 
 /** Adds the link to the page after `last`, if there is one. Source: RFC 8288. */

@@ -142,8 +142,6 @@ async function probeNode(
 }
 
 async function answersWithoutSecret(name: string, cluster: string, address: Deno.NetAddr): Promise<boolean> {
-  const client = await PaxosClient.open({ cluster, nodes: { [name]: { host: address.hostname, port: address.port } } });
-  const status = await client.status(name, { timeoutMs: RETRY_MS });
-  client.close();
-  return status !== null;
+  using client = await PaxosClient.open({ cluster, nodes: { [name]: { host: address.hostname, port: address.port } } });
+  return await client.status(name, { timeoutMs: RETRY_MS }) !== null;
 }

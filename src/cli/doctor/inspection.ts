@@ -3,7 +3,7 @@ import { decodeState, StateDamage } from "../../node/node_state.ts";
 import { dirname, join } from "../../platform/paths.ts";
 import { osCode, osReason } from "../../platform/errors.ts";
 import { newestText } from "../../storage/state_slots.ts";
-import { exists } from "../../storage/atomic_file.ts";
+import { cleanUp, exists } from "../../storage/atomic_file.ts";
 import { leaseWindowOfFormat1 } from "../../storage/format_1.ts";
 import { largeStoreOf } from "../../storage/saved_state.ts";
 import { REAL_HOST, statePath } from "../../storage/state_store.ts";
@@ -75,11 +75,8 @@ export function probeWrite(directory: string): { readonly code: string | null; r
   } catch (error) {
     return { code: osCode(error), reason: osReason(error) };
   } finally {
-    try {
-      Deno.removeSync(path);
-    } catch {
-      // The file was not created.
-    }
+    // The file may not have been created.
+    cleanUp(() => Deno.removeSync(path));
   }
 }
 

@@ -4,6 +4,7 @@ import { stripTypeScriptTypes } from "node:module";
 import { type Excerpts, extractExcerpts } from "../../lab/excerpts.ts";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
+import { absentAsNull } from "../../storage/atomic_file.ts";
 
 export const ROOT: string = new URL("../../../", import.meta.url).href;
 const SOURCES = new URL("../../lab/page/", import.meta.url).href;
@@ -47,13 +48,8 @@ function excerpts(): Uint8Array<ArrayBuffer> {
 /** Returns a module of the source as JavaScript. `name` is its path from the root of the project. */
 function moduleOf(name: string): Uint8Array<ArrayBuffer> | undefined {
   if (!/^src\/[\w/]+\.ts$/.test(name)) return undefined;
-  try {
-    const source = Deno.readTextFileSync(new URL(name, ROOT));
-    return new TextEncoder().encode(toJavaScript(source));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
+  const source = absentAsNull(() => Deno.readTextFileSync(new URL(name, ROOT)));
+  return source === null ? undefined : new TextEncoder().encode(toJavaScript(source));
 }
 
 /** Returns a module and all that it imports as JavaScript, by their paths from the root. Other work continues between two modules. */

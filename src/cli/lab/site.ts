@@ -5,6 +5,8 @@ import { basename, resolve } from "node:path";
 import { PAGE_FILES } from "../../lab/files.ts";
 import { ConfigurationError, osCode, osReason } from "../../platform/errors.ts";
 import { dirname, fromFileUrl, join } from "../../platform/paths.ts";
+import { tryParse } from "../../state/try_parse.ts";
+import { absentAsNull } from "../../storage/atomic_file.ts";
 import { bundleScript, ENTRY, HAS_SOURCES, loadModules, loadPage, ROOT } from "./page.ts";
 
 /** The content of each file, by its path in the site. */
@@ -80,12 +82,8 @@ function claim(folder: string, site: Site): string {
 }
 
 function readManifest(folder: string): Record<string, unknown> {
-  try {
-    return { ...JSON.parse(Deno.readTextFileSync(join(folder, MANIFEST))) };
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound || error instanceof SyntaxError) return {};
-    throw error;
-  }
+  const text = absentAsNull(() => Deno.readTextFileSync(join(folder, MANIFEST)));
+  return { ...tryParse(text ?? "{}") as object | null };
 }
 
 /** Resolves the symbolic links in an absolute path, whose end need not exist. */

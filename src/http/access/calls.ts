@@ -1,6 +1,7 @@
 // The rights on a machine's commands and queries. They are those on keys that no collection can have.
 import { MACHINE_PREFIX } from "../../state/keyed/program.ts";
 import { MAX_KEY_UNITS } from "../../state/limits.ts";
+import { tryParse } from "../../state/try_parse.ts";
 import type { NodeView } from "../node_view.ts";
 
 type Kind = "commands" | "queries";
@@ -18,11 +19,7 @@ export function keyOfCall(kind: Kind, name: unknown): string {
 
 /** Returns at least one key. They are logged, so a malformed call, which may hold an argument, is no bare name. */
 export function keysOfCalls(kind: Kind, text: string): string[] {
-  try {
-    const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : JSON.parse(text);
-    const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
-    return [...new Set(calls.map((call) => keyOfCall(kind, Array.isArray(call) ? call[0] : null)))];
-  } catch {
-    return [keyOfCall(kind, null)];
-  }
+  const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(text);
+  const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
+  return [...new Set(calls.map((call) => keyOfCall(kind, Array.isArray(call) ? call[0] : null)))];
 }
