@@ -32,7 +32,7 @@ export interface SimJob {
 
 /** A message to a worker. */
 export type SimRequest =
-  /** The first message. The answer is `SimReady`. */
+  /** The first message. The answer is whether the worker has loaded the job. */
   | { readonly kind: "job"; readonly job: SimJob }
   /** Asks for the storms of some seeds. The answer is a list of `SeedOutcome`, or `null` after an error. */
   | { readonly kind: "seeds"; readonly seeds: Seeds };
@@ -47,12 +47,6 @@ export interface SeedOutcome {
   readonly seed: number;
   /** The storm's result. The storm may share a prefix with that of another seed. */
   readonly result: StormResult;
-}
-
-/** The first answer of a worker. */
-export interface SimReady {
-  /** Why the worker could not load the job; `null` on success. */
-  readonly loadError: string | null;
 }
 
 /** Returns the cluster to simulate. Rejects with a `ConfigurationError` if the user's file cannot be simulated. */

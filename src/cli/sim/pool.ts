@@ -2,15 +2,7 @@
 import { blockOf, Search } from "../../sim/search.ts";
 import type { Subject } from "../../sim/subject.ts";
 import { mayStartWorker } from "../shared/workers.ts";
-import {
-  nextTurn,
-  runSeeds,
-  type SeedOutcome,
-  type Seeds,
-  type SimJob,
-  type SimReady,
-  type SimRequest,
-} from "./job.ts";
+import { nextTurn, runSeeds, type SeedOutcome, type Seeds, type SimJob, type SimRequest } from "./job.ts";
 
 const WORKER = new URL("./worker.ts", import.meta.url);
 
@@ -123,8 +115,7 @@ async function startWorker(job: SimJob, fallback: Runner): Promise<Runner> {
       worker.postMessage(request);
     });
   try {
-    const { loadError } = await ask<SimReady>({ kind: "job", job });
-    if (loadError !== null) throw new Error(loadError);
+    if (!await ask<boolean>({ kind: "job", job })) throw new Error("the worker cannot load the job");
   } catch (error) {
     worker.terminate();
     throw error;
