@@ -53,7 +53,9 @@ async function start(name: string, transport: string, running: AsyncDisposableSt
     };
   }
   if (name === "bare" || name === "fair") {
-    const { pids, cluster, nodes } = running.use(await Baseline.start(name));
+    const baseline = running.use(new Baseline());
+    await baseline.start(name);
+    const { pids, cluster, nodes } = baseline;
     return { pids, writer: () => sessionWriter("datagrams", cluster, nodes[0]![1].port) };
   }
   if (name !== "paxos") throw new Error(`Unknown system ${name}: use paxos, etcd, bare or fair`);

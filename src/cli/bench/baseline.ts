@@ -28,18 +28,11 @@ export class Baseline implements AsyncDisposable {
   readonly #directory = Deno.makeTempDirSync({ prefix: "paxos-bench-" });
   readonly #ports: string[] = [];
 
-  static async start(level: Level): Promise<Baseline> {
-    const baseline = new Baseline();
-    try {
-      for (let index = 0; index < NODES; index++) {
-        const isLeader = index === NODES - 1;
-        await baseline.#start(level, `${baseline.#directory}/${index}.json`, isLeader ? baseline.#ports : []);
-      }
-    } catch (error) {
-      await baseline[Symbol.asyncDispose]();
-      throw error;
+  async start(level: Level): Promise<void> {
+    for (let index = 0; index < NODES; index++) {
+      const isLeader = index === NODES - 1;
+      await this.#start(level, `${this.#directory}/${index}.json`, isLeader ? this.#ports : []);
     }
-    return baseline;
   }
 
   get pids(): readonly number[] {

@@ -123,8 +123,9 @@ function addressesOf(nodes: Iterable<readonly [string, Parameters<typeof resolve
 async function measure(subject: Subject, clients: number, seconds: number): Promise<BenchReport> {
   const [writes, reads] = await measureLoad(subject, "", ["write", "read"], clients, seconds);
   const measureBaseline = async (level: Level, title: string) => {
-    await using started = await Baseline.start(level);
-    return (await measureLoad(started, title, ["write"], clients, seconds))[0]!;
+    await using baseline = new Baseline();
+    await baseline.start(level);
+    return (await measureLoad(baseline, title, ["write"], clients, seconds))[0]!;
   };
   const bound = await measureBaseline("bare", "baseline, ");
   const fairBound = await measureBaseline("fair", "fair baseline, ");
@@ -146,17 +147,16 @@ async function measureLoad(
   const progress = new Progress();
   let phase = "";
   const ticker = setInterval(() => progress.show(`${phase}: ${load.done.toLocaleString("en")} operations`), 200);
-  const run = async (operation: LoadOperation): Promise<Measured> => {
-    phase = `${title}${operation}s, warming up`;
-    await load.run(operation, WARM_UP_MS);
-    phase = `${title}${operation}s of ${clients} clients, ${seconds} s`;
-    const before = pids && await resourceUsage(pids);
-    const result = await load.run(operation, seconds * 1000);
-    return summarize(result, before, pids && await resourceUsage(pids));
-  };
   try {
     const results: Measured[] = [];
-    for (const operation of operations) results.push(await run(operation));
+    for (const operation of operations) {
+      phase = `${title}${operation}s, warming up`;
+      await load.run(operation, WARM_UP_MS);
+      phase = `${title}${operation}s of ${clients} clients, ${seconds} s`;
+      const before = pids && await resourceUsage(pids);
+      const result = await load.run(operation, seconds * 1000);
+      results.push(summarize(result, before, pids && await resourceUsage(pids)));
+    }
     return results;
   } finally {
     clearInterval(ticker);
