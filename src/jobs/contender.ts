@@ -32,6 +32,20 @@ export type Step =
   | { readonly kind: "stop" }
   | { readonly kind: "exit"; readonly code: number };
 
+/** What jobs and services both need. */
+export interface ContenderOptions {
+  readonly ttlMs: number;
+  /** Time limit for starting the command. A job gets it again for recording its result. */
+  readonly waitMs: number;
+  /** For messages. */
+  readonly key?: string | undefined;
+  /** The command line that deletes the key, for error messages. */
+  readonly deleteCommand: string;
+  /** Names the configuration in use, for error messages. */
+  readonly configHint: string;
+  readonly log: Log;
+}
+
 /** One host's election logic, without I/O. Times are monotonic milliseconds since `paxos elect` started. */
 export interface Contender {
   /** The lease under which the command runs, or may start. */

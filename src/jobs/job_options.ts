@@ -1,10 +1,7 @@
-import type { Log } from "./contender.ts";
+import type { ContenderOptions } from "./contender.ts";
 import type { ClassifierOptions } from "./run_classifier.ts";
 
-export interface JobOptions extends ClassifierOptions {
-  readonly ttlMs: number;
-  /** Time limit for starting the command, and again for recording its result. */
-  readonly waitMs: number;
+export interface JobOptions extends ContenderOptions, ClassifierOptions {
   /** Whether `waitMs` is only a default, so that the command may still start once a dead holder's longer ttl has passed. */
   readonly stretchesWait?: boolean;
   readonly name: string;
@@ -12,17 +9,10 @@ export interface JobOptions extends ClassifierOptions {
   readonly identity: string;
   /** The identity without `--job`, which a host that lacks the label publishes. */
   readonly unlabelled?: string;
-  /** For messages. */
-  readonly key?: string | undefined;
   /** What to type if another job uses the same key. */
   readonly keyAdvice: string;
   /** Whether the user gave a name but no key, and so may have meant to name the lock. */
   readonly isNameAmbiguous?: boolean;
   /** Random ID by which this process recognizes its own writes. */
   readonly token: string;
-  /** The command line that deletes the key, for error messages. */
-  readonly deleteCommand: string;
-  /** Names the configuration in use, for error messages. */
-  readonly configHint: string;
-  readonly log: Log;
 }

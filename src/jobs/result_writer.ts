@@ -1,7 +1,8 @@
 import type { GetOutcome, ProposeOutcome } from "../client/client.ts";
 import type { Claim } from "../client/leases/claim.ts";
 import { renewalMs } from "../client/leases/election.ts";
-import type { Log, Step } from "./contender.ts";
+import type { Step } from "./contender.ts";
+import type { JobOptions } from "./job_options.ts";
 import { formatRecord, type JobRecord, parseRecord, type RunId } from "./record.ts";
 
 /** Delay before retrying a read or write that timed out. */
@@ -12,21 +13,15 @@ const RETRY_MS = 1000;
  */
 const LATE_STARTS_MS = 10_000;
 
-export interface FinishedRun {
+export interface FinishedRun extends Pick<JobOptions, "name" | "retries" | "onceMs" | "ttlMs" | "log"> {
   readonly run: RunId;
-  readonly name: string;
   readonly claim: Claim;
   /** Whether another host should retry the run. */
   readonly isFailed: boolean;
-  /** Whether another host retries the run if no result is recorded. */
-  readonly retries: boolean;
   /** The instance of this host's last write. */
   readonly instanceNumber: number;
-  readonly onceMs: number;
-  readonly ttlMs: number;
   /** Deadline for recording the result. */
   readonly untilMs: number;
-  readonly log: Log;
 }
 
 /** Records a run's result in the cluster, retrying until a deadline. */

@@ -1,25 +1,15 @@
 import type { ProposeOutcome } from "../client/client.ts";
 import type { ClaimRead } from "../client/leases/claim.ts";
-import { type Contender, ELECT_EXIT, type Log, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
+import { type Contender, type ContenderOptions, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
 import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../client/leases/election.ts";
 import { clearingNotice, keyOfJobNotice, silenceNotice } from "./notices.ts";
 import { parseRecord } from "./record.ts";
 
-export interface ServiceOptions {
-  readonly ttlMs: number;
+export interface ServiceOptions extends ContenderOptions {
   /** The value stored while this host holds the lease. */
   readonly value: string;
-  /** The command must start within this time. */
-  readonly waitMs: number;
-  /** The command line that deletes the key, for error messages. */
-  readonly deleteCommand: string;
-  /** For messages. */
-  readonly key?: string | undefined;
   /** What to type if the holder is a different service. Only given where that is likely. */
   readonly keyAdvice?: string;
-  /** Names the configuration in use, for error messages. */
-  readonly configHint: string;
-  readonly log: Log;
 }
 
 /** Election logic for a long-running command that must run on one host at a time. */
