@@ -3,7 +3,7 @@ import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../clien
 import { InFlightMap } from "../state/in_flight_map.ts";
 import { entryWith } from "../client/kv/encoding.ts";
 import type { LocalNode } from "../client/local_node.ts";
-import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
+import type { ClientRequest, ClientResponse, GetRequest, ListRequest } from "../protocol/requests.ts";
 import { encodeText } from "../platform/bytes.ts";
 import { platform } from "../platform/platform.ts";
 
@@ -13,6 +13,8 @@ const CHECK_MS = 50;
 const AVOID_MS = 2000;
 /** A late read takes two places in the node's table of reads, and other clients need room too. */
 const MAX_WAITING = 128;
+
+type Query = Omit<GetRequest, "timeoutMs" | "requestId"> | Omit<ListRequest, "timeoutMs" | "requestId">;
 
 interface Read {
   /** The number of checks before it began. */
@@ -47,29 +49,13 @@ export class DirectReads {
   /** Like `client.get`. */
   text(key: string, local: boolean): Promise<GetOutcome> {
     const askClient = () => this.client.get({ key, ...this.#callOptions(local) });
-    const { clusterId } = this.client;
-    if (clusterId === undefined || !this.#mayAskNode()) return askClient();
-    const [requestId, timeoutMs] = [this.#nextId(), nodeTimeoutMs(this.timeoutMs)];
-    return this.#read({ operation: "get", key, local, timeoutMs, requestId, clusterId }, textOf, askClient);
+    return this.#read({ operation: "get", key, local }, textOf, askClient);
   }
 
   /** Like `client.kv.get`. */
   entry(key: string, local: boolean, keysOnly = false): Promise<KvReadOutcome<KvListing>> {
     const askClient = () => this.client.kv.get(key, { keysOnly, ...this.#callOptions(local) });
-    const { clusterId } = this.client;
-    if (clusterId === undefined || !this.#mayAskNode()) return askClient();
-    const [requestId, timeoutMs] = [this.#nextId(), nodeTimeoutMs(this.timeoutMs)];
-    const request = {
-      operation: "list",
-      key,
-      prefix: false,
-      keysOnly,
-      local,
-      timeoutMs,
-      requestId,
-      clusterId,
-    } as const;
-    return this.#read(request, listingOf, askClient);
+    return this.#read({ operation: "list", key, prefix: false, keysOnly, local }, listingOf, askClient);
   }
 
   /** Hands the waiting reads to the client, which ends them when it closes. */
@@ -88,22 +74,21 @@ export class DirectReads {
     return true;
   }
 
-  #nextId(): string {
-    return `${this.#idPrefix}${this.#count++}`;
-  }
-
   #callOptions(local: boolean): { timeoutMs: number; local?: true; node?: string } {
     const { node, timeoutMs } = this;
     return local ? { timeoutMs, local, node: node.name } : { timeoutMs };
   }
 
   #read<T>(
-    request: ClientRequest,
+    query: Query,
     valueOf: (response: ClientResponse) => T | null,
     askClient: () => Promise<T>,
   ): Promise<T> {
+    const { clusterId } = this.client;
+    if (clusterId === undefined || !this.#mayAskNode()) return askClient();
+    const requestId = `${this.#idPrefix}${this.#count++}`;
+    const request = Object.assign(query, { timeoutMs: nodeTimeoutMs(this.timeoutMs), requestId, clusterId });
     return new Promise((resolve, reject) => {
-      const { requestId } = request;
       let hasAskedClient = false;
       const settle = (response: ClientResponse | null) => {
         // On a slow network, a late response is still the first.
