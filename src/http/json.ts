@@ -1,21 +1,13 @@
 // The JSON output shared by the HTTP API and `--json`.
 import type { ProposeOutcome } from "../client/client.ts";
-import type { CapacityReport, SecretsReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
+import type { CapacityReport, SecretsReport, StatusResult, StoreUsage, ValueResult } from "../protocol/requests.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";
 
-/** The value of the default key, and the instance that chose it. */
-export interface DefaultValue {
-  /** `null` if there is none. */
-  readonly value: string | null;
-  /** `null` if there is no value, or if the state machine does not know. */
-  readonly instanceNumber: number | null;
-}
-
-/** Returns the status of a node; most fields are `null` if it does not answer. */
+/** Returns the status of a node; most fields are `null` if it does not answer. `current` is the default key's value. */
 export function statusToJson(
   name: string,
   status: StatusResult | null,
-  current: DefaultValue | null,
+  current: Pick<ValueResult, "value" | "instanceNumber"> | null,
 ): Record<string, unknown> {
   return {
     uid: name,

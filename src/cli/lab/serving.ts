@@ -25,8 +25,9 @@ export async function serveLab(port: number, attached: readonly string[], access
   };
   const stop = new AbortController();
   let server: Deno.HttpServer;
+  discardAddressOverride();
   try {
-    server = serve(
+    server = Deno.serve(
       { hostname: "127.0.0.1", port, signal: stop.signal, onListen: () => {} },
       (request) => answer(request, files, isOwnHost, attached, access),
     );
@@ -79,12 +80,6 @@ export function answer(
 
 function plain(status: number, text: string): Response {
   return new Response(text, { status, headers: { ...HEADERS, "content-type": "text/plain; charset=utf-8" } });
-}
-
-/** Like `Deno.serve`, but listens exactly where the options say, whatever the environment says. Throws if it cannot. */
-function serve(options: Deno.ServeTcpOptions, handler: Deno.ServeHandler): Deno.HttpServer {
-  discardAddressOverride();
-  return Deno.serve(options, handler);
 }
 
 /**

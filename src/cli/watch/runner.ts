@@ -5,11 +5,8 @@ import type { Terminal } from "../shared/terminal.ts";
 import { ReportedError } from "../../platform/errors.ts";
 import type { Handler } from "./handler.ts";
 
-interface Version {
-  readonly value: string | null;
-  /** The instance that chose the value; `null` if the key was never set. */
-  readonly instanceNumber: number | null;
-}
+/** `instanceNumber` is `null` if the key was never set. */
+type Version = Pick<GetOutcome & { outcome: "value" }, "value" | "instanceNumber">;
 
 export interface RunnerOptions {
   readonly client: Pick<PaxosClient, "get" | "watch" | "outages">;

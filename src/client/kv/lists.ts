@@ -156,10 +156,7 @@ export function spanOf(earlier: Span | undefined, page: Span): Span {
   return { revision, nodeInstanceNumber };
 }
 
-export interface Span {
-  readonly revision: number;
-  readonly nodeInstanceNumber: number;
-}
+export type Span = Pick<ListedResult, "revision" | "nodeInstanceNumber">;
 
 /** Throws a `RangeError` unless the option is absent, infinite, or a whole number from `min`. */
 export function checkCount(name: string, count: number | undefined, min: number): void {
