@@ -5,9 +5,9 @@ import { type KeyConditions, revisionAt, revisionOf, type SetStep, type Step } f
 import type { Store } from "../state/store/store.ts";
 import type { Span } from "./faults/fault_profile.ts";
 import { NODE_TIMEOUT_MS } from "./world/client.ts";
-import type { WorldEvent } from "./world/events.ts";
 import type { World } from "./world/world.ts";
 import { attributesOf } from "../state/store/row.ts";
+import type { Planned } from "./world/scheduler.ts";
 
 /** These keys are disjoint from those of the register clients. */
 const KEYS = ["x/1", "x/2", "y/1"];
@@ -15,16 +15,8 @@ const STREAM_KEYS = [...KEYS, "z/1", "z/2", "z/3"];
 const PREFIXES = ["x/", "y/", "x/1"];
 const TTLS_MS = [30, 300, 2000];
 
-/** A request that is drawn when it is due, so that it can refer to the state at that time. */
-export interface StoreCall {
-  readonly kind: "store_call";
-  /** The lease to renew. By default, the request is random. */
-  readonly renews?: { readonly lease: string; readonly ttlMs: number };
-  /** Whether it is the request of a watcher. */
-  readonly watches?: true;
-  /** Whether it is a plain write, so that it surely changes something. */
-  readonly writes?: true;
-}
+/** Draws an update when it is due, so that it can refer to the state at that time. `null` stands for a prefix read. */
+type Draw = (store: Store | null) => Omit<Update, "session"> | null;
 
 /** Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them. */
 export class StoreWorkload {
@@ -33,7 +25,7 @@ export class StoreWorkload {
   #requests = 0;
   #watches = 0;
 
-  constructor(readonly world: World, readonly schedule: (atMs: number, item: StoreCall | WorldEvent) => void) {}
+  constructor(readonly world: World, readonly schedule: (atMs: number, item: Planned) => void) {}
 
   /** Schedules bursts of requests, so that entries hold several. */
   plan(seed: number, { fromMs, stormMs }: Span): void {
@@ -41,24 +33,32 @@ export class StoreWorkload {
     const watchRandom = this.#watchRandom = new Random(seed, 97);
     for (let burst = 0; burst < 10; burst++) {
       const atMs = random.between(fromMs, stormMs);
-      for (let call = 0; call < 4; call++) this.schedule(atMs + random.wait(5), { kind: "store_call" });
+      for (let call = 0; call < 4; call++) {
+        const dueMs = atMs + random.wait(5);
+        this.schedule(dueMs, () => this.#send(dueMs, (store) => this.#command(store, dueMs)));
+      }
       for (const delayMs of [0, 100, 500]) {
-        this.schedule(atMs + watchRandom.wait(delayMs), { kind: "store_call", watches: true });
+        const dueMs = atMs + watchRandom.wait(delayMs);
+        this.schedule(dueMs, () => this.#watch(dueMs));
       }
     }
   }
 
+  /** Schedules a plain write, which surely changes something. */
+  planWrite(atMs: number): void {
+    this.schedule(atMs, () => this.#send(atMs, () => this.#plainWrite(STREAM_KEYS)));
+  }
+
   /** Sends a request to a random node, and retries it at others. */
-  call({ renews, watches, writes }: StoreCall, atMs: number): void {
+  #send(atMs: number, draw: Draw): void {
     const random = this.#random;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     if (nodes.length === 0) return;
-    if (watches) return this.#watch(nodes, atMs);
     const { name, instanceNumber, state: { store } } = nodes.find(({ isMaster }) => isMaster) ??
       random.pick(nodes);
     const requestId = `+${++this.#requests}`;
     const common = { requestId, timeoutMs: NODE_TIMEOUT_MS };
-    const command = renews ? { value: null, steps: [this.#renewal(renews, atMs)] } : this.#command(store, atMs, writes);
+    const command = draw(store);
     const request: ClientRequest = command === null
       ? { operation: "list", ...common, key: random.pick(PREFIXES), prefix: true, local: false }
       : { operation: "propose", ...common, update: { ...command, session: [instanceNumber, requestId, 1] } };
@@ -69,8 +69,10 @@ export class StoreWorkload {
   }
 
   /** Resumes at one node near the position of another, which may be ahead of it or behind. */
-  #watch(nodes: readonly { readonly name: string; readonly instanceNumber: number }[], atMs: number): void {
+  #watch(atMs: number): void {
     const random = this.#watchRandom;
+    const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
+    if (nodes.length === 0) return;
     const from = Math.max(random.pick(nodes).instanceNumber - random.pick([0, 0, 1, 2, 4, 8]), 0);
     const request: ClientRequest = {
       operation: "changes",
@@ -84,11 +86,10 @@ export class StoreWorkload {
     this.schedule(atMs, { kind: "request", node: random.pick(nodes).name, request });
   }
 
-  #command(store: Store | null, atMs: number, writes = false): Omit<Update, "session"> | null {
+  #command(store: Store | null, atMs: number): Omit<Update, "session"> | null {
     const random = this.#random;
-    if (writes) return { key: random.pick(STREAM_KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
     if (random.chance(0.25)) return null;
-    if (random.chance(0.15)) return { key: random.pick(KEYS), value: random.chance(0.8) ? `w${this.#requests}` : null };
+    if (random.chance(0.15)) return this.#plainWrite(KEYS);
     // Random steps rarely succeed in changing two keys.
     if (random.chance(0.15)) {
       const steps = KEYS.map((key) => this.#maybeRewrite({ op: "set", key, value: `m${this.#requests}` }, store));
@@ -106,9 +107,13 @@ export class StoreWorkload {
       behavior: random.pick(["delete", "release"] as const),
       lockDelayMs: random.pick([0, 200]),
     };
-    this.#renewLater({ lease, ttlMs }, atMs);
+    this.#renewLater(lease, ttlMs, atMs);
     const set = { op: "set", key: random.pick(KEYS), value: lease, lease, acquire: random.chance(0.5) } as const;
     return { value: null, steps: [{ op: "grant", lease, ...options, endsWhenEmpty: random.chance(0.3) }, set] };
+  }
+
+  #plainWrite(keys: readonly string[]): Omit<Update, "session"> {
+    return { key: this.#random.pick(keys), value: this.#random.chance(0.8) ? `w${this.#requests}` : null };
   }
 
   #step(store: Store | null): Step {
@@ -136,14 +141,15 @@ export class StoreWorkload {
     return row === undefined ? step : { ...step, value: row[1], keepRevision: true };
   }
 
-  #renewal(renews: NonNullable<StoreCall["renews"]>, atMs: number): Step {
-    this.#renewLater(renews, atMs);
-    return { op: "renew", lease: renews.lease };
+  #renewal(lease: string, ttlMs: number, atMs: number): Omit<Update, "session"> {
+    this.#renewLater(lease, ttlMs, atMs);
+    return { value: null, steps: [{ op: "renew", lease }] };
   }
 
   /** Most holders renew at the last moment, to race with expiry. The others never do. */
-  #renewLater(renews: NonNullable<StoreCall["renews"]>, atMs: number): void {
+  #renewLater(lease: string, ttlMs: number, atMs: number): void {
     if (this.#random.chance(0.3)) return;
-    this.schedule(atMs + renews.ttlMs * this.#random.between(0.9, 1.15), { kind: "store_call", renews });
+    const dueMs = atMs + ttlMs * this.#random.between(0.9, 1.15);
+    this.schedule(dueMs, () => this.#send(dueMs, () => this.#renewal(lease, ttlMs, dueMs)));
   }
 }

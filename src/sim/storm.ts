@@ -12,9 +12,9 @@ import { CustomCommands } from "./custom_commands.ts";
 import { isKeyed } from "./machine_view.ts";
 import { drawHostFaults, HOST_FAULT_RATE } from "./faults/hosts.ts";
 import { drawRefills } from "./faults/refills.ts";
-import { type LargeWrite, SlowLinks } from "./faults/slow_links.ts";
-import { drawFastProfile, drawStreams, eventOf, type SteadyRequest } from "./faults/steady_load.ts";
-import { FaultInjector, type FollowUp } from "./faults/injector.ts";
+import { SlowLinks } from "./faults/slow_links.ts";
+import { drawFastProfile, drawStreams, eventOf } from "./faults/steady_load.ts";
+import { FaultInjector } from "./faults/injector.ts";
 import { Random } from "../machine/random.ts";
 import {
   drawChurn,
@@ -23,14 +23,13 @@ import {
   drawPowerCuts,
   drawProfile,
   drawShutdowns,
-  type Fault,
   type FaultProfile,
   type Plan,
   type Span,
   STORM_MS,
 } from "./faults/fault_profile.ts";
-import type { Scheduler } from "./world/scheduler.ts";
-import { type StoreCall, StoreWorkload } from "./store_workload.ts";
+import type { Planned, Scheduler } from "./world/scheduler.ts";
+import { StoreWorkload } from "./store_workload.ts";
 import type { Genes, StormResult, Subject } from "./subject.ts";
 import { World } from "./world/world.ts";
 
@@ -57,21 +56,6 @@ const SLOW_COMMAND_MS = 300;
 const RETRY_MS = 400;
 const CLIENT_TIMEOUT_MS = 6000;
 
-type Item =
-  | WorldEvent
-  | { readonly kind: "due"; readonly node: string; readonly name: string; readonly ticket: number }
-  | { readonly kind: "fault"; readonly fault: Fault; readonly generation: number }
-  | FollowUp
-  | StoreCall
-  | LargeWrite
-  | SteadyRequest
-  | { readonly kind: "plan"; readonly call: Extract<WorldEvent, { kind: "call" }>; readonly generation: number }
-  | {
-    readonly kind: "wait";
-    readonly event: Extract<WorldEvent, { kind: "retry" | "give_up" }>;
-    readonly calls: number;
-  };
-
 /** Runs a cluster through random faults, then through a liveness phase in which it must recover. */
 export class Storm implements Scheduler {
   /** The cluster to test. */
@@ -85,7 +69,7 @@ export class Storm implements Scheduler {
   #random: Random;
   #profile: FaultProfile;
   #liveness: LivenessPhase | null = null;
-  #queue = new EventQueue<Item>();
+  #queue = new EventQueue<Planned>();
   readonly #injector: FaultInjector;
   /** Incremented on each fork, which cancels the requests and faults planned before it. */
   #generation = 0;
@@ -151,16 +135,12 @@ export class Storm implements Scheduler {
       scheduler: this,
     });
     this.#commands = new CustomCommands(this.world, subject, genes.seed);
-    this.#workload = new StoreWorkload(this.world, (atMs, item) => this.#queue.add(atMs, item));
+    const schedule = (atMs: number, item: Planned) => this.#queue.add(atMs, item);
+    this.#workload = new StoreWorkload(this.world, schedule);
     this.#links = subject.faults?.includes("links")
-      ? new SlowLinks(this.world, genes.seed, this.stormMs, (atMs, item) => this.#queue.add(atMs, item))
+      ? new SlowLinks(this.world, genes.seed, this.stormMs, schedule)
       : null;
-    this.#injector = new FaultInjector(
-      this.world,
-      this.stormMs,
-      (event, atMs) => this.#step(event, atMs),
-      (atMs, item) => this.#queue.add(atMs, item),
-    );
+    this.#injector = new FaultInjector(this.world, this.stormMs, (event, atMs) => this.#step(event, atMs), schedule);
     this.#plan(genes.seed, 0);
     this.world.start();
   }
@@ -203,7 +183,9 @@ export class Storm implements Scheduler {
   /** Schedules a timer to fire when it is due. */
   timer(node: string, name: string, dueMs: number, ticket: number): void {
     if (this.#liveness !== null) return this.#liveness.timer(node, name, dueMs, ticket);
-    this.#queue.add(dueMs, { kind: "due", node, name, ticket });
+    this.#queue.add(dueMs, () => {
+      if (this.world.timers(node).get(name)?.ticket === ticket) this.#step({ kind: "timer", node, name }, dueMs);
+    });
   }
 
   /** Decides how long a save takes. */
@@ -228,19 +210,25 @@ export class Storm implements Scheduler {
     const hosts = hitsHosts ? drawHostFaults(random, this.nodes, span) : [];
     const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
     for (const { atMs, fault } of [faults, changes, powerCuts, stops, lost, extra, hosts, refills].flat()) {
-      this.#queue.add(atMs, { kind: "fault", fault, generation });
+      this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
     if (this.subject.createMachine === undefined) this.#links?.plan(span);
-    for (const timed of this.#hasLoad ? drawStreams(seed, this.nodes, fromMs, faults) : []) this.#queue.add(...timed);
-    for (const { atMs, node, operation } of calls) {
-      this.#queue.add(atMs, { kind: "plan", call: { kind: "call", client: 0, operation, node }, generation });
+    for (const [atMs, request] of this.#hasLoad ? drawStreams(seed, this.nodes, fromMs, faults) : []) {
+      this.#queue.add(atMs, () => this.#step(eventOf(request, this.world), atMs));
     }
+    for (const { atMs, node, operation } of calls) this.#addUntilFork(atMs, () => this.#call(node, operation, atMs));
+  }
+
+  /** Schedules a request or a fault that the next fork cancels. */
+  #addUntilFork(atMs: number, action: () => void): void {
+    const generation = this.#generation;
+    this.#queue.add(atMs, () => generation === this.#generation && action());
   }
 
   #planRefills(seed: number, span: Span): Plan["faults"] {
     const { writesAtMs, faults } = drawRefills(new Random(seed, 98), this.nodes, span, this.#profile.delayMs("A", "B"));
-    for (const atMs of writesAtMs) this.#queue.add(atMs, { kind: "store_call", writes: true });
+    for (const atMs of writesAtMs) this.#workload.planWrite(atMs);
     return faults;
   }
 
@@ -248,7 +236,9 @@ export class Storm implements Scheduler {
     const { world, stormMs } = this;
     const forks = [...this.genes.forks];
     for (let next = this.#queue.nextMs; next !== null && next <= stormMs; next = this.#queue.nextMs) {
-      this.#dispatch(this.#queue.take()!, next);
+      const item = this.#queue.take()!;
+      if (typeof item === "function") item();
+      else this.#step(item, next);
       if (world.violation !== null) return;
       for (const fault of this.#targeting?.faults(this.#random, world.hosts) ?? []) this.#injector.inject(fault, next);
       for (const { name, isBusy } of this.subject.createMachine ? world.hosts.values() : []) {
@@ -274,59 +264,25 @@ export class Storm implements Scheduler {
     this.#plan(seed, this.world.nowMs);
   }
 
-  #dispatch(item: Item, atMs: number): void {
-    switch (item.kind) {
-      case "due":
-        if (this.world.timers(item.node).get(item.name)?.ticket !== item.ticket) return;
-        return this.#step({ kind: "timer", node: item.node, name: item.name }, atMs);
-      case "roll_back":
-        return this.#injector.rollBack(item.node, atMs);
-      case "remount":
-        return this.#injector.remount(atMs);
-      case "discard_corrupt":
-        return this.#injector.discardCorruptFile(item.node, atMs);
-      case "store_call":
-        return this.#workload.call(item, atMs);
-      case "large_write":
-        return this.#links!.write(atMs);
-      case "steady_request":
-        return this.#step(eventOf(item, this.world), atMs);
-      case "plan":
-        if (item.generation === this.#generation) this.#call(item.call, atMs);
-        return;
-      case "wait":
-        if (this.world.clients[item.event.client]!.calls === item.calls) this.#step(item.event, atMs);
-        return;
-      case "fault":
-        if (item.generation === this.#generation) {
-          this.#injector.inject(preferMaster(this.#random, item.fault, this.world.hosts), atMs);
-        }
-        return;
-      default:
-        return this.#step(item, atMs);
-    }
-  }
-
   #step(event: WorldEvent, atMs: number): void {
     if (this.world.step(event, atMs)) this.observe(event, atMs);
   }
 
   /** The first idle client sends a request, and repeats it until it is answered or gives up. */
-  #call(call: Extract<WorldEvent, { kind: "call" }>, atMs: number): void {
+  #call(node: string, planned: ClientOperation, atMs: number): void {
     const client = this.world.clients.slice(0, CLIENTS).findIndex(({ busy }) => !busy);
-    if (client < 0) return void this.#queue.add(atMs + RETRY_MS, { kind: "plan", call, generation: this.#generation });
-    this.#step({
-      ...call,
-      client,
-      operation: this.#commands.substitute(this.#withExpectedValue(call.operation, client)),
-    }, atMs);
+    if (client < 0) return this.#addUntilFork(atMs + RETRY_MS, () => this.#call(node, planned, atMs + RETRY_MS));
+    const operation = this.#commands.substitute(this.#withExpectedValue(planned, client));
+    this.#step({ kind: "call", client, operation, node }, atMs);
     const calls = this.world.clients[client]!.calls;
+    const whileWaiting = (dueMs: number, event: WorldEvent) =>
+      this.#queue.add(dueMs, () => this.world.clients[client]!.calls === calls && this.#step(event, dueMs));
     for (let waitMs = RETRY_MS; waitMs < CLIENT_TIMEOUT_MS; waitMs += 2 * waitMs) {
       // A retry may go to any node, because the session deduplicates it.
-      const node = this.#random.chance(0.5) ? call.node : this.#random.pick(this.nodes);
-      this.#queue.add(atMs + waitMs, { kind: "wait", event: { kind: "retry", client, node }, calls });
+      const target = this.#random.chance(0.5) ? node : this.#random.pick(this.nodes);
+      whileWaiting(atMs + waitMs, { kind: "retry", client, node: target });
     }
-    this.#queue.add(atMs + CLIENT_TIMEOUT_MS, { kind: "wait", event: { kind: "give_up", client }, calls });
+    whileWaiting(atMs + CLIENT_TIMEOUT_MS, { kind: "give_up", client });
   }
 
   /** A compare-and-set expects the last value that the client has seen. */

@@ -7,15 +7,13 @@ import { hostEvents } from "./hosts.ts";
 import { mayLoseDisk, mayRollBack, newestMembers, removable } from "./losses.ts";
 import { operate, remount } from "./operator.ts";
 import { findMaster } from "./targeted_faults.ts";
+import type { Planned } from "../world/scheduler.ts";
 
 const PERMANENT_HANG_RATE = 0.2;
 const PERMANENT_PARTITION_RATE = 0.3;
 const MAX_SHUTDOWN_MS = 200;
 const ROLLBACK_RETRY_MS = 100;
 const ALONE_MS = 1200;
-
-/** A later stage of a fault, whose events depend on the state of the world by then. */
-export type FollowUp = { readonly kind: "roll_back" | "remount" | "discard_corrupt"; readonly node: string };
 
 /** Turns each fault into the events that cause it now and heal it later. */
 export class FaultInjector {
@@ -26,7 +24,7 @@ export class FaultInjector {
     private readonly world: World,
     private readonly stormMs: number,
     private readonly step: (event: WorldEvent, atMs: number) => void,
-    private readonly schedule: (atMs: number, item: WorldEvent | FollowUp) => void,
+    private readonly schedule: (atMs: number, item: Planned) => void,
   ) {}
 
   inject(fault: Fault, atMs: number): void {
@@ -50,7 +48,7 @@ export class FaultInjector {
       for (const event of events) this.step(event, atMs);
       if (events.length === 0 || fault.kind === "skip") return;
       const node = fault.names[0]!;
-      if (fault.kind === "unmount") return this.schedule(healAtMs, { kind: "remount", node });
+      if (fault.kind === "unmount") return this.schedule(healAtMs, () => this.#remount(healAtMs));
       this.schedule(healAtMs, { kind: "restart", node: fault.names[1]! });
       return this.schedule(healAtMs, { kind: "join", node });
     }
@@ -67,7 +65,7 @@ export class FaultInjector {
       }
       if (fault.kind === "put_back") {
         this.step({ kind: "back_up", node }, atMs);
-        this.schedule(healAtMs, { kind: "roll_back", node });
+        this.schedule(healAtMs, () => this.#rollBack(node, healAtMs));
       }
       if (fault.kind === "pause") failThenHeal({ kind: "pause", node }, { kind: "resume", node });
       if (fault.kind === "suspend") failThenHeal({ kind: "suspend", node }, { kind: "resume", node });
@@ -96,12 +94,12 @@ export class FaultInjector {
   }
 
   /** Gives the nodes that started without their volumes these back. */
-  remount(atMs: number): void {
+  #remount(atMs: number): void {
     for (const event of remount(this.world)) this.step(event, atMs);
   }
 
   /** Acts as the operator who deletes a corrupt state file so that the node can start. */
-  discardCorruptFile(node: string, atMs: number): void {
+  #discardCorruptFile(node: string, atMs: number): void {
     if (this.world.hosts.get(node)!.refusal === null) return;
     this.step({ kind: "wipe", node }, atMs);
     this.step({ kind: "restart", node }, atMs);
@@ -112,13 +110,13 @@ export class FaultInjector {
     this.step({ kind: "crash", node }, atMs);
     this.step({ kind, node }, atMs);
     this.schedule(healAtMs, { kind: "restart", node });
-    if (kind === "rot") this.schedule(healAtMs, { kind: "discard_corrupt", node });
+    if (kind === "rot") this.schedule(healAtMs, () => this.#discardCorruptFile(node, healAtMs));
   }
 
   /** Restarts the node from its backup, as soon as the fault model allows it. */
-  rollBack(node: string, atMs: number): void {
+  #rollBack(node: string, atMs: number): void {
     if (!mayRollBack(node, this.world, this.#leaving)) {
-      return this.schedule(atMs + ROLLBACK_RETRY_MS, { kind: "roll_back", node });
+      return this.schedule(atMs + ROLLBACK_RETRY_MS, () => this.#rollBack(node, atMs + ROLLBACK_RETRY_MS));
     }
     this.step({ kind: "crash", node }, atMs);
     this.step({ kind: "put_back", node }, atMs);

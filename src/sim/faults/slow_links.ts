@@ -3,20 +3,15 @@ import { Random } from "../../machine/random.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { Datagram } from "../world/datagram.ts";
-import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
 import type { Span } from "./fault_profile.ts";
+import type { Planned } from "../world/scheduler.ts";
 
 const WRITES = 8;
 /** Sizes that travel as they are, in a streamed accept, and ahead of it. None fits in the tiny store of the fault `store`, which it would fill. */
 const VALUE_UNITS = [2100, 3500, 3500, 20_000, 20_000, 70_000];
 /** Chunks must survive escapes, and a cut through a surrogate pair. */
 const FILLERS = ["x", "x", 'ab"\\`^cd', "abcdef€😀"];
-
-/** A write that is drawn when it is due. */
-export interface LargeWrite {
-  readonly kind: "large_write";
-}
 
 export class SlowLinks {
   readonly #random: Random;
@@ -28,7 +23,7 @@ export class SlowLinks {
     private readonly world: World,
     seed: number,
     stormMs: number,
-    private readonly schedule: (atMs: number, item: LargeWrite | WorldEvent) => void,
+    private readonly schedule: (atMs: number, item: Planned) => void,
   ) {
     const random = this.#random = new Random(seed, 110);
     this.#bandwidth = new Bandwidth(random.pick([125, 625, 12_500]), random.pick([20, 200, 2000]));
@@ -40,12 +35,13 @@ export class SlowLinks {
     const random = this.#random;
     const burstsMs = [0, 1, 2].map(() => random.between(fromMs, stormMs));
     for (let write = 0; write < WRITES; write++) {
-      this.schedule(random.pick(burstsMs) + random.wait(50), { kind: "large_write" });
+      const atMs = random.pick(burstsMs) + random.wait(50);
+      this.schedule(atMs, () => this.#write(atMs));
     }
   }
 
   /** Sends a write to one node, and perhaps retries it at another. */
-  write(atMs: number): void {
+  #write(atMs: number): void {
     const random = this.#random;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     if (nodes.length === 0) return;

@@ -9,7 +9,6 @@ const [STREAMS, REQUESTS, INTERVAL_MS] = [3, 70, 2];
 
 /** A request that is built when it is due. */
 export interface SteadyRequest {
-  readonly kind: "steady_request";
   readonly node: string;
   readonly id: string;
   readonly writes: boolean;
@@ -33,7 +32,7 @@ export function drawStreams(
     const [node, writeShare, stream] = [random.pick(nodes), random.pick([0, 0.7, 1, 1]), random.below(1e6)];
     return Array.from({ length: REQUESTS }, (_, index) => {
       const [id, writes] = [`+load${stream}.${index}`, random.chance(writeShare)];
-      return [startMs + index * INTERVAL_MS, { kind: "steady_request", node, id, writes }] as const;
+      return [startMs + index * INTERVAL_MS, { node, id, writes }] as const;
     });
   });
 }

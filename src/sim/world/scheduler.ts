@@ -1,4 +1,5 @@
 import type { Datagram } from "./datagram.ts";
+import type { WorldEvent } from "./events.ts";
 
 /** Decides when datagrams arrive, timers fire and saves complete. */
 export interface Scheduler {
@@ -19,3 +20,6 @@ export interface Timer {
   /** Fires the timer. */
   readonly fire: () => void;
 }
+
+/** An event, or an action whose events depend on the state of the world when it is due. */
+export type Planned = WorldEvent | (() => void);
