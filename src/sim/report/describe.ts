@@ -33,83 +33,51 @@ export function describeDatagram(text: string): string {
   }
 }
 
+const ACTS: { readonly [Kind in Act["kind"]]: (act: Extract<Act, { kind: Kind }>) => string } = {
+  deliver: ({ letter }) => describeDatagram(letter.text),
+  timer: ({ node, name }) => `${node}'s timer "${name}" goes off`,
+  saved: ({ node }) => `${node}'s save is durable`,
+  crash: ({ node }) => `${node} crashes`,
+  restart: ({ node }) => `${node} starts again`,
+  pause: ({ node }) => `${node} is paused`,
+  suspend: ({ node }) => `${node}'s host is suspended`,
+  resume: ({ node }) => `${node} goes on`,
+  cut: ({ from, to }) => `${from} can no longer reach ${to}`,
+  mend: ({ from, to }) => `${from} can reach ${to} again`,
+  hang_disk: ({ node }) => `${node}'s disk hangs`,
+  mend_disk: ({ node }) => `${node}'s disk works again`,
+  leave: ({ node }) => `${node} is about to stop`,
+  rot: ({ node }) => `one bit of ${node}'s state file flips`,
+  spoil: ({ node }) => `one copy of ${node}'s newest state is damaged`,
+  back_up: ({ node }) => `${node}'s state file is copied`,
+  put_back: ({ node }) => `the older copy takes the place of ${node}'s state file`,
+  move: ({ node }) => `${node} gets a new address`,
+  clone: ({ node }) => `a copy of ${node}'s disk starts at another address`,
+  end_clone: ({ node }) => `${node} and its copy are replaced by a host with an empty disk`,
+  stray: ({ node, instanceNumber, recoveredAt }) =>
+    recoveredAt
+      ? `a copy of the cluster is recovered as node ${node} at address ${recoveredAt}`
+      : `a node ${node} of an earlier cluster starts at instance ${instanceNumber}`,
+  wipe: ({ node }) => `${node} crashes and its disk is lost`,
+  skew: ({ node, rate }) => `${node}'s clock runs at ${rate} times the true rate`,
+  set_clock: ({ node, byMs }) =>
+    `${node}'s wall clock is set ${byMs < 0 ? "back" : "forward"} by ${Math.abs(byMs) / 1000} s`,
+  install: ({ node, program }) =>
+    `${node} starts with the ${program === "first" ? "program of protocol version 1" : "newest program"}`,
+  configure: ({ node, founders }) => `${node} starts with a file that names ${founders.join(", ")}`,
+  remove: ({ node, member }) => `${node} is asked to remove ${member}`,
+  unmount: ({ node }) => `${node} loses access to its volume`,
+  mount: ({ node }) => `${node} gets its volume back`,
+  join: ({ node }) => `${node} joins with an empty disk`,
+  call: ({ client, node, operation }) => `client ${client} asks ${node} ${describeOperation(operation)}`,
+  request: ({ node, request }) => `an application sends ${node} a ${describeRequest(request)}`,
+  retry: ({ client, node }) => `client ${client} asks again, now ${node}`,
+  give_up: ({ client }) => `client ${client} stops waiting`,
+};
+
 /** Example: `B crashes`. */
 export function describeAct(act: Act): string {
-  switch (act.kind) {
-    case "deliver":
-      return describeDatagram(act.letter.text);
-    case "timer":
-      return `${act.node}'s timer "${act.name}" goes off`;
-    case "saved":
-      return `${act.node}'s save is durable`;
-    case "crash":
-      return `${act.node} crashes`;
-    case "restart":
-      return `${act.node} starts again`;
-    case "pause":
-      return `${act.node} is paused`;
-    case "suspend":
-      return `${act.node}'s host is suspended`;
-    case "resume":
-      return `${act.node} goes on`;
-    case "cut":
-      return `${act.from} can no longer reach ${act.to}`;
-    case "mend":
-      return `${act.from} can reach ${act.to} again`;
-    case "hang_disk":
-      return `${act.node}'s disk hangs`;
-    case "mend_disk":
-      return `${act.node}'s disk works again`;
-    case "leave":
-      return `${act.node} is about to stop`;
-    case "rot":
-      return `one bit of ${act.node}'s state file flips`;
-    case "spoil":
-      return `one copy of ${act.node}'s newest state is damaged`;
-    case "back_up":
-      return `${act.node}'s state file is copied`;
-    case "put_back":
-      return `the older copy takes the place of ${act.node}'s state file`;
-    case "move":
-      return `${act.node} gets a new address`;
-    case "clone":
-      return `a copy of ${act.node}'s disk starts at another address`;
-    case "end_clone":
-      return `${act.node} and its copy are replaced by a host with an empty disk`;
-    case "stray":
-      if (act.recoveredAt) {
-        return `a copy of the cluster is recovered as node ${act.node} at address ${act.recoveredAt}`;
-      }
-      return `a node ${act.node} of an earlier cluster starts at instance ${act.instanceNumber}`;
-    case "wipe":
-      return `${act.node} crashes and its disk is lost`;
-    case "skew":
-      return `${act.node}'s clock runs at ${act.rate} times the true rate`;
-    case "set_clock":
-      return `${act.node}'s wall clock is set ${act.byMs < 0 ? "back" : "forward"} by ${Math.abs(act.byMs) / 1000} s`;
-    case "install":
-      return `${act.node} starts with the ${
-        act.program === "first" ? "program of protocol version 1" : "newest program"
-      }`;
-    case "configure":
-      return `${act.node} starts with a file that names ${act.founders.join(", ")}`;
-    case "remove":
-      return `${act.node} is asked to remove ${act.member}`;
-    case "unmount":
-      return `${act.node} loses access to its volume`;
-    case "mount":
-      return `${act.node} gets its volume back`;
-    case "join":
-      return `${act.node} joins with an empty disk`;
-    case "call":
-      return `client ${act.client} asks ${act.node} ${describeOperation(act.operation)}`;
-    case "request":
-      return `an application sends ${act.node} a ${describeRequest(act.request)}`;
-    case "retry":
-      return `client ${act.client} asks again, now ${act.node}`;
-    case "give_up":
-      return `client ${act.client} stops waiting`;
-  }
+  return ACTS[act.kind](act as never);
 }
 
 function describeOperation(operation: ClientOperation): string {

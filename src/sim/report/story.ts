@@ -81,12 +81,11 @@ function findDivergence(event: number, a: Replay, b: Replay): Divergence | null 
     const [first, second] = [host, b.world.hosts.get(name)!].map(describeHost);
     if (first !== second) return { event, first: `${name}: ${first}`, second: `${name}: ${second}` };
   }
-  const [first, second] = [listSent(a), listSent(b)];
-  if (first !== second) return { event, first, second };
-  const [answersA, answersB] = [listAnswers(a), listAnswers(b)];
-  if (answersA !== answersB) return { event, first: answersA, second: answersB };
-  const [timersA, timersB] = [listTimers(a), listTimers(b)];
-  return timersA === timersB ? null : { event, first: timersA, second: timersB };
+  for (const list of [listSent, listAnswers, listTimers]) {
+    const [first, second] = [list(a), list(b)];
+    if (first !== second) return { event, first, second };
+  }
+  return null;
 }
 
 function listSent({ sent }: Replay): string {
