@@ -3,12 +3,12 @@ import type { Snapshot } from "../state/chain_state.ts";
 import { describeEntry, type Entry } from "../state/entry.ts";
 import type { Member } from "../state/members.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
-import { compareProposalIds, formatProposalId, type ProposalId } from "../paxos/proposal_id.ts";
 import type { Bug } from "../sim/bugs/bug.ts";
 import type { Violation } from "../sim/world/events.ts";
 import { type Ballot, type Facts, isSameProposal } from "./facts.ts";
 import type { Bounds } from "./model.ts";
 import { valueOf } from "./names.ts";
+import { PromiseChecker } from "../sim/checkers/promises.ts";
 
 /** With a planted bug, ignores violations of other kinds, so that the search continues to the expected one. */
 export function unlessTolerated(violation: Violation | null, bug: Bug | null): Violation | null {
@@ -123,34 +123,14 @@ function describe({ acceptors, entry, id }: Ballot): string {
 function formatEntry(entry: string): string {
   return JSON.stringify(describeEntry(JSON.parse(entry)));
 }
+
 /** An acceptor never breaks a promise, across crashes and instances. */
 export function checkPromises(
   name: string,
   before: readonly PeerMessage[],
   now: readonly PeerMessage[],
 ): Violation | null {
-  let highest: ProposalId | null = highestAnswered(before);
-  for (const message of now) {
-    if (message.type !== "promise" && message.type !== "accepted") continue;
-    if (compareProposalIds(message.proposalId, highest) < 0) {
-      const [lower, then] = [formatProposalId(message.proposalId), formatProposalId(highest)];
-      const verb = message.type === "promise" ? "promises" : "accepts";
-      return {
-        kind: "promises",
-        message: `acceptor ${name} has answered to ${then} and now ${verb} ${lower}, which is lower`,
-      };
-    }
-    highest = message.proposalId;
-  }
-  return null;
-}
-
-/** Returns the highest proposal ID that these messages promise or accept; `null` if there is none. */
-function highestAnswered(messages: readonly PeerMessage[]): ProposalId | null {
-  let highest: ProposalId | null = null;
-  for (const message of messages) {
-    const answers = message.type === "promise" || message.type === "accepted";
-    if (answers && compareProposalIds(message.proposalId, highest) > 0) highest = message.proposalId;
-  }
-  return highest;
+  const checker = new PromiseChecker();
+  for (const message of before) checker.sent(name, message);
+  return now.map((message) => checker.sent(name, message)).find((violation) => violation !== null) ?? null;
 }
