@@ -3,7 +3,7 @@ import type { ExtraFault } from "../faults/extra_faults.ts";
 import type { Subject } from "../subject.ts";
 import type { Violation } from "../world/events.ts";
 import { isCrowded } from "../world/small_limits.ts";
-import { CorruptionCheck } from "./corruption.ts";
+import { corruptOneReplica } from "./corruption.ts";
 import { fillDisks } from "./disks.ts";
 import { type Drill, Interruption } from "./drill.ts";
 import { fillWithLockDelays, pauseMajority, restartInTurn } from "./leases.ts";
@@ -44,9 +44,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
     : DRILLS.flatMap(([fault, script]) => faults.includes(fault) ? script : []);
   if (steadyWrites && !crowded) scripts.unshift(catchUpUnderLoad);
   if (faults.includes("corruption") && !crowded) {
-    const check = new CorruptionCheck(world, driver);
-    drill.inspect = (datagram) => check.observe(datagram);
-    check.run(driver.hosts);
+    corruptOneReplica(drill);
     // The damage may have spread unnoticed.
     return;
   }
