@@ -9,6 +9,12 @@ import type { Constructor } from "../../strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
 import type { Subject } from "../subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
+import type { PartClasses } from "../../node/part_classes.ts";
+import { withParts } from "../with_parts.ts";
+import type { ChainState } from "../../state/chain_state.ts";
+import { Members } from "../../state/members.ts";
+import { Values } from "../../state/values.ts";
+import type { NodeClass } from "../world/host.ts";
 
 /** A mixin that plants a bug in any node class. */
 export type Slip = <B extends Constructor<ReplicatedValue>>(Base: B) => B;
@@ -60,6 +66,12 @@ export const WITH_CHURN: Subject = { ...PLAIN, restless: true };
 /** Adds a joining node, so that one entry can replace one member with another. */
 export const REPLACING: Subject = { ...WITH_CHURN, joining: 1, stormMs: 1500 };
 
+/** `PLAIN` with transactions and key leases. */
+export const WITH_STORE: Subject = { ...PLAIN, faults: ["store"] };
+
+/** `PLAIN` with an operator's actions and mistakes. */
+export const WITH_OPERATOR: Subject = { ...PLAIN, faults: ["operator"] };
+
 /** A correct cluster with a master. */
 export const WITH_MASTER: Subject = { nodeClass: MasterNode, nodes: 3, stormMs: LEASE_STORM_MS, aimed: true };
 
@@ -68,6 +80,27 @@ export type Change = Pick<Subject, "nodeClass" | "hostClass" | "tolerates">;
 /** Pairs a correct cluster with its buggy variant. */
 export function withChange(change: Change, control: Subject = PLAIN): Pick<Bug, "subject" | "control"> {
   return { subject: { bare: true, ...control, ...change }, control: { bare: true, ...control } };
+}
+
+/** Plants a bug by replacing parts of the control's node class, or of `PlainNode` if it names none. */
+export function withBuggyParts(
+  classes: PartClasses,
+  control: Subject,
+  tolerates?: Subject["tolerates"],
+): Pick<Bug, "subject" | "control"> {
+  const nodeClass = withParts(control.nodeClass ?? PlainNode, classes);
+  return withChange({ nodeClass, ...(tolerates && { tolerates }) }, control);
+}
+
+/** Returns a node class with another class of replicated state. */
+export function nodeWithState(State: typeof ChainState, Base: typeof ReplicatedValue = PlainNode): NodeClass {
+  return class extends Base {
+    override readonly state: ChainState = new State(
+      new Members(this.options.founders),
+      new Values(),
+      this.options.maxSessions,
+    );
+  };
 }
 
 /** Plants a bug by applying a mixin to `PlainNode`. */

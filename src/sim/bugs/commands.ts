@@ -4,8 +4,7 @@ import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Execution } from "../../node/commands/execution.ts";
 import { SLOW_MS } from "../../node/commands/time_limit.ts";
 import type { Subject } from "../subject.ts";
-import { withParts } from "../with_parts.ts";
-import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";
 
 const Tickets = defineMachine({
   name: "tickets",
@@ -44,7 +43,7 @@ export const COMMAND_BUGS: readonly BugDefinition[] = [
     name: "stale-writes",
     rule: "the writes of a command are proposed only for the state on which it ran",
     ruleRef: "C11",
-    ...withChange({ nodeClass: withParts(SlowNode, { Execution: ReusesStaleWrites }) }, DRAWING),
+    ...withBuggyParts({ Execution: ReusesStaleWrites }, DRAWING),
     kinds: ["error"],
   },
 ];

@@ -5,8 +5,7 @@ import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { isStall } from "../../protocol/diagnostic.ts";
 import { STALL_RULE } from "../drills/stall.ts";
 import { Health } from "../../service/health.ts";
-import { type BugDefinition, PLAIN, WITH_MASTER, withChange } from "./bug.ts";
-import { withParts } from "../with_parts.ts";
+import { type BugDefinition, PLAIN, WITH_MASTER, withBuggyParts, withChange } from "./bug.ts";
 
 /** Believes that a majority always answers. */
 export class DisabledQuorumCheck extends QuorumCheck {
@@ -14,8 +13,6 @@ export class DisabledQuorumCheck extends QuorumCheck {
     return true;
   }
 }
-
-const NoQuorumCheckNode = withParts(PlainNode, { QuorumCheck: DisabledQuorumCheck });
 
 /** Ignores join requests that a member forwards on behalf of another node. */
 class DropsForwardedJoinNode extends MasterNode {
@@ -56,7 +53,7 @@ export const CONNECTION_BUGS: readonly BugDefinition[] = [
     rule: "a node that no majority answers sends no prepare, and leaves its clients to one that a majority answers",
     ruleRef: "A3",
     source: "Ng, Haridi and Carbone, Omni-Paxos, EuroSys 2023, section 2",
-    ...withChange({ nodeClass: NoQuorumCheckNode }, { ...PLAIN, nodes: 5 }),
+    ...withBuggyParts({ QuorumCheck: DisabledQuorumCheck }, { ...PLAIN, nodes: 5 }),
     kinds: ["liveness"],
   },
   {

@@ -1,73 +1,55 @@
 // Planted bugs that confuse two clusters, or two copies of a disk.
-import { PlainNode } from "../../mod.ts";
 import { CopyDetector } from "../../node/membership/copy_detector.ts";
 import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import { Succession } from "../../node/membership/succession.ts";
 import { Voter } from "../../node/membership/voter.ts";
 import type { Subject } from "../subject.ts";
-import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
-import { withParts } from "../with_parts.ts";
+import { type BugDefinition, PLAIN, WITH_OPERATOR, withBuggyParts } from "./bug.ts";
 
 const WITH_TWINS: Subject = { ...PLAIN, faults: ["hosts"] };
 
-const IgnoresClusterIdNode = withParts(PlainNode, {
-  Identity: class extends Identity {
-    override admits(): boolean {
-      return true;
-    }
-  },
-});
+class IgnoresClusterId extends Identity {
+  override admits(): boolean {
+    return true;
+  }
+}
 
-const KeepsFirstClusterNode = withParts(PlainNode, {
-  Identity: class extends Identity {
-    override get isSearching(): boolean {
-      return false;
-    }
-  },
-});
+class KeepsFirstCluster extends Identity {
+  override get isSearching(): boolean {
+    return false;
+  }
+}
 
-const VotesAtAnyAddressNode = withParts(PlainNode, {
-  CopyDetector: class extends CopyDetector {
-    override get isWaiting(): boolean {
-      return false;
-    }
-  },
-});
+class VotesAtAnyAddress extends CopyDetector {
+  override get isWaiting(): boolean {
+    return false;
+  }
+}
 
-const RollbackCheckTimesOutNode = withParts(PlainNode, {
-  RollbackDetector: class extends RollbackDetector {
-    protected override get timesOut(): boolean {
-      return true;
-    }
-  },
-});
+class RollbackCheckTimesOut extends RollbackDetector {
+  protected override get timesOut(): boolean {
+    return true;
+  }
+}
 
-const WITH_OPERATOR: Subject = { ...PLAIN, faults: ["operator"] };
+class MajorityBootstraps extends Voter {
+  protected override get waitsForAll(): boolean {
+    return false;
+  }
+}
 
-const MajorityBootstrapsNode = withParts(PlainNode, {
-  Voter: class extends Voter {
-    protected override get waitsForAll(): boolean {
-      return false;
-    }
-  },
-});
+class OutlivesRecovery extends Succession {
+  protected override reasonToEnd(): null {
+    return null;
+  }
+}
 
-const OutlivesRecoveryNode = withParts(PlainNode, {
-  Succession: class extends Succession {
-    protected override reasonToEnd(): null {
-      return null;
-    }
-  },
-});
-
-const YieldsToAnyAddressNode = withParts(PlainNode, {
-  Succession: class extends Succession {
-    protected override isPeer(): boolean {
-      return true;
-    }
-  },
-});
+class YieldsToAnyAddress extends Succession {
+  protected override isPeer(): boolean {
+    return true;
+  }
+}
 
 export const IDENTITY_BUGS: readonly BugDefinition[] = [
   {
@@ -75,7 +57,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "ignores-cluster-id",
     rule: "a message counts only if it has the cluster ID of its receiver",
     ruleRef: "M13",
-    ...withChange({ nodeClass: IgnoresClusterIdNode }, WITH_TWINS),
+    ...withBuggyParts({ Identity: IgnoresClusterId }, WITH_TWINS),
     kinds: ["chain", "agreement", "promises"],
   },
   {
@@ -83,7 +65,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "keeps-first-cluster",
     rule: "a node that was never admitted looks for another cluster while it reaches no majority of its own",
     ruleRef: "M13",
-    ...withChange({ nodeClass: KeepsFirstClusterNode }, { ...WITH_TWINS, restless: true }),
+    ...withBuggyParts({ Identity: KeepsFirstCluster }, { ...WITH_TWINS, restless: true }),
     kinds: ["liveness"],
   },
   {
@@ -91,7 +73,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "clone-votes",
     rule: "a storage ID votes only at its listed address, unless a quorum has moved",
     ruleRef: "M16",
-    ...withChange({ nodeClass: VotesAtAnyAddressNode }, WITH_TWINS),
+    ...withBuggyParts({ CopyDetector: VotesAtAnyAddress }, WITH_TWINS),
     kinds: ["proposals", "agreement"],
   },
   {
@@ -99,7 +81,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "rollback-check-times-out",
     rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
     ruleRef: "M10",
-    ...withChange({ nodeClass: RollbackCheckTimesOutNode }, { ...PLAIN, faults: ["copies"] }),
+    ...withBuggyParts({ RollbackDetector: RollbackCheckTimesOut }, { ...PLAIN, faults: ["copies"] }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {
@@ -107,7 +89,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "majority-ignores-wait-for-all",
     rule: "with waitForAll, a bootstrap needs an answer from every initial member",
     ruleRef: "M18",
-    ...withChange({ nodeClass: MajorityBootstrapsNode }, WITH_OPERATOR),
+    ...withBuggyParts({ Voter: MajorityBootstraps }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
   {
@@ -115,7 +97,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "outlives-recovery",
     rule: "a node stops when a peer's cluster was recovered from its own",
     ruleRef: "M19",
-    ...withChange({ nodeClass: OutlivesRecoveryNode }, WITH_OPERATOR),
+    ...withBuggyParts({ Succession: OutlivesRecovery }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
   {
@@ -123,7 +105,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "yields-to-any-address",
     rule: "a recovered node ends a cluster only from the address of the peer with its name",
     ruleRef: "M19",
-    ...withChange({ nodeClass: YieldsToAnyAddressNode }, WITH_OPERATOR),
+    ...withBuggyParts({ Succession: YieldsToAnyAddress }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
 ];

@@ -8,8 +8,11 @@ import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
-import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, withChange } from "./bug.ts";
-import { withParts } from "../with_parts.ts";
+import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, withBuggyParts, withChange } from "./bug.ts";
+import type { Subject } from "../subject.ts";
+
+const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
+const WITH_COPIES: Subject = { ...PLAIN, faults: ["copies"] };
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
 class UnconfirmedBootstrapVoter extends Voter {
@@ -18,8 +21,6 @@ class UnconfirmedBootstrapVoter extends Voter {
     return super.hasVote || members.seatOf(name) === OPEN_SEAT;
   }
 }
-
-const UnconfirmedBootstrapNode = withParts(UnpolledChanges(PlainNode), { Voter: UnconfirmedBootstrapVoter });
 
 /** Votes for others before it is admitted. */
 class VotesBeforeAdmissionNode extends PlainNode {
@@ -65,8 +66,6 @@ class AdmitsStaleJoinVoter extends Voter {
   }
 }
 
-const AdmitsStaleJoinNode = withParts(UnpolledChanges(PlainNode), { Voter: AdmitsStaleJoinVoter });
-
 /** Stops as soon as it learns that it was removed. */
 class RetiresEarlyVoter extends Voter {
   override review(): void {
@@ -75,8 +74,6 @@ class RetiresEarlyVoter extends Voter {
     out.put({ kind: "retired", text: `node ${name} was removed`, isReplaced: false });
   }
 }
-
-const RetiresEarlyNode = withParts(UnpolledChanges(PlainNode), { Voter: RetiresEarlyVoter });
 
 /** Treats every sender as part of its own cluster, even one configured with different initial members. */
 class NoClusterCheckBootstrap extends Bootstrap {
@@ -91,16 +88,12 @@ class NoClusterCheckBootstrap extends Bootstrap {
   }
 }
 
-const NoClusterCheckNode = withParts(PlainNode, { Bootstrap: NoClusterCheckBootstrap });
-
 /** Trusts its state file even when peers have seen a newer state from this node. */
 class DisabledRollbackDetector extends RollbackDetector {
   override hear(from: string, { recalls, ...hello }: Hello): void {
     super.hear(from, { ...hello, ...(recalls && { recalls: { ...recalls, progress: null } }) });
   }
 }
-
-const IgnoresRollbackNode = withParts(PlainNode, { RollbackDetector: DisabledRollbackDetector });
 
 export const MEMBER_BUGS: readonly BugDefinition[] = [
   {
@@ -109,11 +102,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "founds-unasked",
     rule: "an initial member votes only after a majority confirms that it has not been admitted before",
     ruleRef: "M4",
-    ...withChange({ nodeClass: UnconfirmedBootstrapNode, tolerates: ["promises", "chain"] }, {
-      ...WITH_CHURN,
-      nodeClass: UnpolledChanges(PlainNode),
-      founded: false,
-    }),
+    ...withBuggyParts({ Voter: UnconfirmedBootstrapVoter }, { ...UNPOLLED, founded: false }, ["promises", "chain"]),
     kinds: ["agreement"],
   },
   {
@@ -155,7 +144,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "late-request-evicts",
     rule: "a join request is ignored if the member that it replaces has changed since it was sent",
     ruleRef: "M5",
-    ...withChange({ nodeClass: AdmitsStaleJoinNode }, { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) }),
+    ...withBuggyParts({ Voter: AdmitsStaleJoinVoter }, UNPOLLED),
     kinds: ["liveness"],
   },
   {
@@ -163,7 +152,12 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "mixes-foundings",
     rule: "messages from a separately bootstrapped cluster are ignored",
     ruleRef: "M12",
-    ...withChange({ nodeClass: NoClusterCheckNode }, { ...PLAIN, nodes: 5, founded: false, faults: ["files"] }),
+    ...withBuggyParts({ Bootstrap: NoClusterCheckBootstrap }, {
+      ...PLAIN,
+      nodes: 5,
+      founded: false,
+      faults: ["files"],
+    }),
     kinds: ["agreement", "chain"],
   },
   {
@@ -171,10 +165,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "trusts-old-copy",
     rule: "a node that starts from a file votes only after the others have confirmed that they remember nothing newer",
     ruleRef: "M10",
-    ...withChange({ nodeClass: IgnoresRollbackNode, tolerates: ["chain", "exactly-once"] }, {
-      ...PLAIN,
-      faults: ["copies"],
-    }),
+    ...withBuggyParts({ RollbackDetector: DisabledRollbackDetector }, WITH_COPIES, ["chain", "exactly-once"]),
     kinds: ["promises", "agreement"],
   },
   {
@@ -182,7 +173,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "removed-node-ends-at-once",
     rule: "a removed node exits only when a majority of the new members knows that it was removed",
     ruleRef: "M7",
-    ...withChange({ nodeClass: RetiresEarlyNode }, { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) }),
+    ...withBuggyParts({ Voter: RetiresEarlyVoter }, UNPOLLED),
     kinds: ["liveness"],
   },
 ];

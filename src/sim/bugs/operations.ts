@@ -1,11 +1,8 @@
 // Planted bugs that only an operator's actions reveal.
 import { MasterNode, PlainNode } from "../../mod.ts";
 import type { Entry } from "../../state/entry.ts";
-import type { Subject } from "../subject.ts";
-import { type BugDefinition, PLAIN, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, WITH_MASTER, WITH_OPERATOR, withChange } from "./bug.ts";
 import { UnpolledChanges } from "./skip_admission_checks.ts";
-
-const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
 
 /** Proposes leases that do not state their duration, so that each node applies its own setting. */
 class LeaseWithoutDurationNode extends MasterNode {
@@ -31,7 +28,7 @@ export const OPERATION_BUGS: readonly BugDefinition[] = [
     name: "join-outlives-sender",
     rule: "a join request counts only if its sender repeats it after a quorum has answered",
     ruleRef: "M14",
-    ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["admit"]) }, OPERATED),
+    ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["admit"]) }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
   {
@@ -39,7 +36,7 @@ export const OPERATION_BUGS: readonly BugDefinition[] = [
     name: "removal-breaks-quorum",
     rule: "a member is removed only if the remaining ones have a live quorum",
     ruleRef: "M14",
-    ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["remove"]) }, OPERATED),
+    ...withChange({ nodeClass: UnpolledChanges(PlainNode, ["remove"]) }, WITH_OPERATOR),
     kinds: ["liveness"],
   },
   {
@@ -47,7 +44,7 @@ export const OPERATION_BUGS: readonly BugDefinition[] = [
     name: "skips-without-decision",
     rule: "the instance number moves forward only by a chosen entry",
     ruleRef: "M15",
-    ...withChange({ nodeClass: SkipsUnchosenNode }, OPERATED),
+    ...withChange({ nodeClass: SkipsUnchosenNode }, WITH_OPERATOR),
     kinds: ["agreement", "chain"],
   },
   {

@@ -5,14 +5,9 @@ import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
-import { Members } from "../../state/members.ts";
 import { NO_ROOM, Sessions, type UpdateResult } from "../../state/sessions.ts";
 import { storeOf } from "../../state/values.ts";
-import type { Subject } from "../subject.ts";
-import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
-
-const WITH_STORE: Subject = { ...PLAIN, faults: ["store"] };
-const OPERATED: Subject = { ...PLAIN, faults: ["operator"] };
+import { type BugDefinition, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
 
 /** Returns a node that takes a lease's recorded age from this function. */
 function withRecordedAge(ageOf: (state: ChainState) => number): typeof FollowingNode {
@@ -49,10 +44,6 @@ class RefusesLaterUpdatesState extends ChainState {
       return { ...super.refusalOf(update, instanceNumber), expired: false, result: NO_ROOM };
     }
   }(this);
-}
-
-class RefusesLaterUpdatesNode extends FollowingNode {
-  override readonly state: ChainState = new RefusesLaterUpdatesState(new Members(this.options.founders));
 }
 
 /** As leader, takes only updates from its peers. */
@@ -117,7 +108,10 @@ export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = [
     name: "refusal-ignores-renewal",
     rule: "a full session table refuses only a session's first update for good",
     ruleRef: "C3",
-    ...withChange({ nodeClass: RefusesLaterUpdatesNode }, { ...WITH_STORE, crowded: true }),
+    ...withChange({ nodeClass: nodeWithState(RefusesLaterUpdatesState, FollowingNode) }, {
+      ...WITH_STORE,
+      crowded: true,
+    }),
   },
   {
     ...COMMON,
@@ -131,13 +125,13 @@ export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = [
     name: "change-not-forwarded",
     rule: "a busy leader proposes the removals and skips that its peers were asked for",
     ruleRef: "M15",
-    ...withChange({ nodeClass: IgnoresForwardedChangesNode }, OPERATED),
+    ...withChange({ nodeClass: IgnoresForwardedChangesNode }, WITH_OPERATOR),
   },
   {
     ...COMMON,
     name: "skip-outlives-request",
     rule: "a skip is proposed only until its request times out",
     ruleRef: "M15",
-    ...withChange({ nodeClass: KeepsSkipNode }, OPERATED),
+    ...withChange({ nodeClass: KeepsSkipNode }, WITH_OPERATOR),
   },
 ];

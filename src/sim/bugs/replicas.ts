@@ -1,21 +1,14 @@
 // Planted bugs that trust a wrong replica, an old copy of a disk or a dead cluster.
 import { V1Peers } from "../../node/versions/protocol_v1.ts";
 import { withV1Peers } from "./v1_peers.ts";
-import { PlainNode } from "../../mod.ts";
 import { Identity } from "../../node/membership/identity.ts";
 import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import type { SnapshotHeader } from "../../protocol/messages.ts";
-import type { PartClasses } from "../../node/part_classes.ts";
 import { StateChecksums } from "../../node/peers/state_checksums.ts";
 import type { Subject } from "../subject.ts";
-import { withParts } from "../with_parts.ts";
-import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";
 
 const CORRUPTING: Subject = { ...PLAIN, faults: ["corruption"] };
-
-function planted(classes: PartClasses, control: Subject): Pick<BugDefinition, "subject" | "control" | "source"> {
-  return { ...withChange({ nodeClass: withParts(PlainNode, classes) }, control) };
-}
 
 class HashesOnlyMachine extends StateChecksums {
   protected override stateText(): string {
@@ -67,7 +60,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "checksum-omits-members",
     rule: "a checksum covers all of the replicated state",
     ruleRef: "M17",
-    ...planted({ StateChecksums: HashesOnlyMachine }, CORRUPTING),
+    ...withBuggyParts({ StateChecksums: HashesOnlyMachine }, CORRUPTING),
     kinds: ["liveness"],
   },
   {
@@ -75,7 +68,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "minority-outvotes",
     rule: "only a majority with one checksum outvotes a replica",
     ruleRef: "M17",
-    ...planted({ StateChecksums: BelievesAnyPeer }, CORRUPTING),
+    ...withBuggyParts({ StateChecksums: BelievesAnyPeer }, CORRUPTING),
     kinds: ["liveness"],
   },
   {
@@ -83,7 +76,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "outvoted-sends-snapshots",
     rule: "an outvoted replica gives its state to nobody",
     ruleRef: "M17",
-    ...planted({ StateChecksums: KeepsTalking }, CORRUPTING),
+    ...withBuggyParts({ StateChecksums: KeepsTalking }, CORRUPTING),
     kinds: ["liveness"],
   },
   {
@@ -91,7 +84,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "restart-forgets-verdict",
     rule: "an outvoted replica stays withdrawn after a restart",
     ruleRef: "M17",
-    ...planted({ StateChecksums: ForgetsVerdict }, CORRUPTING),
+    ...withBuggyParts({ StateChecksums: ForgetsVerdict }, CORRUPTING),
     kinds: ["liveness"],
   },
   {
@@ -99,7 +92,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "rollback-check-stays-off",
     rule: "a rollback check that ended without a majority resumes once the peers can answer it",
     ruleRef: "M10",
-    ...planted({ RollbackDetector: NeverResumes }, { ...PLAIN, founded: false, faults: ["copies"] }),
+    ...withBuggyParts({ RollbackDetector: NeverResumes }, { ...PLAIN, founded: false, faults: ["copies"] }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {
@@ -107,7 +100,11 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "silent-peer-seems-old",
     rule: "only a peer that has shown that it runs an old release is excused from the rollback check",
     ruleRef: "M10",
-    ...planted({ Heartbeats: withV1Peers(TakesSilenceForAge) }, { ...PLAIN, founded: false, faults: ["copies"] }),
+    ...withBuggyParts({ Heartbeats: withV1Peers(TakesSilenceForAge) }, {
+      ...PLAIN,
+      founded: false,
+      faults: ["copies"],
+    }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {
@@ -115,7 +112,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "stays-with-dead-cluster",
     rule: "a node that was never admitted also finds a live cluster that has no ID",
     ruleRef: "M13",
-    ...planted({ Identity: NeedsTwoClusterIds }, { ...PLAIN, restless: true, faults: ["hosts", "versions"] }),
+    ...withBuggyParts({ Identity: NeedsTwoClusterIds }, { ...PLAIN, restless: true, faults: ["hosts", "versions"] }),
     kinds: ["liveness"],
   },
 ];

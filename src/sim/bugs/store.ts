@@ -1,15 +1,13 @@
 // Planted bugs in transactions and key leases. They tolerate "chain", because a real one would be in the reference chain too.
-import { MasterNode, PlainNode } from "../../mod.ts";
+import { MasterNode } from "../../mod.ts";
 import type { Entry } from "../../state/entry.ts";
-import { Members } from "../../state/members.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { revisionAt } from "../../state/store/steps.ts";
 import type { StoredLease } from "../../state/store/store.ts";
-import { storeOf, Values } from "../../state/values.ts";
+import { storeOf } from "../../state/values.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
-import type { Subject } from "../subject.ts";
-import { type BugDefinition, PLAIN, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
 class UncheckedState extends ChainState {
@@ -58,18 +56,7 @@ class NoDriftExpiryNode extends MasterNode {
 }
 
 function withState(State: typeof ChainState): Pick<BugDefinition, "subject" | "control"> {
-  const nodeClass = class extends PlainNode {
-    override readonly state: ChainState = new State(
-      new Members(this.options.founders),
-      new Values(),
-      this.options.maxSessions,
-    );
-  };
-  return withChange({ nodeClass, tolerates: ["chain"] }, withStore(PLAIN));
-}
-
-function withStore(subject: Subject): Subject {
-  return { ...subject, faults: ["store"] };
+  return withChange({ nodeClass: nodeWithState(State), tolerates: ["chain"] }, WITH_STORE);
 }
 
 const COMMON = { kinds: ["linearizability", "liveness"] } as const;
@@ -102,6 +89,6 @@ export const STORE_BUGS: readonly BugDefinition[] = [
     rule: "a node waits longer than a key lease lasts, because clocks drift",
     ruleRef: "C6",
     source: SOURCES.leases,
-    ...withChange({ nodeClass: NoDriftExpiryNode }, withStore(WITH_MASTER)),
+    ...withChange({ nodeClass: NoDriftExpiryNode }, { ...WITH_MASTER, faults: ["store"] }),
   },
 ];

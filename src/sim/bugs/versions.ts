@@ -1,13 +1,9 @@
 // Planted bugs in protocol upgrades.
 import { Upgrade } from "../../node/versions/upgrade.ts";
-import { PlainNode } from "../../mod.ts";
 import { ChainState } from "../../state/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
-import { Members } from "../../state/members.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
-import { Values } from "../../state/values.ts";
-import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
-import { withParts } from "../with_parts.ts";
+import { type BugDefinition, nodeWithState, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 
 /** Believes that all members have the next version. */
 class PrematureUpgrade extends Upgrade {
@@ -16,21 +12,11 @@ class PrematureUpgrade extends Upgrade {
   }
 }
 
-const PrematureUpgradeNode = withParts(PlainNode, { Upgrade: PrematureUpgrade });
-
 class SortsEarlyState extends ChainState {
   override apply(entry: Entry, instanceNumber: number): UpdateResult[] {
     if (this.store?.contents.isSorted === false) this.store.sort();
     return super.apply(entry, instanceNumber);
   }
-}
-
-class SortsEarlyNode extends PlainNode {
-  override readonly state: ChainState = new SortsEarlyState(
-    new Members(this.options.founders),
-    new Values(),
-    this.options.maxSessions,
-  );
 }
 
 export const VERSION_BUGS: readonly BugDefinition[] = [
@@ -39,7 +25,7 @@ export const VERSION_BUGS: readonly BugDefinition[] = [
     name: "upgrade-leaves-behind",
     rule: "the protocol version rises only when every member is known to support it",
     ruleRef: "M11",
-    ...withChange({ nodeClass: PrematureUpgradeNode }, { ...PLAIN, faults: ["versions"] }),
+    ...withBuggyParts({ Upgrade: PrematureUpgrade }, { ...PLAIN, faults: ["versions"] }),
     kinds: ["chain"],
   },
   {
@@ -47,7 +33,7 @@ export const VERSION_BUGS: readonly BugDefinition[] = [
     name: "sorted-before-quota",
     rule: "the keys stay in the order of their creation until the chain has chosen a quota",
     ruleRef: "M11",
-    ...withChange({ nodeClass: SortsEarlyNode }),
+    ...withChange({ nodeClass: nodeWithState(SortsEarlyState) }),
     kinds: ["chain"],
   },
 ];
