@@ -42,6 +42,14 @@ export interface Bug {
 /** Without a source, the rule is from this project's safety argument. */
 export type BugDefinition = Omit<Bug, "source"> & { readonly source?: string };
 
+/** Gives a group of bugs the violations that they cause, except those that name their own. */
+export function causing(
+  kinds: Bug["kinds"],
+  bugs: readonly (Omit<BugDefinition, "kinds"> & Partial<Bug>)[],
+): BugDefinition[] {
+  return bugs.map((bug) => ({ kinds, ...bug }));
+}
+
 /** References shared by several bugs. */
 export const SOURCES = {
   simple: "Lamport, Paxos Made Simple, section 2.2",
@@ -68,6 +76,9 @@ export const REPLACING: Subject = { ...WITH_CHURN, joining: 1, stormMs: 1500 };
 
 /** `PLAIN` with transactions and key leases. */
 export const WITH_STORE: Subject = { ...PLAIN, faults: ["store"] };
+
+/** `PLAIN` with state files that are rolled back. */
+export const WITH_COPIES: Subject = { ...PLAIN, faults: ["copies"] };
 
 /** `PLAIN` with an operator's actions and mistakes. */
 export const WITH_OPERATOR: Subject = { ...PLAIN, faults: ["operator"] };

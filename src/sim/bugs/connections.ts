@@ -5,7 +5,7 @@ import { QuorumCheck } from "../../node/peers/quorum_check.ts";
 import { isStall } from "../../protocol/diagnostic.ts";
 import { STALL_RULE } from "../drills/stall.ts";
 import { Health } from "../../service/health.ts";
-import { type BugDefinition, PLAIN, WITH_MASTER, withBuggyParts, withChange } from "./bug.ts";
+import { type BugDefinition, causing, PLAIN, WITH_MASTER, withBuggyParts, withChange } from "./bug.ts";
 
 /** Believes that a majority always answers. */
 export class DisabledQuorumCheck extends QuorumCheck {
@@ -45,7 +45,7 @@ class IgnoresProgressNode extends PlainNode {
   override readonly health: Health = new IgnoresProgressHealth(this);
 }
 
-export const CONNECTION_BUGS: readonly BugDefinition[] = [
+export const CONNECTION_BUGS: readonly BugDefinition[] = causing(["liveness"], [
   {
     // Only A's links work. Every other node reaches two of five nodes and keeps preparing higher IDs, each of which
     // invalidates the promises that A has collected.
@@ -54,7 +54,6 @@ export const CONNECTION_BUGS: readonly BugDefinition[] = [
     ruleRef: "A3",
     source: "Ng, Haridi and Carbone, Omni-Paxos, EuroSys 2023, section 2",
     ...withBuggyParts({ QuorumCheck: DisabledQuorumCheck }, { ...PLAIN, nodes: 5 }),
-    kinds: ["liveness"],
   },
   {
     // All three nodes run and answer the operator, but A and B cannot reach each other.
@@ -62,7 +61,6 @@ export const CONNECTION_BUGS: readonly BugDefinition[] = [
     rule: "the status of a node counts only members that have answered this node",
     ruleRef: "A4",
     ...withChange({ nodeClass: CountsUnreachableNode }),
-    kinds: ["liveness"],
   },
   {
     // B and C answer A's polls, but never get its accept.
@@ -70,7 +68,6 @@ export const CONNECTION_BUGS: readonly BugDefinition[] = [
     rule: STALL_RULE,
     ruleRef: "A4",
     ...withChange({ nodeClass: IgnoresProgressNode }, { ...PLAIN, faults: ["links"] }),
-    kinds: ["liveness"],
   },
   {
     // A is master. C has lost its disk, and reaches only B.
@@ -78,6 +75,5 @@ export const CONNECTION_BUGS: readonly BugDefinition[] = [
     rule: "a member passes a join request on to the master, which may not reach the node that asks",
     ruleRef: "M5",
     ...withChange({ nodeClass: DropsForwardedJoinNode }, { ...WITH_MASTER, aimed: false }),
-    kinds: ["liveness"],
   },
-];
+]);

@@ -5,7 +5,7 @@ import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import { Succession } from "../../node/membership/succession.ts";
 import { Voter } from "../../node/membership/voter.ts";
 import type { Subject } from "../subject.ts";
-import { type BugDefinition, PLAIN, WITH_OPERATOR, withBuggyParts } from "./bug.ts";
+import { type BugDefinition, PLAIN, WITH_COPIES, WITH_OPERATOR, withBuggyParts } from "./bug.ts";
 
 const WITH_TWINS: Subject = { ...PLAIN, faults: ["hosts"] };
 
@@ -81,7 +81,7 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = [
     name: "rollback-check-times-out",
     rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
     ruleRef: "M10",
-    ...withBuggyParts({ RollbackDetector: RollbackCheckTimesOut }, { ...PLAIN, faults: ["copies"] }),
+    ...withBuggyParts({ RollbackDetector: RollbackCheckTimesOut }, WITH_COPIES),
     kinds: ["promises", "proposals", "agreement"],
   },
   {

@@ -8,11 +8,11 @@ import { PlainNode, PlainNodeBase } from "../../mod.ts";
 import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
-import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, withBuggyParts, withChange } from "./bug.ts";
+import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
 import type { Subject } from "../subject.ts";
 
 const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
-const WITH_COPIES: Subject = { ...PLAIN, faults: ["copies"] };
+const MISCONFIGURED: Subject = { ...PLAIN, nodes: 5, founded: false, faults: ["files"] };
 
 /** Votes as an initial member without confirming that the cluster is still bootstrapping. */
 class UnconfirmedBootstrapVoter extends Voter {
@@ -152,12 +152,7 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     name: "mixes-foundings",
     rule: "messages from a separately bootstrapped cluster are ignored",
     ruleRef: "M12",
-    ...withBuggyParts({ Bootstrap: NoClusterCheckBootstrap }, {
-      ...PLAIN,
-      nodes: 5,
-      founded: false,
-      faults: ["files"],
-    }),
+    ...withBuggyParts({ Bootstrap: NoClusterCheckBootstrap }, MISCONFIGURED),
     kinds: ["agreement", "chain"],
   },
   {

@@ -7,7 +7,10 @@ import { ChainState } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { NO_ROOM, Sessions, type UpdateResult } from "../../state/sessions.ts";
 import { storeOf } from "../../state/values.ts";
-import { type BugDefinition, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
+import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
+import type { Subject } from "../subject.ts";
+
+const CROWDED: Subject = { ...WITH_STORE, crowded: true };
 
 /** Returns a node that takes a lease's recorded age from this function. */
 function withRecordedAge(ageOf: (state: ChainState) => number): typeof FollowingNode {
@@ -71,18 +74,14 @@ class LateTakeoverNode extends FollowingNode {
   }
 }
 
-const COMMON = { kinds: ["liveness"] } as const;
-
-export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = [
+export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = causing(["liveness"], [
   {
-    ...COMMON,
     name: "restart-resets-lease",
     rule: "the chain records the age of key leases, so that a restart does not reset it",
     ruleRef: "C7",
     ...withChange({ nodeClass: withRecordedAge(() => 0) }, WITH_STORE),
   },
   {
-    ...COMMON,
     name: "renewal-keeps-age",
     rule: "the recorded age of a key lease begins at its latest revision",
     ruleRef: "C7",
@@ -90,48 +89,39 @@ export const ORDINARY_EVENT_BUGS: readonly BugDefinition[] = [
     kinds: ["linearizability", "liveness"],
   },
   {
-    ...COMMON,
     name: "pause-ends-lease",
     rule: "an outage does not count against key leases, even if no request has failed",
     ruleRef: "C7",
     ...withChange({ nodeClass: CountsPauseNode }, WITH_STORE),
   },
   {
-    ...COMMON,
     name: "lock-delay-is-free",
     rule: "a key that may enter a lock delay counts as growth of the store",
     ruleRef: "C8",
     ...withChange({ nodeClass: FreeLockDelayNode, tolerates: ["chain"] }, WITH_STORE),
   },
   {
-    ...COMMON,
     name: "refusal-ignores-renewal",
     rule: "a full session table refuses only a session's first update for good",
     ruleRef: "C3",
-    ...withChange({ nodeClass: nodeWithState(RefusesLaterUpdatesState, FollowingNode) }, {
-      ...WITH_STORE,
-      crowded: true,
-    }),
+    ...withChange({ nodeClass: nodeWithState(RefusesLaterUpdatesState, FollowingNode) }, CROWDED),
   },
   {
-    ...COMMON,
     name: "acknowledged-write-waits",
     rule: "a follower soon finishes an instance whose votes only a silent leader has counted",
     ruleRef: "C9",
     ...withChange({ nodeClass: LateTakeoverNode }, WITH_STORE),
   },
   {
-    ...COMMON,
     name: "change-not-forwarded",
     rule: "a busy leader proposes the removals and skips that its peers were asked for",
     ruleRef: "M15",
     ...withChange({ nodeClass: IgnoresForwardedChangesNode }, WITH_OPERATOR),
   },
   {
-    ...COMMON,
     name: "skip-outlives-request",
     rule: "a skip is proposed only until its request times out",
     ruleRef: "M15",
     ...withChange({ nodeClass: KeepsSkipNode }, WITH_OPERATOR),
   },
-];
+]);

@@ -6,7 +6,7 @@ import { PaxosInstance } from "../../paxos/instance.ts";
 import { Learner } from "../../paxos/learner.ts";
 import type { AcceptMessage, PromiseMessage } from "../../paxos/messages.ts";
 import { Proposer } from "../../paxos/proposer.ts";
-import { type Bug, type Slip, SOURCES, withMixin, withRoles } from "./bug.ts";
+import { type BugDefinition, causing, type Slip, SOURCES, withMixin, withRoles } from "./bug.ts";
 
 /** Needs one node less than a majority. */
 const minorityQuorum: Slip = (Base) =>
@@ -62,14 +62,13 @@ const mixesInstances: Slip = (Base) =>
     }
   };
 
-export const QUORUM_BUGS: readonly Bug[] = [
+export const QUORUM_BUGS: readonly BugDefinition[] = causing(["agreement"], [
   {
     name: "quorum-minus-one",
     rule: "a quorum is a majority, so any two quorums share a node",
     ruleRef: "M2",
     source: SOURCES.simple,
     ...withMixin(minorityQuorum),
-    kinds: ["agreement"],
   },
   {
     // A and B accept x. C prepares 2.C, receives its own promise twice and takes that for a quorum: it proposes y, and B and C accept it.
@@ -78,7 +77,6 @@ export const QUORUM_BUGS: readonly Bug[] = [
     ruleRef: "S8",
     source: SOURCES.simple,
     ...withRoles({ proposer: CountsDuplicatesProposer }),
-    kinds: ["agreement"],
   },
   {
     // B's promise for 1.A is late. C prepares 2.C and gets y accepted by B and C. A tries 3.A and counts its own promise and the late
@@ -88,7 +86,6 @@ export const QUORUM_BUGS: readonly Bug[] = [
     ruleRef: "S8",
     source: "https://github.com/luohaha/MyPaxos/issues/18",
     ...withRoles({ proposer: CountsStalePromisesProposer }),
-    kinds: ["agreement"],
   },
   {
     // A alone has accepted x under 1.A; B and C have accepted y under 2.C. A prepares 3.A at A and B, and learns of x first.
@@ -97,7 +94,6 @@ export const QUORUM_BUGS: readonly Bug[] = [
     ruleRef: "P2c",
     source: SOURCES.simple,
     ...withRoles({ proposer: AdoptsFirstValueProposer }),
-    kinds: ["agreement"],
   },
   {
     name: "own-value-wins",
@@ -105,7 +101,6 @@ export const QUORUM_BUGS: readonly Bug[] = [
     ruleRef: "P2c",
     source: SOURCES.simple,
     ...withRoles({ proposer: IgnoresAcceptedValueProposer }),
-    kinds: ["agreement"],
   },
   {
     name: "learner-mixes-ids",
@@ -113,7 +108,6 @@ export const QUORUM_BUGS: readonly Bug[] = [
     ruleRef: "S8",
     source: SOURCES.learning,
     ...withRoles({ learner: MixesProposalIdsLearner }),
-    kinds: ["agreement"],
   },
   {
     name: "learner-mixes-instances",
@@ -121,6 +115,5 @@ export const QUORUM_BUGS: readonly Bug[] = [
     ruleRef: "S8",
     source: SOURCES.chain,
     ...withMixin(mixesInstances),
-    kinds: ["agreement"],
   },
-];
+]);

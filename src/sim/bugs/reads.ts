@@ -12,7 +12,7 @@ import type { ReplicatedValue } from "../../service/replicated_value.ts";
 import type { Subject } from "../subject.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
-import { type BugDefinition, REPLACING, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
+import { type BugDefinition, causing, REPLACING, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";
 
 /** Lets its followers count the votes, as a leader without a lease does. */
 class MasterWithLearners extends MasterNode {
@@ -114,13 +114,12 @@ function nodeWithReads(readsClass: typeof Reads, Base: typeof ReplicatedValue = 
   };
 }
 
-export const READ_BUGS: readonly BugDefinition[] = [
+export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], [
   {
     name: "read-asks-nobody",
     rule: "without a lease a read asks a quorum where the chain is",
     ruleRef: "M8",
     ...withChange({ nodeClass: nodeWithReads(NoQuorumReads) }),
-    kinds: ["linearizability"],
   },
   {
     // Master A gets x chosen with B and crashes before B learns it. B leads, and serves a read before completing x.
@@ -129,7 +128,6 @@ export const READ_BUGS: readonly BugDefinition[] = [
     ruleRef: "L6",
     source: "https://github.com/adjoint-io/raft/issues/41",
     ...withChange({ nodeClass: nodeWithReads(LeaselessLocalReads, MasterNode) }, WITH_MASTER),
-    kinds: ["linearizability"],
   },
   {
     // B counts master A's vote for x and its own, and serves a read of x. A still waits for a vote, and serves the old value.
@@ -145,7 +143,6 @@ export const READ_BUGS: readonly BugDefinition[] = [
     rule: "an answer to a read counts only if it comes from the storage ID in the member list",
     ruleRef: "M3",
     ...withChange({ nodeClass: nodeWithReads(AnyStorageIdReads) }, WITH_CHURN),
-    kinds: ["linearizability"],
   },
   {
     // A's host is replaced but keeps running. The new host and B choose x. C reads, and the old host reports that it
@@ -157,7 +154,6 @@ export const READ_BUGS: readonly BugDefinition[] = [
       ...WITH_ZOMBIE,
       nodeClass: SkipAdmissionChecks(PlainNode),
     }),
-    kinds: ["linearizability"],
   },
   {
     // C is removed, and A and B choose x in the next instance. D, which has just come to that instance, reads. C answers that it has accepted
@@ -169,6 +165,5 @@ export const READ_BUGS: readonly BugDefinition[] = [
       ...REPLACING,
       nodeClass: UnpolledChanges(PlainNode),
     }),
-    kinds: ["linearizability"],
   },
-];
+]);

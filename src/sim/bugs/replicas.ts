@@ -6,7 +6,7 @@ import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
 import type { SnapshotHeader } from "../../protocol/messages.ts";
 import { StateChecksums } from "../../node/peers/state_checksums.ts";
 import type { Subject } from "../subject.ts";
-import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";
+import { type BugDefinition, causing, PLAIN, WITH_COPIES, withBuggyParts } from "./bug.ts";
 
 const CORRUPTING: Subject = { ...PLAIN, faults: ["corruption"] };
 
@@ -54,14 +54,13 @@ class NeedsTwoClusterIds extends Identity {
   }
 }
 
-export const REPLICA_BUGS: readonly BugDefinition[] = [
+export const REPLICA_BUGS: readonly BugDefinition[] = causing(["liveness"], [
   {
     // C's member list changes. Its values are still right, so its checksum is too.
     name: "checksum-omits-members",
     rule: "a checksum covers all of the replicated state",
     ruleRef: "M17",
     ...withBuggyParts({ StateChecksums: HashesOnlyMachine }, CORRUPTING),
-    kinds: ["liveness"],
   },
   {
     // C is corrupt. A sees that they differ, and withdraws.
@@ -69,7 +68,6 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     rule: "only a majority with one checksum outvotes a replica",
     ruleRef: "M17",
     ...withBuggyParts({ StateChecksums: BelievesAnyPeer }, CORRUPTING),
-    kinds: ["liveness"],
   },
   {
     // C is outvoted. A falls behind, and C brings it up to date with the wrong state.
@@ -77,7 +75,6 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     rule: "an outvoted replica gives its state to nobody",
     ruleRef: "M17",
     ...withBuggyParts({ StateChecksums: KeepsTalking }, CORRUPTING),
-    kinds: ["liveness"],
   },
   {
     // C is outvoted and restarts. It answers reads until the next comparison.
@@ -85,14 +82,13 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     rule: "an outvoted replica stays withdrawn after a restart",
     ruleRef: "M17",
     ...withBuggyParts({ StateChecksums: ForgetsVerdict }, CORRUPTING),
-    kinds: ["liveness"],
   },
   {
     // C starts alone from a copy made before the first decision. Its check times out, and a snapshot then gives it a vote.
     name: "rollback-check-stays-off",
     rule: "a rollback check that ended without a majority resumes once the peers can answer it",
     ruleRef: "M10",
-    ...withBuggyParts({ RollbackDetector: NeverResumes }, { ...PLAIN, founded: false, faults: ["copies"] }),
+    ...withBuggyParts({ RollbackDetector: NeverResumes }, { ...WITH_COPIES, founded: false }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {
@@ -100,11 +96,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     name: "silent-peer-seems-old",
     rule: "only a peer that has shown that it runs an old release is excused from the rollback check",
     ruleRef: "M10",
-    ...withBuggyParts({ Heartbeats: withV1Peers(TakesSilenceForAge) }, {
-      ...PLAIN,
-      founded: false,
-      faults: ["copies"],
-    }),
+    ...withBuggyParts({ Heartbeats: withV1Peers(TakesSilenceForAge) }, { ...WITH_COPIES, founded: false }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {
@@ -113,6 +105,5 @@ export const REPLICA_BUGS: readonly BugDefinition[] = [
     rule: "a node that was never admitted also finds a live cluster that has no ID",
     ruleRef: "M13",
     ...withBuggyParts({ Identity: NeedsTwoClusterIds }, { ...PLAIN, restless: true, faults: ["hosts", "versions"] }),
-    kinds: ["liveness"],
   },
-];
+]);

@@ -7,7 +7,7 @@ import { revisionAt } from "../../state/store/steps.ts";
 import type { StoredLease } from "../../state/store/store.ts";
 import { storeOf } from "../../state/values.ts";
 import { LeaseExpiry } from "../../service/lease_expiry.ts";
-import { type BugDefinition, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
+import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */
 class UncheckedState extends ChainState {
@@ -59,36 +59,30 @@ function withState(State: typeof ChainState): Pick<BugDefinition, "subject" | "c
   return withChange({ nodeClass: nodeWithState(State), tolerates: ["chain"] }, WITH_STORE);
 }
 
-const COMMON = { kinds: ["linearizability", "liveness"] } as const;
-
-export const STORE_BUGS: readonly BugDefinition[] = [
+export const STORE_BUGS: readonly BugDefinition[] = causing(["linearizability", "liveness"], [
   {
-    ...COMMON,
     name: "half-transaction",
     rule: "a transaction that fails changes nothing",
     ruleRef: "C4",
     ...withState(NoRollbackState),
   },
   {
-    ...COMMON,
     name: "shared-revision",
     rule: "every write has a revision of its own, also within one instance",
     ruleRef: "C4",
     ...withState(SharedRevisionState),
   },
   {
-    ...COMMON,
     name: "expiry-ignores-renewal",
     rule: "a key lease expires only at the revision that was timed",
     ruleRef: "C6",
     ...withState(UnconditionalExpiryState),
   },
   {
-    ...COMMON,
     name: "early-expiry",
     rule: "a node waits longer than a key lease lasts, because clocks drift",
     ruleRef: "C6",
     source: SOURCES.leases,
     ...withChange({ nodeClass: NoDriftExpiryNode }, { ...WITH_MASTER, faults: ["store"] }),
   },
-];
+]);
