@@ -28,7 +28,7 @@ export const EXERCISES: readonly Exercise[] = [
 /** Answers that each work beside the shipped parts can still disturb each other, for instance by sharing a timer's name. */
 export const COMBINED_GOALS: readonly Goal[] = [
   // Three nodes, because the answers to exercises 2, 3 and 5 may rely on their names.
-  safe(WITH_SKIPPING, 1500, ""),
+  { ...safe(1500, ""), parts: WITH_SKIPPING },
   ...SKIPPING_GOALS.filter(({ name }) => ["finishes", "one round trip", "survives a duel"].includes(name)),
   ...LEASE_GOALS.filter(({ name }) => ["one master", "recovers in time"].includes(name)),
 ].map((goal) => ({

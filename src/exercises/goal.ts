@@ -19,13 +19,21 @@ export interface Goal {
   /** Lets a run end early. */
   isOver?(run: Run): boolean;
   /** Judges a run that has broken no safety rule. */
-  problem(run: Run): Problem | null;
+  problem?(run: Run): Problem | null;
   /** Judges the runs together, if each has passed. The problem refers to the first. */
   compare?(runs: readonly Run[]): Problem | null;
   /** Adds what the goal knows about a violation of safety. */
   explain?(run: Run, violation: Problem): Problem;
   /** Measures a run of a goal without storms. The verdict shows the highest cost of all runs. */
   readonly cost?: { of(run: Run): number; describe(cost: number): string };
+}
+
+/** A goal before its exercise has given it its parts. */
+export type GoalDefinition = Omit<Goal, "parts"> & Partial<Goal>;
+
+/** Tests the goals on nodes with these parts, except those that name their own. */
+export function forParts(parts: Goal["parts"], goals: readonly GoalDefinition[]): Goal[] {
+  return goals.map((goal) => ({ parts, ...goal }));
 }
 
 export interface Failure {
@@ -106,7 +114,7 @@ function problemOf(goal: Goal, run: Run): Problem | null {
   const { thrown, violation, wrongStep, events } = run;
   if (thrown !== null) return { text: `${events.at(-1)!.node} stopped with an error.`, causes: [events.length - 1] };
   if (violation !== null) return goal.explain?.(run, violation) ?? violation;
-  return wrongStep ?? goal.problem(run);
+  return wrongStep ?? goal.problem?.(run) ?? null;
 }
 
 /** How hard the story is to follow. A reader suspects every oddity, so one that the failure does not need is costly. */

@@ -1,8 +1,7 @@
 // The goals of exercise 2 that no single duel shows.
 import { type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
 import { NODES } from "../exercise_chain.ts";
-import type { Goal } from "../goal.ts";
-import { BASIC } from "../parts.ts";
+import type { GoalDefinition } from "../goal.ts";
 import { after, crash, isolate, type Plan, planOf, request, seeded, type Step } from "../plan.ts";
 import type { Run, RunEvent } from "../run.ts";
 import { describeTime } from "../wording.ts";
@@ -39,11 +38,10 @@ function contestThenCalm(): Plan {
 
 const lastRound = ({ requests }: Run) => requests.filter(({ atMs }) => atMs >= LAST_ROUND * ROUND_MS);
 
-export const RESETS_BACKOFF: Goal = {
+export const RESETS_BACKOFF: GoalDefinition = {
   name: "resets its backoff",
   rule: `after ${ROUNDS} contested instances and ${CALM_DECISIONS} calm ones, a nack costs at most ${LIMIT_MS} ms`,
   hint: "A long wait suits the duel that caused it. What should a new instance begin with?",
-  parts: BASIC,
   plans: () => [contestThenCalm()],
   problem(run) {
     const problem = late(run, LIMIT_MS, lastRound(run));
@@ -105,12 +103,11 @@ function waitsDiffer(runs: readonly Run[]): boolean {
  * Repeats a refusal and a long duel, with other random numbers and other nodes. Any difference in the waits meets the goal, so an answer may
  * begin with a fixed wait, or break the tie by the nodes' names.
  */
-export const VARIES_BACKOFF: Goal = {
+export const VARIES_BACKOFF: GoalDefinition = {
   name: "varies its backoff",
   rule: "refused proposers do not all wait equally long",
   hint:
     "Rivals with the same schedule collide until their waits outgrow the network's delay. Chance can part them in any round.",
-  parts: BASIC,
   *plans() {
     for (const node of ["A", "B"]) yield* seeded(4, () => planOf(ROUND_MS, refusal(node, 0)));
     for (const down of NODES) {
@@ -119,7 +116,6 @@ export const VARIES_BACKOFF: Goal = {
     }
   },
   isOver: (run) => run.chosenCount > 0,
-  problem: () => null,
   compare(runs) {
     if (waitsDiffer(runs)) return null;
     // The first two attempts are those of the rival and of the refused node.

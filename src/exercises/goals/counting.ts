@@ -1,5 +1,5 @@
 import { NODES } from "../exercise_chain.ts";
-import type { Goal } from "../goal.ts";
+import { forParts, type Goal } from "../goal.ts";
 import { BASIC } from "../parts.ts";
 import { crash, delay, duplicate, FIVE_NODES, lose, type Plan, planOf, request, type Step } from "../plan.ts";
 import { describeTime } from "../wording.ts";
@@ -36,18 +36,17 @@ function strayReplies(): Plan[] {
   ];
 }
 
-export const COUNTING_GOALS: readonly Goal[] = [
+export const COUNTING_GOALS: readonly Goal[] = forParts(BASIC, [
   {
-    ...safe(BASIC, 1000, "Look at the marked replies: who sent each, and for which ID?", FIVE_NODES),
+    ...safe(1000, "Look at the marked replies: who sent each, and for which ID?", FIVE_NODES),
     rule: "a quorum is never claimed too early, whatever is duplicated, late or lost",
     plans: strayReplies,
   },
-  finishes(BASIC, "An acceptor that has answered one ID may answer a higher one too, and then counts again."),
+  finishes("An acceptor that has answered one ID may answer a higher one too, and then counts again."),
   {
     name: "needs only a quorum",
     rule: "two of three nodes, or three of five, decide in two round trips",
     hint: "The reply that completes the quorum may be the last one to arrive.",
-    parts: BASIC,
     plans: () => [among(2, NODES, [request(0, "A", 0)]), among(3, FIVE_NODES, [request(0, "A", 0)])],
     problem: (run) => late(run, 20),
     cost: { of: slowest, describe: describeTime },
@@ -56,9 +55,8 @@ export const COUNTING_GOALS: readonly Goal[] = [
     name: "keeps its count",
     rule: "a duplicated or stale reply delays no decision",
     hint: "A reply that does not count must not erase those that do.",
-    parts: BASIC,
     plans: strayReplies,
     problem: (run) => late(run, 22),
     cost: { of: slowest, describe: describeTime },
   },
-];
+]);

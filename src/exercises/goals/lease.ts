@@ -1,6 +1,6 @@
 import type { Random } from "../../machine/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
-import type { Goal } from "../goal.ts";
+import { forParts, type Goal } from "../goal.ts";
 import { WITH_LEASE } from "../parts.ts";
 import { after, crash, isolate, MASTER, pause, type Plan, planOf, request, requests, seeded, stall } from "../plan.ts";
 import type { Step } from "../plan.ts";
@@ -148,26 +148,23 @@ function failoverMs({ masters }: Run): number {
   return gone === -1 ? Infinity : (masters[gone + 1]?.event.atMs ?? Infinity) - masters[gone]!.event.atMs;
 }
 
-export const LEASE_GOALS: readonly Goal[] = [
+export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
   {
     name: "one master",
     rule: "never two masters, under clock drift, partitions, pauses and restarts",
     hint:
       "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
-    parts: WITH_LEASE,
     plans: narrowUsurpations,
     *storms(seed) {
       yield* seeded(150, usurpation, seed);
       yield* seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed);
     },
-    problem: () => null,
     explain: explainOverlap,
   },
   {
     name: "finishes",
     rule: "after a storm there is a master again, and every node catches up",
     hint: "When a lease ends, no message arrives. Which timer wakes the node, also after a restart or a snapshot?",
-    parts: WITH_LEASE,
     storms: (seed) => seeded(60, (random) => leaseStorm(random, 3 * MINUTE_MS), seed),
     isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null && run.lagging.length === 0,
     problem(run) {
@@ -180,7 +177,6 @@ export const LEASE_GOALS: readonly Goal[] = [
     name: "recovers in time",
     rule: `a crashed master has a successor in ${FAILOVER_MS / 1000} s`,
     hint: "The others need to wait for one lease, and no longer.",
-    parts: WITH_LEASE,
     plans: () =>
       seeded(20, (random) => {
         const steps = [crash(MASTER, ELECTED_MS + random.below(LEASE_MS))];
@@ -200,7 +196,6 @@ export const LEASE_GOALS: readonly Goal[] = [
     name: "stays master",
     rule: "no gap in a minute: idle, busy, or cut off for a second",
     hint: "Did the lease run out, or did the master give it up? It must renew early, even while clients keep it busy.",
-    parts: WITH_LEASE,
     *plans() {
       const plan = (steps: readonly Step[], latencyMs = 5) => planOf(MINUTE_MS, steps, { latencyMs });
       yield plan([]);
@@ -220,7 +215,6 @@ export const LEASE_GOALS: readonly Goal[] = [
     name: "one round trip",
     rule: "a write at the master takes one round trip, or two behind a renewal",
     hint: "While its lease is fresh, the master proposes what super.nextEntry() returns.",
-    parts: WITH_LEASE,
     plans: () => [planOf(ELECTED_MS + 5000, requests(20, [MASTER], ELECTED_MS, 200))],
     problem(run) {
       const problem = masterless(run) ?? late(run, 20);
@@ -232,7 +226,6 @@ export const LEASE_GOALS: readonly Goal[] = [
     name: "quiet when idle",
     rule: "at most 600 messages a minute",
     hint: "Each renewal is a decision, and costs 8 messages. Only the master needs to propose.",
-    parts: WITH_LEASE,
     plans: () => [planOf(ELECTED_MS + MINUTE_MS, [])],
     problem(run) {
       const sent = sentSince(run, ELECTED_MS);
@@ -243,4 +236,4 @@ export const LEASE_GOALS: readonly Goal[] = [
       describe: (count) => `${count} a minute`,
     },
   },
-];
+]);

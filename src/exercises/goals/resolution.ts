@@ -1,4 +1,4 @@
-import type { Goal } from "../goal.ts";
+import { forParts, type Goal } from "../goal.ts";
 import { BASIC, WITH_SKIPPING } from "../parts.ts";
 import { after, crash, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
 import type { Run } from "../run.ts";
@@ -19,17 +19,15 @@ const sinceCrash = ({ nowMs, events }: Run) => nowMs - (events.find(({ kind }) =
 /** With C down, A needs every message to and from B. */
 const LOSSES = [lose("prepare", "A", "B"), lose("promise", "B", "A"), lose("accept", "A", "B")];
 
-export const RESOLUTION_GOALS: readonly Goal[] = [
-  safe(BASIC, 500, "Resend a message unchanged. Another value needs a new ID, and so a new prepare."),
+export const RESOLUTION_GOALS: readonly Goal[] = forParts(BASIC, [
+  safe(500, "Resend a message unchanged. Another value needs a new ID, and so a new prepare."),
   finishes(
-    BASIC,
     "If Paxos fell silent, which timer should have woken it? If it kept sending, did each new ID cancel the attempt before?",
   ),
   {
     name: "recovers in time",
     rule: "one lost message, or a rival that crashes, costs a client at most 500 ms",
     hint: "The first retry must come soon, after a silence as well as after a nack.",
-    parts: BASIC,
     *plans() {
       for (const loss of [...LOSSES, lose("accepted", "B", "A")]) {
         yield* seeded(10, () => planOf(10_000, [crash("C", 0), request(0, "A", 100), loss]));
@@ -45,7 +43,6 @@ export const RESOLUTION_GOALS: readonly Goal[] = [
     name: "takes over",
     rule: "if a proposer crashes after its value is chosen, the others learn it in 5 s",
     hint: "A node that has accepted a value must drive the instance if nobody else does, even after its own restart.",
-    parts: BASIC,
     *plans() {
       const unheard = [lose("accept", "A", "C"), lose("accepted", "A", "B"), lose("accepted", "A", "C")];
       const steps = [request(0, "A", QUIET_MS), ...unheard, after("accept", 1, crash("A", QUIET_MS))];
@@ -60,14 +57,13 @@ export const RESOLUTION_GOALS: readonly Goal[] = [
           : { text: `They learned it ${describeTime(sinceCrash(run))} after the crash.` }),
     cost: { of: (run) => unanswered(run) ?? unlearned(run) ? Infinity : sinceCrash(run), describe: describeTime },
   },
-  survivesDuel(BASIC, "Each new ID cancels the attempt before it. No fixed wait suits both a fast and a slow network."),
+  survivesDuel("Each new ID cancels the attempt before it. No fixed wait suits both a fast and a slow network."),
   VARIES_BACKOFF,
   RESETS_BACKOFF,
   {
     name: "silent when idle",
     rule: "no Paxos message when nothing waits for a decision",
     hint: "When a timer fires, is there still anything to decide?",
-    parts: BASIC,
     plans: () => [
       planOf(IDLE_FROM_MS + MINUTE_MS, []),
       planOf(IDLE_FROM_MS + MINUTE_MS, [request(0, "A", 100)]),
@@ -81,7 +77,7 @@ export const RESOLUTION_GOALS: readonly Goal[] = [
       )),
     cost: { of: (run) => idleSendings(run).length, describe: (count) => `${count} a minute` },
   },
-  messagesPerDecision(BASIC, 14, "Give the replies time to arrive before you send again."),
+  messagesPerDecision(14, "Give the replies time to arrive before you send again."),
   {
     name: "allows skipping",
     rule: "under exercise 4, an accept needs no prepare, and is still retried if lost",
@@ -98,4 +94,4 @@ export const RESOLUTION_GOALS: readonly Goal[] = [
         : needless("A prepared while its accept was under way.", prepares, 0);
     },
   },
-];
+]);

@@ -1,8 +1,7 @@
 // The goals and measurements that several exercises have in common.
 import type { Random } from "../../machine/random.ts";
 import { NODES } from "../exercise_chain.ts";
-import type { Goal } from "../goal.ts";
-import type { PartName } from "../parts.ts";
+import type { GoalDefinition } from "../goal.ts";
 import { crash, FIVE_NODES, type Plan, planOf, request, requests, seeded } from "../plan.ts";
 import type { Problem, Request, Run, Sending } from "../run.ts";
 import { lateVotes, splitVote, storm, succession, threeVotes, withEmptyValue } from "../storms.ts";
@@ -12,7 +11,7 @@ export const MINUTE_MS = 60_000;
 const STORM_SPAN_MS = 600;
 
 /** Some of the storms have these `nodes`, and the others three. */
-export function safe(parts: readonly PartName[], storms: number, hint: string, nodes: readonly string[] = NODES): Goal {
+export function safe(storms: number, hint: string, nodes: readonly string[] = NODES): GoalDefinition {
   const weather = { spanMs: STORM_SPAN_MS, untilMs: 4000 };
   const draw = (random: Random): Plan => {
     const share = random.unit();
@@ -26,21 +25,18 @@ export function safe(parts: readonly PartName[], storms: number, hint: string, n
     name: "safe",
     rule: "no instance chooses two values, whatever is lost, late or restarted",
     hint,
-    parts,
     storms: (seed) =>
       seeded(storms, (random) => random.chance(0.2) ? withEmptyValue(random, draw(random)) : draw(random), seed),
     isOver: isSettled,
-    problem: () => null,
   };
 }
 
-export function finishes(parts: readonly PartName[], hint: string): Goal {
+export function finishes(hint: string): GoalDefinition {
   const weather = { spanMs: STORM_SPAN_MS, untilMs: 3 * MINUTE_MS };
   return {
     name: "finishes",
     rule: "after a storm, every client gets its answer and every node learns it",
     hint,
-    parts,
     storms: (seed) => seeded(300, (random) => storm(random, weather), seed),
     isOver: isSettled,
     problem: (run) => unanswered(run) ?? unlearned(run),
@@ -48,13 +44,12 @@ export function finishes(parts: readonly PartName[], hint: string): Goal {
 }
 
 /** With the third node down, each proposer needs the other's vote. */
-export function survivesDuel(parts: readonly PartName[], hint: string): Goal {
+export function survivesDuel(hint: string): GoalDefinition {
   const roundTrips = (run: Run) => slowest(run) / Math.max(2 * run.plan.latencyMs, 50);
   return {
     name: "survives a duel",
     rule: "two nodes that propose at once both finish in 60 round trips, of up to 1.2 s",
     hint,
-    parts,
     *plans(): Iterable<Plan> {
       for (const latencyMs of [25, 100, 300, 600]) {
         yield* seeded(10, (random) => {
@@ -70,7 +65,7 @@ export function survivesDuel(parts: readonly PartName[], hint: string): Goal {
 }
 
 /** Measures a client at A that writes now and then, on a fast and on a slower network that lose nothing. */
-export function messagesPerDecision(parts: readonly PartName[], limit: number, hint: string): Goal {
+export function messagesPerDecision(limit: number, hint: string): GoalDefinition {
   const [count, fromMs, everyMs] = [10, 1000, 400];
   // The first value is left out, because it always needs a prepare.
   const perDecision = (run: Run) => sentSince(run, fromMs + everyMs).length / (count - 1);
@@ -80,7 +75,6 @@ export function messagesPerDecision(parts: readonly PartName[], limit: number, h
     name: "messages per decision",
     rule: `at most ${limit}, when nothing is lost and a round trip takes up to 80 ms`,
     hint,
-    parts,
     plans: () => [plan(5), plan(40)],
     problem: (run) =>
       unanswered(run) ?? (perDecision(run) <= limit ? null : {

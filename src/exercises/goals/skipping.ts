@@ -1,4 +1,4 @@
-import type { Goal } from "../goal.ts";
+import { forParts, type Goal } from "../goal.ts";
 import { WITH_SKIPPING } from "../parts.ts";
 import { FIVE_NODES, lose, planOf, requests } from "../plan.ts";
 import type { Run } from "../run.ts";
@@ -12,15 +12,14 @@ const sentOf = (run: Run, wanted: string) => run.sendings.filter(({ type }) => t
 const roundTrips = ({ requests }: Run) =>
   Math.max(...requests.slice(1).map(({ tookMs }) => tookMs ?? Infinity)) / ROUND_TRIP_MS;
 
-export const SKIPPING_GOALS: readonly Goal[] = [
+export const SKIPPING_GOALS: readonly Goal[] = forParts(WITH_SKIPPING, [
   // First, because the most common mistake, to copy the promises unchanged, starves clients but never chooses two values.
-  finishes(WITH_SKIPPING, "What a promise reported belongs to the instance in which it was given."),
-  safe(WITH_SKIPPING, 1500, "Only promises that were really given can be carried into the next instance.", FIVE_NODES),
+  finishes("What a promise reported belongs to the instance in which it was given."),
+  safe(1500, "Only promises that were really given can be carried into the next instance.", FIVE_NODES),
   {
     name: "one round trip",
     rule: "after its first value, a proposer needs only an accept",
     hint: "The new proposer needs the old ID and a quorum of promises for it, in every later instance.",
-    parts: WITH_SKIPPING,
     plans: () => [planOf(2000, requests(5, ["A"], 100, 100))],
     problem(run) {
       const slow = run.requests.slice(1).find(({ tookMs }) => tookMs !== null && tookMs > ROUND_TRIP_MS);
@@ -34,7 +33,6 @@ export const SKIPPING_GOALS: readonly Goal[] = [
     name: "hands over",
     rule: "nodes that take turns get no nack",
     hint: "A node that has promised a higher ID knows that its own promises are used up.",
-    parts: WITH_SKIPPING,
     plans: () => [planOf(3000, requests(6, ["A", "B"], 100, 300))],
     problem: (run) =>
       sentOf(run, "nack").length === 0
@@ -50,7 +48,6 @@ export const SKIPPING_GOALS: readonly Goal[] = [
     rule: "a node that missed the votes learns from the next accept, without a snapshot",
     hint:
       "An instance's first message names the previous decision. The chain asks promisedEarlier whether that is the accept.",
-    parts: WITH_SKIPPING,
     plans: () => [
       planOf(1000, [...requests(3, ["A"], 100, 100), lose("accepted", "A", "C", 1), lose("accepted", "B", "C", 1)]),
     ],
@@ -59,6 +56,6 @@ export const SKIPPING_GOALS: readonly Goal[] = [
         ? unanswered(run) ?? unlearned(run)
         : needless("C had accepted the chosen value, yet it needed a snapshot.", sentOf(run, "snapshot"), 150),
   },
-  survivesDuel(WITH_SKIPPING, "After a nack, the old promises are worth nothing."),
-  messagesPerDecision(WITH_SKIPPING, 10, "A steady proposer needs no prepare and no promise."),
-];
+  survivesDuel("After a nack, the old promises are worth nothing."),
+  messagesPerDecision(10, "A steady proposer needs no prepare and no promise."),
+]);

@@ -1,5 +1,5 @@
 import { NODES } from "../exercise_chain.ts";
-import type { Goal } from "../goal.ts";
+import { forParts, type Goal } from "../goal.ts";
 import { BASIC } from "../parts.ts";
 import { crash, delay, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
 import type { Run } from "../run.ts";
@@ -14,17 +14,16 @@ const IDLE_FROM_MS = 20_000;
 
 const snapshots = (run: Run, fromMs: number) => sentSince(run, fromMs).filter(({ type }) => type === "snapshot");
 
-/** The parts of a goal in which a node must catch up without a client's help. */
+/** Shared by the goals in which a node must catch up without a client's help. */
 const CATCHING_UP = {
-  parts: BASIC,
   isOver: (run: Run) => run.nowMs >= RETURN_MS && run.lagging.length === 0,
   problem: unlearned,
   cost: { of: (run: Run) => unlearned(run) ? Infinity : run.nowMs - RETURN_MS, describe: describeTime },
 };
 
-export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
-  safe(BASIC, 500, "A node may move on only with the state of the instances that it skips."),
-  finishes(BASIC, "A node that is behind cannot vote. Who could have noticed, and what if that message is lost too?"),
+export const SYNCHRONIZATION_GOALS: readonly Goal[] = forParts(BASIC, [
+  safe(500, "A node may move on only with the state of the instances that it skips."),
+  finishes("A node that is behind cannot vote. Who could have noticed, and what if that message is lost too?"),
   {
     name: "recovers in time",
     rule: "a restarted node catches up in 200 ms, even if one peer is down",
@@ -51,7 +50,6 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
     name: "helps a proposer",
     rule: "a client waits at most 500 ms for a node that is behind",
     hint: "The messages of Paxos show who is behind, long before the next sync interval.",
-    parts: BASIC,
     *plans() {
       for (const node of ["A", "C"]) {
         const steps = [MISSED, isolate("C", 50, RETURN_MS - 50), crash("B", 500), request(1, node, RETURN_MS + 100)];
@@ -66,7 +64,6 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
     rule: "at most 100 messages a minute, and no snapshot",
     hint:
       "A position is small, and a snapshot is large. Send the first rarely, and the second only to a node that needs it.",
-    parts: BASIC,
     plans: () => [planOf(IDLE_FROM_MS + MINUTE_MS, [MISSED, lose("accept", "A", "C")])],
     problem(run) {
       const [sent, large] = [sentSince(run, IDLE_FROM_MS), snapshots(run, IDLE_FROM_MS)];
@@ -79,7 +76,6 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
     name: "few snapshots",
     rule: "a node that gets many signs of being behind causes at most 4 snapshots",
     hint: "A snapshot takes a round trip to arrive. Until then, more signs are no reason to ask or send again.",
-    parts: BASIC,
     plans() {
       // The messages of five instances are held back, and reach C together.
       const held = ["prepare", "accept", "accepted"].flatMap((type) =>
@@ -97,5 +93,5 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = [
       },
     cost: { of: (run) => unlearned(run) ? Infinity : snapshots(run, 0).length, describe: String },
   },
-  messagesPerDecision(BASIC, 14, "A node that takes part in a decision needs no help to learn it."),
-];
+  messagesPerDecision(14, "A node that takes part in a decision needs no help to learn it."),
+]);
