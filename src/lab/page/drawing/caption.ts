@@ -25,16 +25,14 @@ export class Caption {
   #buttons = h("div", { class: "buttons" });
   #foot = h("div", { class: "foot" });
 
-  /** `label` is the accessible name of the section. `aside` stands below the text. */
-  constructor(label: string, aside: Child = null) {
-    this.element = h(
-      "section",
-      { class: "caption", "aria-label": label },
-      this.#text,
-      aside,
-      this.#buttons,
-      this.#foot,
-    );
+  /** `label` is the accessible name of the section. */
+  constructor(label: string) {
+    this.element = h("section", { class: "caption", "aria-label": label }, this.#text, this.#buttons, this.#foot);
+  }
+
+  /** Adds an element that stays below the text. */
+  addAside(aside: HTMLElement): void {
+    this.#text.after(aside);
   }
 
   /** Shows a caption with buttons. */

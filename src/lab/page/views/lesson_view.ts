@@ -4,14 +4,12 @@ import { begin, LessonProgress } from "../../lessons/lesson_progress.ts";
 import type { Flight, Moment } from "../../model/moment.ts";
 import { PARTS } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
-import { Caption, type Choice, feedback } from "../drawing/caption.ts";
+import { type Choice, feedback } from "../drawing/caption.ts";
 import { codePanel } from "./code_panel.ts";
 import { button, fill, h } from "../dom.ts";
-import { listen } from "../keys.ts";
 import { onward, PUZZLE_COUNT, puzzleIndex } from "../places.ts";
-import { Player } from "../player.ts";
 import { finish, remember } from "../progress.ts";
-import { scene, type View } from "./view.ts";
+import { StageView } from "./view.ts";
 import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
@@ -19,51 +17,36 @@ import { Timeline } from "../drawing/timeline.ts";
 const PAPER = "https://lamport.azurewebsites.net/pubs/paxos-simple.pdf";
 
 /** One lesson, step by step, or a puzzle that is written as one. */
-export class LessonView implements View {
-  readonly element: HTMLElement;
-  readonly title: string;
+export class LessonView extends StageView {
   #progress: LessonProgress;
-  #stage: Stage;
   #cases = h("div", { class: "cases" });
   #parts = h("ol", { class: "parts", "aria-label": "The parts of the nodes" });
   #timeline: Timeline;
-  #player: Player;
   #transcript = h("ol", { tabindex: 0, "aria-label": "Earlier steps" });
   #earlier = h("details", { class: "earlier", hidden: true }, h("summary", {}, "Earlier steps"), this.#transcript);
-  #caption = new Caption("Lesson", this.#earlier);
   #hasHint = false;
   #hasGivenUp = false;
-  #ignoreKeys: () => void;
 
   /** `number` counts from 1. */
   constructor(lesson: Lesson, readonly kind: "lesson" | "puzzle", readonly number: number) {
     const isLesson = kind === "lesson";
+    const place = isLesson ? `Lesson ${number} of ${LESSONS.length}` : `Puzzle ${number} of ${PUZZLE_COUNT}`;
+    const isManual = lesson.steps.some(({ exercise, start }) => exercise && start?.byHand);
+    super(place, lesson.title, "Lesson", isManual ? { flight: (flight) => void this.#deliver(flight) } : {});
     if (isLesson) remember("lesson", String(number));
     this.#progress = new LessonProgress(lesson);
-    const isManual = lesson.steps.some(({ exercise, start }) => exercise && start?.byHand);
-    this.#stage = new Stage(isManual ? { flight: (flight) => void this.#deliver(flight) } : {});
-    this.#stage.marksDisagreement = !isLesson;
-    this.#player = new Player(this.#stage);
-    const place = isLesson ? `Lesson ${number} of ${LESSONS.length}` : `Puzzle ${number} of ${PUZZLE_COUNT}`;
+    this.stage.marksDisagreement = !isLesson;
     this.title = `${place}: ${lesson.title}`;
-    this.element = scene(place, lesson.title, this.#caption.element, this.#stage.element, this.#cases);
-    this.#stage.element.before(this.#parts);
-    this.#stage.element.after(chainTable(this.#stage));
-    this.#timeline = new Timeline(this.#stage);
+    this.caption.addAside(this.#earlier);
+    this.side.append(this.#cases);
+    this.stage.element.before(this.#parts);
+    this.stage.element.after(chainTable(this.stage));
+    this.#timeline = new Timeline(this.stage);
     this.element.append(this.#timeline.element);
-    if (lesson.hasDiagram) this.#player.pace = 1.4;
-    if (isLesson) this.element.append(codePanel(lesson.id, this.#stage, () => this.#progress.run.start));
-    this.#ignoreKeys = listen({
-      onward: () => this.#caption.pressMain(),
-      back: () => this.#progress.step > 0 && this.#return(this.#progress.step - 1),
-      choose: (number) => this.#caption.press(number),
-    });
+    if (lesson.hasDiagram) this.player.pace = 1.4;
+    if (isLesson) this.element.append(codePanel(lesson.id, this.stage, () => this.#progress.run.start));
+    this.listenToKeys(() => this.#progress.step > 0 && this.#return(this.#progress.step - 1));
     void this.#play();
-  }
-
-  leave(): void {
-    this.#ignoreKeys();
-    this.#player.skip();
   }
 
   /** Plays the events since the last action. The caption appears first if it announces them. */
@@ -71,13 +54,13 @@ export class LessonView implements View {
     const { run, playedFrom, visibility, current, scene, answer } = this.#progress;
     const moments = run.moments.slice(playedFrom);
     this.#showSetting();
-    this.#stage.show(moments[0]!, visibility, { covers: scene.covers ?? [] });
+    this.stage.show(moments[0]!, visibility, { covers: scene.covers ?? [] });
     if (moments.length > 1) {
       const isAnnounced = answer !== null || (scene === current && (current.announces || this.#progress.step === 0));
       if (isAnnounced) this.#say([]);
-      this.#caption.wait(() => this.#player.skip(), isAnnounced);
+      this.caption.wait(() => this.player.skip(), isAnnounced);
     }
-    if (await this.#player.play(moments, visibility)) this.#updateCaption();
+    if (await this.player.play(moments, visibility)) this.#updateCaption();
   }
 
   /** Shows which parts the nodes have, and the runs to compare. */
@@ -86,7 +69,7 @@ export class LessonView implements View {
     const parts = upTo === undefined ? [] : Object.keys(PARTS);
     fill(this.#parts, ...parts.map((name, at) => h("li", {}, h(at <= parts.indexOf(upTo!) ? "b" : "s", {}, name))));
     if (this.#progress.lesson.hasDiagram) this.#timeline.countsFrom = this.#progress.chartedFrom;
-    this.#stage.element.hidden = this.#timeline.element.hidden = cases.length > 0;
+    this.stage.element.hidden = this.#timeline.element.hidden = cases.length > 0;
     this.#cases.hidden = cases.length === 0;
     fill(
       this.#cases,
@@ -102,7 +85,7 @@ export class LessonView implements View {
     const progress = this.#progress;
     if (progress.isOver) return this.#next();
     const { run, visibility, scene: { ring = [], covers = [] }, options, outcome, isLast } = progress;
-    this.#stage.show(run.last, visibility, { ring, covers });
+    this.stage.show(run.last, visibility, { ring, covers });
     const choices: Choice[] = options.map((option) => ({ label: option.label, act: () => this.#take(option) }));
     if (outcome === "lost") choices.push({ label: "Again", act: () => this.#return(progress.step), isMain: true });
     // After seeing the effect of one option, the student may try the others.
@@ -112,7 +95,7 @@ export class LessonView implements View {
       if (isLast && !(this.#hasGivenUp && this.kind === "puzzle")) finish(this.kind, this.number);
     }
     this.#say(choices);
-    this.#caption.reveal();
+    this.caption.reveal();
   }
 
   #say(choices: readonly Choice[]): void {
@@ -130,7 +113,7 @@ export class LessonView implements View {
       quiet("Show me", () => this.#solve()),
       quiet("Start again", () => this.#return(step)),
     ];
-    this.#caption.say(
+    this.caption.say(
       [
         outcome === "lost" && paragraph(`Not this time. ${verdictOf(run.last)}`, "status lost"),
         // Emphasize the feedback, since the student has already read the question.
@@ -178,7 +161,7 @@ export class LessonView implements View {
     const { run, current: { exercise }, outcome, visibility } = this.#progress;
     if (exercise === undefined || outcome !== null) return;
     const moments = [run.last, run.act({ kind: "deliver", letter, again: false })];
-    if (moments[1] && await this.#player.play(moments as Moment[], visibility)) this.#updateCaption();
+    if (moments[1] && await this.player.play(moments as Moment[], visibility)) this.#updateCaption();
   }
 }
 

@@ -2,12 +2,9 @@ import { LiveCluster } from "../../model/live.ts";
 import type { Decided, Moment } from "../../model/moment.ts";
 import { Replays } from "../../model/replays.ts";
 import { PAXOS_VISIBILITY } from "../../model/visibility.ts";
-import { Caption } from "../drawing/caption.ts";
 import { button, fill, h } from "../dom.ts";
-import { Player } from "../player.ts";
 import { chainTable } from "../drawing/chain_table.ts";
-import { Stage } from "../drawing/stage.ts";
-import { scene, type View } from "./view.ts";
+import { StageView } from "./view.ts";
 
 const VISIBILITY = { ...PAXOS_VISIBILITY, late: true, chain: true };
 /** With a longer backlog, messages are not animated, so that the page keeps up. */
@@ -35,16 +32,11 @@ export async function attachment(): Promise<{ readonly attached: readonly string
 }
 
 /** Shows real nodes, without controls. */
-export class LiveView implements View {
-  readonly element: HTMLElement;
-  readonly title = "A live cluster";
+export class LiveView extends StageView {
   #cluster = new LiveCluster();
   #replays = new Replays();
   /** The instance being replayed; `null` while the view is live. */
   #replayed: number | null = null;
-  #stage = new Stage();
-  #player = new Player(this.#stage);
-  #caption = new Caption("Node status");
   #side = h("div");
   #chain = h("ol", { class: "chain" });
   #lines = h("ul", { class: "lines" });
@@ -52,40 +44,40 @@ export class LiveView implements View {
   #names = new Map<number, string>();
   #waiting: string[] = [];
   #isBusy = false;
-  #isOver = false;
 
   constructor() {
-    this.element = scene("", this.title, this.#caption.element, this.#side);
+    super("", "A live cluster", "Node status");
+    // The stage appears only if there are nodes.
+    this.stage.element.replaceWith(this.#side);
     void this.#begin();
   }
 
-  leave(): void {
-    this.#isOver = true;
+  override leave(): void {
+    super.leave();
     for (const source of this.#sources) source.close();
-    this.#player.skip();
   }
 
   /** Only `paxos lab --attach` has nodes. Other pages show the command. */
   async #begin(): Promise<void> {
     const { attached, program = "paxos" } = await attachment();
-    if (this.#isOver) return;
+    if (this.hasLeft) return;
     if (attached.length === 0) {
-      this.#caption.say([
+      this.caption.say([
         h("p", {}, "Here you can watch real nodes."),
         h("p", { class: "question" }, "Type this in a terminal. It starts three nodes, and opens this page again:"),
       ], []);
       return this.#side.append(h("pre", { tabindex: 0 }, commands(program)));
     }
     this.element.classList.add("live");
-    this.#caption.say([h("p", {}, "Waiting for the nodes to answer …")], []);
+    this.caption.say([h("p", {}, "Waiting for the nodes to answer …")], []);
     const panels = h(
       "div",
       { class: "panels" },
       h("section", {}, h("h2", {}, "Chain"), this.#chain),
       h("section", {}, h("h2", {}, "Latest"), this.#lines),
     );
-    this.#side.append(this.#stage.element, chainTable(this.#stage));
-    this.#caption.element.after(panels);
+    this.#side.append(this.stage.element, chainTable(this.stage));
+    this.caption.element.after(panels);
     attached.forEach((_, index) => {
       const source = new EventSource(`live/${index}`);
       source.addEventListener("message", ({ data }) => this.#take(index, data));
@@ -111,7 +103,7 @@ export class LiveView implements View {
   /** Shows events one by one, so that the effect follows the message. */
   async #work(): Promise<void> {
     this.#isBusy = true;
-    while (!this.#isOver && (this.#waiting.length > 0 || this.#replayed !== null)) {
+    while (!this.hasLeft && (this.#waiting.length > 0 || this.#replayed !== null)) {
       if (this.#replayed !== null) {
         await this.#replay(this.#replayed);
         continue;
@@ -121,9 +113,9 @@ export class LiveView implements View {
       const moment = this.#cluster.moment(flight, flight !== null);
       if (flight !== null) this.#replays.add(flight, moment);
       else if (JSON.parse(text).event === "state") this.#replays.changed(moment.nodes.get(JSON.parse(text).node)!);
-      this.#player.pace = 2 + this.#waiting.length / 2;
+      this.player.pace = 2 + this.#waiting.length / 2;
       if (flight !== null && this.#waiting.length < MAX_BACKLOG) {
-        await this.#player.play([moment, this.#cluster.moment(flight)], VISIBILITY);
+        await this.player.play([moment, this.#cluster.moment(flight)], VISIBILITY);
       } else if (flight === null) this.#render(moment);
     }
     this.#isBusy = false;
@@ -131,11 +123,11 @@ export class LiveView implements View {
 
   /** Replays an instance slowly. Live events queue up meanwhile. */
   async #replay(instanceNumber: number): Promise<void> {
-    this.#player.pace = REPLAY_PACE;
+    this.player.pace = REPLAY_PACE;
     this.#say(`This is how instance @${instanceNumber} was decided.`);
     for (const pair of this.#replays.momentsOf(instanceNumber)) {
-      if (this.#replayed !== instanceNumber || this.#isOver) return;
-      await this.#player.play(pair, VISIBILITY);
+      if (this.#replayed !== instanceNumber || this.hasLeft) return;
+      await this.player.play(pair, VISIBILITY);
     }
     if (this.#replayed === instanceNumber) this.#replayed = null;
     this.#render(this.#cluster.moment());
@@ -143,20 +135,20 @@ export class LiveView implements View {
 
   #choose(instanceNumber: number): void {
     this.#replayed = instanceNumber;
-    this.#player.skip();
+    this.player.skip();
     if (!this.#isBusy) void this.#work();
   }
 
   #say(text: string): void {
     const hint = this.#chain.childElementCount > 0 && "Choose a decision to see it again, slowly.";
     const isSaid = this.element.dataset.captionKey === text + hint;
-    if (!isSaid) this.#caption.say([h("p", {}, text), hint && h("p", { class: "question" }, hint)], []);
+    if (!isSaid) this.caption.say([h("p", {}, text), hint && h("p", { class: "question" }, hint)], []);
     this.element.dataset.captionKey = text + hint;
   }
 
   #render(moment: Moment): void {
     if (moment.nodes.size < 2) return;
-    this.#stage.show(moment, VISIBILITY);
+    this.stage.show(moment, VISIBILITY);
     const silent = [...moment.nodes.values()].filter(({ isDown }) => isDown).map(({ name }) => name);
     const stalled = silent.length * 2 >= moment.nodes.size ? " Without a majority, nothing new can be chosen." : "";
     const news = silent.length === 0 ? "All nodes answer." : `No news from ${silent.join(" and ")}.${stalled}`;

@@ -5,17 +5,14 @@ import { Run } from "../../model/run.ts";
 import { PAXOS_VISIBILITY, type Visibility } from "../../model/visibility.ts";
 import { type Start, STRATEGIES, type Strategy } from "../../model/start.ts";
 import { verdictOf } from "../../model/verdict.ts";
-import { Caption } from "../drawing/caption.ts";
 import { Playback } from "../playback.ts";
 import { button, h, set } from "../dom.ts";
 import { MorePanel } from "./more_panel.ts";
-import { Player } from "../player.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
 import { chainTable } from "../drawing/chain_table.ts";
-import { Stage } from "../drawing/stage.ts";
 import { ruleOf } from "../../rules.ts";
 import { Timeline } from "../drawing/timeline.ts";
-import { scene, type View } from "./view.ts";
+import { StageView } from "./view.ts";
 
 const DRINKS = ["tea", "coffee", "juice"];
 const PURPOSES: Readonly<Record<Strategy, string>> = {
@@ -44,18 +41,9 @@ class Switches {
 }
 
 /** Free play: a cluster, its strategies, a timeline, and rarer functions behind "More". */
-export class PlayView implements View {
-  readonly element: HTMLElement;
-  readonly title = "Free play";
+export class PlayView extends StageView {
   visibility: Visibility = { ...PAXOS_VISIBILITY, chain: true };
   readonly playback: Playback;
-  readonly player: Player;
-  #stage = new Stage({
-    node: (name) => this.#select({ kind: "node", name }),
-    flight: (flight) => this.#select({ kind: "flight", flight }),
-    wire: (a, b) => this.#select({ kind: "wire", a, b }),
-  });
-  #caption = new Caption("What happens");
   #selection: Selection = { kind: "node", name: "A" };
   #notice: string | null;
   #captionKey = "";
@@ -69,14 +57,18 @@ export class PlayView implements View {
     oninput: () => this.goTo(Number(this.#slider.value)),
   });
   #switches = new Switches((name, isOn) => this.change(withStrategy(this.playback.run.start, name, isOn)));
-  #timeline = new Timeline(this.#stage, (index) => this.goTo(index));
+  #timeline = new Timeline(this.stage, (index) => this.goTo(index));
   #more = new MorePanel(this);
 
   /** Starts with this run, or with three normal nodes. */
   constructor(run: Run = new Run(FREE_PLAY), notice: string | null = null) {
+    super("", "Free play", "What happens", {
+      node: (name) => this.#select({ kind: "node", name }),
+      flight: (flight) => this.#select({ kind: "flight", flight }),
+      wire: (a, b) => this.#select({ kind: "wire", a, b }),
+    });
     this.#notice = notice;
     this.visibility = { ...this.visibility, disks: run.start.slowDisks };
-    this.player = new Player(this.#stage);
     this.playback = new Playback(run, this.player, this.visibility, () => this.render());
     this.player.shown = (moment) => this.#updateCaption(moment);
     const onsubmit = (event: Event) => event.preventDefault();
@@ -89,18 +81,17 @@ export class PlayView implements View {
       button("Step ›", () => this.#step(), { "aria-label": "One step forward" }),
       this.#slider,
     );
-    const bar = h("div", { class: "bar" }, order, time);
-    this.element = scene("", this.title, this.#caption.element, this.#stage.element, bar);
-    this.#stage.element.after(chainTable(this.#stage));
+    this.side.append(h("div", { class: "bar" }, order, time));
+    this.stage.element.after(chainTable(this.stage));
     this.element.classList.add("play");
-    this.#caption.element.after(this.#switches.element);
+    this.caption.element.after(this.#switches.element);
     this.#timeline.countsFrom = 0;
     this.element.append(this.#timeline.element, this.#more.element);
     this.render();
     if (run.last.index === 0) this.play();
   }
 
-  leave(): void {
+  override leave(): void {
     this.playback.stop();
   }
 
@@ -108,9 +99,9 @@ export class PlayView implements View {
   render(): void {
     const { playback: { moment, run, isPlaying, index }, visibility } = this;
     const selection = this.#selection;
-    this.#stage.selected = selection.kind === "node" ? selection.name : null;
-    this.#submit.textContent = `Tell ${this.#stage.selected ?? "A"}`;
-    if (!isPlaying || run.isIdle) this.#stage.show(moment, visibility);
+    this.stage.selected = selection.kind === "node" ? selection.name : null;
+    this.#submit.textContent = `Tell ${this.stage.selected ?? "A"}`;
+    if (!isPlaying || run.isIdle) this.stage.show(moment, visibility);
     set(this.#slider, { max: run.last.index });
     this.#slider.value = String(index);
     this.#pause.textContent = isPlaying ? "Pause" : "Play";
@@ -133,7 +124,7 @@ export class PlayView implements View {
       ...actions.map(({ label }) => label),
     ].join("\n");
     if (key !== this.#captionKey) {
-      this.#caption.say(
+      this.caption.say(
         key.split("\n").slice(0, 3).map((text, line) => text !== "" && h("p", { class: line ? "reply" : null }, text)),
         actions,
       );

@@ -4,15 +4,13 @@ import { disagreement } from "../../model/actions.ts";
 import { Board, BOARD_VISIBILITY, codeOfFlight, codesIn, type Setting, shownFrom } from "../../puzzles/board.ts";
 import { DRINKS } from "../../puzzles/moves.ts";
 import { BOARD_TASK, MISSING_RULES, type MissingRule, PUZZLES } from "../../puzzles/puzzles.ts";
-import { Caption, type Choice, goTo } from "../drawing/caption.ts";
+import { type Choice, goTo } from "../drawing/caption.ts";
 import { button, type Child, h } from "../dom.ts";
 import { onward, PUZZLE_COUNT, puzzleHash, puzzleIndex } from "../places.ts";
-import { Player } from "../player.ts";
 import { finish } from "../progress.ts";
 import { addressOf, copy } from "../clipboard.ts";
-import { Stage } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
-import { scene, type View } from "./view.ts";
+import { StageView } from "./view.ts";
 
 /** How long the search runs before it yields to the browser. */
 const SEARCH_MS = 12;
@@ -26,38 +24,27 @@ export interface OwnPuzzle {
 }
 
 /** Break Paxos: one rule is missing, and the player delivers the messages. */
-export class PuzzleView implements View {
-  readonly element: HTMLElement;
-  readonly title: string;
+export class PuzzleView extends StageView {
   readonly #number: number | null;
   /** How many hints are shown, and whether the player has seen the whole attack. */
   #hints = 0;
   #hasGivenUp = false;
-  #hasLeft = false;
   #board: Board;
-  #stage = new Stage({ flight: (flight) => void this.#play(codeOfFlight(flight)) });
-  #player = new Player(this.#stage);
-  #caption = new Caption("Puzzle");
 
   /** A number counts from 1. */
   constructor(puzzle: number | OwnPuzzle) {
+    const place = typeof puzzle === "number" ? `Puzzle ${puzzle} of ${PUZZLE_COUNT}` : "A puzzle";
+    super(place, "Break Paxos", "Puzzle", { flight: (flight) => void this.#play(codeOfFlight(flight)) });
     this.#board = new Board(typeof puzzle === "number" ? PUZZLES[puzzle - 1]! : settingOf(puzzle));
     this.#number = typeof puzzle === "number" ? puzzle : null;
     this.title = this.#number === null ? "Break Paxos" : `Break Paxos ${this.#number}`;
-    const place = this.#number === null ? "A puzzle" : `Puzzle ${this.#number} of ${PUZZLE_COUNT}`;
-    this.element = scene(place, "Break Paxos", this.#caption.element, this.#stage.element);
-    this.element.append(new Timeline(this.#stage).element);
+    this.element.append(new Timeline(this.stage).element);
     this.element.classList.add("puzzle");
     void this.#search();
   }
 
   get #missing(): MissingRule {
     return this.#board.setting.missing!;
-  }
-
-  leave(): void {
-    this.#hasLeft = true;
-    this.#player.skip();
   }
 
   /** Shows the board, and computes in time slices which positions can be won. */
@@ -68,7 +55,7 @@ export class PuzzleView implements View {
       const untilMs = performance.now() + SEARCH_MS;
       while (performance.now() < untilMs && !distances.search(10));
       await new Promise((resolve) => setTimeout(resolve));
-      if (this.#hasLeft) return;
+      if (this.hasLeft) return;
     }
     if (disagreement(this.#board.run.last) === null) this.#update();
   }
@@ -89,11 +76,11 @@ export class PuzzleView implements View {
 
   async #play(code: string | null): Promise<void> {
     if (code === null || !this.#board.possible.includes(code) || disagreement(this.#board.run.last) !== null) return;
-    if (await this.#player.play(this.#board.play(code), BOARD_VISIBILITY)) this.#update();
+    if (await this.player.play(this.#board.play(code), BOARD_VISIBILITY)) this.#update();
   }
 
   #undo(): void {
-    this.#player.cancel();
+    this.player.cancel();
     this.#board.undo();
     this.#update();
   }
@@ -111,9 +98,9 @@ export class PuzzleView implements View {
   #update(): void {
     const { run } = this.#board;
     if (disagreement(run.last) !== null) return this.#win();
-    this.#stage.show(run.last, BOARD_VISIBILITY);
+    this.stage.show(run.last, BOARD_VISIBILITY);
     const hint = this.#hint();
-    this.#caption.say(
+    this.caption.say(
       [
         h("p", {}, this.#missing.text),
         this.#board.setting.before.includes("B×") && h("p", { class: "question" }, "B has already restarted."),
@@ -160,12 +147,12 @@ export class PuzzleView implements View {
     this.#board.distances.search();
     const fewest = this.#board.fewest ?? moves.length;
     if (this.#number !== null && !this.#hasGivenUp) finish("puzzle", this.#number);
-    this.#stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
+    this.stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     const score = moves.length <= fewest ? ", the fewest possible" : ` (${fewest} are possible)`;
     const copied = h("p", { class: "reply" });
     const attack = `#moves=${encodeMoves(this.#missing.bug, [...codesIn(before), ...moves])}`;
     const send = async () => void (copied.textContent = await copy(addressOf(attack)));
-    this.#caption.say(
+    this.caption.say(
       [
         h("p", { class: "won" }, verdictOf(run.last)),
         h("p", { class: "question" }, this.#missing.harm),
@@ -191,9 +178,9 @@ export class PuzzleView implements View {
   /** Shows the same moves with all rules on. */
   async #replay(): Promise<void> {
     const run = this.#board.withRule();
-    this.#caption.wait(() => this.#player.skip());
-    if (!await this.#player.play(shownFrom(run, this.#board.firstIndex), BOARD_VISIBILITY)) return;
-    this.#caption.say(
+    this.caption.wait(() => this.player.skip());
+    if (!await this.player.play(shownFrom(run, this.#board.firstIndex), BOARD_VISIBILITY)) return;
+    this.caption.say(
       [
         h("p", { class: "reply" }, "The same moves, with the rule:"),
         h("p", {}, this.#missing.rule),
@@ -213,14 +200,14 @@ export class PuzzleView implements View {
       this.#board.play(code);
       code = distances.bestMove(this.#board.position);
     }
-    this.#caption.wait(() => this.#player.skip());
+    this.caption.wait(() => this.player.skip());
     const { run, firstIndex } = this.#board;
-    if (await this.#player.play(shownFrom(run, firstIndex), BOARD_VISIBILITY)) this.#win();
+    if (await this.player.play(shownFrom(run, firstIndex), BOARD_VISIBILITY)) this.#win();
   }
 
   #restart(): void {
     this.#hasGivenUp = false;
-    this.#player.cancel();
+    this.player.cancel();
     this.#board.restart();
     this.#update();
   }

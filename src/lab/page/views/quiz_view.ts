@@ -1,49 +1,31 @@
 import { verdictOf } from "../../model/verdict.ts";
 import { Board, BOARD_VISIBILITY, shownFrom } from "../../puzzles/board.ts";
 import { momentOf, playOn, type Question, QUESTIONS, RIGHT_ANSWERS } from "../../puzzles/questions.ts";
-import { Caption, feedback, goTo } from "../drawing/caption.ts";
+import { feedback, goTo } from "../drawing/caption.ts";
 import { h } from "../dom.ts";
-import { listen } from "../keys.ts";
-import { Player } from "../player.ts";
-import { Stage } from "../drawing/stage.ts";
 import { pathList } from "../places.ts";
 import { Timeline } from "../drawing/timeline.ts";
-import { scene, type View } from "./view.ts";
+import { StageView } from "./view.ts";
 
 /** The final quiz, in which the player decides what each node does. */
-export class QuizView implements View {
-  readonly element: HTMLElement;
-  readonly title = "Hold the line";
-  #stage = new Stage();
-  #player = new Player(this.#stage);
-  #caption = new Caption("Question");
+export class QuizView extends StageView {
   /** A question that was answered wrongly comes again. */
   #questions: Question[] = shuffle(QUESTIONS);
   #rights = 0;
-  #ignoreKeys: () => void;
 
   constructor() {
-    this.element = scene("", this.title, this.#caption.element, this.#stage.element);
-    this.element.append(new Timeline(this.#stage).element);
-    this.#ignoreKeys = listen({
-      onward: () => this.#caption.pressMain(),
-      back: () => {},
-      choose: (number) => this.#caption.press(number),
-    });
+    super("", "Hold the line", "Question");
+    this.element.append(new Timeline(this.stage).element);
+    this.listenToKeys();
     this.#ask();
-  }
-
-  leave(): void {
-    this.#ignoreKeys();
-    this.#player.skip();
   }
 
   #ask(): void {
     const question = this.#questions[0]!;
     const { text, right, wrong } = question;
-    this.#stage.show(momentOf(question).last, BOARD_VISIBILITY);
+    this.stage.show(momentOf(question).last, BOARD_VISIBILITY);
     const answers = shuffle([right, wrong]);
-    this.#caption.say(
+    this.caption.say(
       [
         h("p", { class: "reply" }, "Somebody attacks these nodes. Decide what each node does."),
         h("p", {}, text),
@@ -51,7 +33,7 @@ export class QuizView implements View {
       answers.map((label) => ({ label, act: () => void this.#answer(question, label === right) })),
       this.#count(),
     );
-    this.#caption.reveal();
+    this.caption.reveal();
   }
 
   #count(): HTMLElement {
@@ -64,23 +46,23 @@ export class QuizView implements View {
     else this.#questions.push(question);
     const { run, from } = playOn(question, isRight);
     const verdict = feedback(isRight ? question.right : question.wrong, isRight, question.reason);
-    this.#caption.say([verdict, h("p", { class: "question" }, "Watch what happens.")], []);
-    this.#caption.wait(() => this.#player.skip(), true);
-    if (!await this.#player.play(shownFrom(run, from), BOARD_VISIBILITY)) return;
-    this.#stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
+    this.caption.say([verdict, h("p", { class: "question" }, "Watch what happens.")], []);
+    this.caption.wait(() => this.player.skip(), true);
+    if (!await this.player.play(shownFrom(run, from), BOARD_VISIBILITY)) return;
+    this.stage.show(run.last, BOARD_VISIBILITY, { isOver: true });
     if (this.#rights === RIGHT_ANSWERS) return this.#win();
-    this.#caption.say(
+    this.caption.say(
       [verdict, h("p", { class: "question" }, isRight ? "The attack fails." : verdictOf(run.last))],
       [{ label: "Next attack", act: () => this.#ask(), isMain: true }],
       this.#count(),
     );
-    this.#caption.reveal();
+    this.caption.reveal();
   }
 
   #win(): void {
     const { distances } = new Board({ missing: null, before: "" });
     distances.search();
-    this.#caption.say(
+    this.caption.say(
       [
         h("p", { class: "won" }, "You held the line. Nobody got past your nodes."),
         h(

@@ -1,4 +1,8 @@
-import { type Child, h } from "../dom.ts";
+import { h } from "../dom.ts";
+import { Caption } from "../drawing/caption.ts";
+import { Stage, type Taps } from "../drawing/stage.ts";
+import { Player } from "../player.ts";
+import { listen } from "../keys.ts";
 
 /** The content of the page at one address. */
 export interface View {
@@ -9,22 +13,39 @@ export interface View {
   leave(): void;
 }
 
-/** Lays out a view with the caption on one side and the stage on the other. */
-export function scene(
-  place: string,
-  title: string,
-  caption: HTMLElement,
-  stage: Child,
-  ...below: Child[]
-): HTMLElement {
-  const [name = "", ...rest] = place.split(/(?= of )/);
-  const heading = h("h1", {}, place !== "" && h("span", {}, name, h("i", {}, ...rest)), place !== "" && " ", title);
-  return h(
-    "main",
-    { class: "scene" },
-    h("div", { class: "words" }, heading, caption),
-    h("div", { class: "side" }, stage, legend(), ...below),
-  );
+/** A view with the caption on one side and the stage on the other. */
+export abstract class StageView implements View {
+  readonly element: HTMLElement;
+  protected readonly stage: Stage;
+  protected readonly player: Player;
+  protected readonly caption: Caption;
+  /** The column of the stage. */
+  protected readonly side: HTMLElement;
+  protected hasLeft = false;
+  #ignoreKeys = () => {};
+
+  /** `place`, such as "Lesson 1 of 13", precedes the title in the heading. `label` is the accessible name of the caption. */
+  constructor(place: string, public title: string, label: string, taps: Taps = {}) {
+    this.stage = new Stage(taps);
+    this.player = new Player(this.stage);
+    this.caption = new Caption(label);
+    this.side = h("div", { class: "side" }, this.stage.element, legend());
+    const [name = "", ...rest] = place.split(/(?= of )/);
+    const h1 = h("h1", {}, place !== "" && h("span", {}, name, h("i", {}, ...rest)), place !== "" && " ", title);
+    this.element = h("main", { class: "scene" }, h("div", { class: "words" }, h1, this.caption.element), this.side);
+  }
+
+  leave(): void {
+    this.hasLeft = true;
+    this.#ignoreKeys();
+    this.player.skip();
+  }
+
+  /** Lets the keys press the buttons of the caption. */
+  protected listenToKeys(back: () => void = () => {}): void {
+    const { caption } = this;
+    this.#ignoreKeys = listen({ onward: () => caption.pressMain(), back, choose: (number) => caption.press(number) });
+  }
 }
 
 /** Explains the states of a card, and the band that joins a quorum. */

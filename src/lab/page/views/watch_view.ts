@@ -6,28 +6,22 @@ import { verdictOf } from "../../model/verdict.ts";
 import { encodeRun } from "../../link.ts";
 import { shownFrom } from "../../puzzles/board.ts";
 import { ruleOf } from "../../rules.ts";
-import { Caption } from "../drawing/caption.ts";
+import type { Choice } from "../drawing/caption.ts";
 import { h } from "../dom.ts";
-import { Player } from "../player.ts";
 import { chainTable } from "../drawing/chain_table.ts";
-import { Stage } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
-import { scene, type View } from "./view.ts";
+import { StageView } from "./view.ts";
 
 /** How many events may pass until two nodes show that they disagree. */
 const MAX_EXTRA_EVENTS = 400;
 
 /** Plays the run in a shared link from its first event. */
-export class WatchView implements View {
-  readonly element: HTMLElement;
-  readonly title = "A run to watch";
+export class WatchView extends StageView {
   #run: Run;
-  #stage: Stage;
-  #player: Player;
-  #caption = new Caption("What happens");
   #visibility: Visibility;
 
   constructor(run: Run) {
+    super("", "A run to watch", "What happens");
     this.#run = showEnd(run);
     this.#visibility = {
       ...PAXOS_VISIBILITY,
@@ -35,32 +29,25 @@ export class WatchView implements View {
       disks: run.start.slowDisks,
       chain: hasChain(this.#run),
     };
-    this.#stage = new Stage();
-    this.#player = new Player(this.#stage);
-    this.element = scene("", this.title, this.#caption.element, this.#stage.element);
-    this.#stage.element.after(chainTable(this.#stage));
-    this.element.append(new Timeline(this.#stage).element);
+    this.stage.element.after(chainTable(this.stage));
+    this.element.append(new Timeline(this.stage).element);
     void this.#play();
-  }
-
-  leave(): void {
-    this.#player.skip();
   }
 
   async #play(): Promise<void> {
     const moments = shownFrom(this.#run, this.#firstVisible());
-    this.#stage.show(moments[0]!, this.#visibility);
+    this.stage.show(moments[0]!, this.#visibility);
     this.#say([]);
-    this.#caption.wait(() => this.#player.skip(), true);
+    this.caption.wait(() => this.player.skip(), true);
     // Long runs are played faster.
-    this.#player.pace = Math.min(Math.max(moments.length / 80, 1), 4);
-    if (!await this.#player.play(moments, this.#visibility)) return;
-    this.#stage.show(this.#run.last, this.#visibility, { isOver: this.#run.last.violation !== null });
+    this.player.pace = Math.min(Math.max(moments.length / 80, 1), 4);
+    if (!await this.player.play(moments, this.#visibility)) return;
+    this.stage.show(this.#run.last, this.#visibility, { isOver: this.#run.last.violation !== null });
     this.#say([
       { label: "Again", act: () => void this.#play(), isMain: true },
       { label: "Change something", act: () => void this.#open() },
     ], verdictOf(this.#run.last, this.#visibility));
-    this.#caption.reveal();
+    this.caption.reveal();
   }
 
   /** Skips the events that only set up the network. */
@@ -70,9 +57,9 @@ export class WatchView implements View {
     return Math.max(first, 0);
   }
 
-  #say(choices: Parameters<Caption["say"]>[1], verdict: string | null = null): void {
+  #say(choices: readonly Choice[], verdict: string | null = null): void {
     const { rule } = this.#run.start;
-    this.#caption.say(
+    this.caption.say(
       [
         rule === null
           ? h("p", { class: "reply" }, "All rules are on.")
