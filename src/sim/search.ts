@@ -30,7 +30,6 @@ export function blockOf(subject: Subject): number {
 }
 
 interface Seen {
-  readonly state: number;
   readonly score: number;
   readonly event: number;
 }
@@ -75,10 +74,10 @@ export class Search {
       if (atMs >= storm.stormMs) return;
       if (event.kind !== "saved" && event.kind !== "crash" && event.kind !== "restart") return;
       const { state, score } = abstractState([...storm.world.hosts.values()]);
-      if (!seen.has(state)) seen.set(state, { state, score, event: storm.world.events });
+      if (!seen.has(state)) seen.set(state, { score, event: storm.world.events });
     });
     const result = storm.run();
-    this.#keep(storm.genes, [...seen.values()]);
+    this.#keep(storm.genes, seen);
     return result;
   }
 
@@ -95,11 +94,11 @@ export class Search {
   }
 
   /** Adds the storm to the corpus, truncated at its highest-scoring new state. */
-  #keep(genes: Genes, seen: readonly Seen[]): void {
+  #keep(genes: Genes, seen: ReadonlyMap<number, Seen>): void {
     let best: Seen | undefined;
-    for (const candidate of seen) {
-      if (this.#seen.has(candidate.state)) continue;
-      this.#seen.add(candidate.state);
+    for (const [state, candidate] of seen) {
+      if (this.#seen.has(state)) continue;
+      this.#seen.add(state);
       if (candidate.score > (best?.score ?? 0)) best = candidate;
     }
     if (best !== undefined) this.#corpus.push({ genes: truncate(genes, best.event), score: best.score });

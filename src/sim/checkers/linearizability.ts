@@ -10,11 +10,6 @@ import type { Violation } from "../world/events.ts";
 import { describeOperation, type History, type RecordedOperation } from "./history.ts";
 import { couldExplain, precedes, search, seesOneValue, type Step, toSteps } from "./linearizability_search.ts";
 
-/** The history has a valid linearization. */
-export interface Linearizable {
-  readonly verdict: "LINEARIZABLE";
-}
-
 /** The history has no valid linearization. */
 export interface LinearizabilityViolation {
   readonly verdict: "VIOLATION";
@@ -32,15 +27,13 @@ export interface LinearizabilityViolation {
   readonly part: History;
 }
 
-/** The limit was reached before there was a result. */
-export interface LinearizabilityUnknown {
-  readonly verdict: "UNKNOWN";
-  /** The number of visited states, which is the limit. */
-  readonly states: number;
-}
-
 /** The result of a check. */
-export type LinearizabilityVerdict = Linearizable | LinearizabilityViolation | LinearizabilityUnknown;
+export type LinearizabilityVerdict =
+  /** The history has a valid linearization. */
+  | { readonly verdict: "LINEARIZABLE" }
+  | LinearizabilityViolation
+  /** The limit was reached before there was a result. `states` is the number of visited states, which is the limit. */
+  | { readonly verdict: "UNKNOWN"; readonly states: number };
 
 /**
  * Checks a history. There are no values at the start. An update with an unknown outcome may take effect at any time after its call, or

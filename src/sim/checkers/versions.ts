@@ -5,6 +5,7 @@ import { type Member, OPEN_SEAT } from "../../state/members.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
+import { getOrInsert } from "../get_or_insert.ts";
 
 /** The protocol version may rise only when every admitted member, and a majority of all, supports it. */
 export class VersionChecker implements Checker {
@@ -16,8 +17,7 @@ export class VersionChecker implements Checker {
   sent(name: string, message: PeerMessage): null {
     if (message.type !== "sync" || message.hello === undefined) return null;
     const { memory, version } = message.hello;
-    let versions = this.#advertised.get(name);
-    if (versions === undefined) this.#advertised.set(name, versions = new Map());
+    const versions = getOrInsert(this.#advertised, name, () => new Map<string | null, number>());
     if (version <= (versions.get(memory) ?? 1)) return null;
     versions.set(memory, version).set(null, Math.max(version, versions.get(null) ?? 1));
     return null;

@@ -9,6 +9,7 @@ import { decodeDatagram } from "../../wire/datagram.ts";
 import { name as isName, proposalId as isProposalId } from "../../wire/peer_shapes.ts";
 import { anything, listOf, orNull, record, text, typed, whole } from "../../wire/shapes.ts";
 import { TRACE_FORMAT } from "./trace.ts";
+import { getOrInsert } from "../get_or_insert.ts";
 
 /** What a trace says about an instance. */
 export type TracedDecision =
@@ -164,11 +165,14 @@ class Reader {
   }
 
   #ballot(id: ProposalId): Ballot {
-    const key = formatProposalId(id);
-    const ballot = this.#ballots.get(key) ??
-      { id, entry: null, acceptedBy: new Set(), promises: new Map(), recipients: new Set() };
-    this.#ballots.set(key, ballot);
-    return ballot;
+    const create = (): Ballot => ({
+      id,
+      entry: null,
+      acceptedBy: new Set(),
+      promises: new Map(),
+      recipients: new Set(),
+    });
+    return getOrInsert(this.#ballots, formatProposalId(id), create);
   }
 }
 

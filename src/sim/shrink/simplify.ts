@@ -2,6 +2,7 @@
 import type { Act, Letter, Schedule } from "./schedule.ts";
 import { callOnArrival, clientForEachCall, retriesAsCalls, withoutClients } from "./simplify_clients.ts";
 import { type Shortcut, shortcutFor } from "../world/world_options.ts";
+import { getOrInsert } from "../get_or_insert.ts";
 
 /** Returns a simpler schedule; `null` if nothing changes. */
 export type Variant = (schedule: Schedule) => Schedule | null;
@@ -102,10 +103,8 @@ function spaceEvenly(schedule: Schedule, stepMs: number): Schedule {
 /** Renames the written values to `x`, `y` and so on. */
 function shortValues(schedule: Schedule): Schedule {
   const names = new Map<string, string>();
-  const short = (value: string): string => {
-    if (!names.has(value)) names.set(value, ["x", "y", "z", "u", "v", "w"][names.size] ?? `v${names.size}`);
-    return names.get(value)!;
-  };
+  const short = (value: string): string =>
+    getOrInsert(names, value, () => ["x", "y", "z", "u", "v", "w"][names.size] ?? `v${names.size}`);
   return mapActs(schedule, (act) => {
     if (act.kind !== "call" || act.operation.type === "read") return act;
     const { operation } = act;
