@@ -176,8 +176,6 @@ async function timed({ heading }: RunningSystem, client: LocalClient, operation:
 async function warmUp(system: RunningSystem): Promise<void> {
   using stack = new DisposableStack();
   const clients = await connect(stack, system, "all nodes", WARM_UP.clientsPerNode);
-  // Clients begin one by one. If all nodes of a new cluster get their first write at once, they can compete for seconds.
-  for (const [key, client] of clients.entries()) await timed(system, client, "put", key);
   for (const operation of ["put", "get"] as const) {
     let started = 0;
     await Promise.all(clients.map(async (client, key) => {
