@@ -7,7 +7,8 @@
 //
 // It prints a table for each number of nodes and each round trip in milliseconds, in two or three minutes each. `--only`
 // selects rows by their title, and `--systems` columns. `--against` adds the selected modes of the other version. More
-// `--rounds` give more samples: a round has 20 writes in the rows "now and then", and 1.5 seconds in the others.
+// `--rounds` give more samples: a round has 20 writes in the rows "now and then", three kills in the last row, and 1.5
+// seconds in the others. `--rtt 0` joins the hosts without a delay.
 import { parseArgs } from "node:util";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { Random } from "../../src/machine/random.ts";
@@ -22,6 +23,7 @@ import {
   startDistantEtcd,
   startDistantPaxos,
 } from "./distant_clusters.ts";
+import { measureOutages } from "./distant_outages.ts";
 import { etcdVersion } from "./etcd_cluster.ts";
 import { percentile, takeTurns } from "./rounds.ts";
 import { hasProgram } from "./systems.ts";
@@ -52,8 +54,8 @@ interface Workload {
   /** `clients` is the number at each of these nodes. */
   readonly at: "leader" | "follower" | "all nodes";
   readonly clients: number;
-  /** The mean pause of each client in round trips. If "occasional", the cluster gets single writes instead. */
-  readonly pause: number | "occasional";
+  /** The mean pause of each client in round trips. If "occasional", the cluster gets single writes instead, and with "outage" one after each kill. */
+  readonly pause: number | "occasional" | "outage";
 }
 
 const WORKLOADS: readonly Workload[] = [
@@ -65,6 +67,8 @@ const WORKLOADS: readonly Workload[] = [
   { title: "put, 1 client per node", operation: "put", at: "all nodes", clients: 1, pause: 5 },
   { title: "put, 8 clients per node", operation: "put", at: "all nodes", clients: 8, pause: 1 },
   { title: "get, 1 client, at a follower", operation: "get", at: "follower", clients: 1, pause: 0 },
+  // This comes last, because a restarted node is cold.
+  { title: "put, after `kill -9` of the leader", operation: "put", at: "follower", clients: 1, pause: "outage" },
 ];
 
 interface Layout {
@@ -97,8 +101,8 @@ function parseOptions() {
       },
     });
     const [roundTripsMs, nodeCounts] = [values.rtt.split(",").map(Number), values.nodes.split(",").map(Number)];
-    if (!roundTripsMs.every((ms) => ms >= 1 && ms <= 100)) {
-      throw new Error("--rtt takes milliseconds from 1 to 100, as in --rtt 2,20");
+    if (!roundTripsMs.every((ms) => ms === 0 || (ms >= 1 && ms <= 100))) {
+      throw new Error("--rtt takes 0 or milliseconds from 1 to 100, as in --rtt 2,20");
     }
     if (!nodeCounts.every((count) => [3, 5, 7].includes(count))) {
       throw new Error("--nodes takes 3, 5 or 7, as in --nodes 3,5");
@@ -229,7 +233,12 @@ async function measure(systems: readonly RunningSystem[], workload: Workload): P
   const { pause } = workload;
   if (pause === "occasional") return await occasionalLoad(systems, workload);
   let turns = 0;
-  const round = (system: RunningSystem) => steadyLoad(system, workload, pause, Math.floor(turns++ / systems.length));
+  const round = (system: RunningSystem) => {
+    const number = Math.floor(turns++ / systems.length);
+    return pause === "outage"
+      ? measureOutages(system.cluster, system.nodes, new Random(SEED + number))
+      : steadyLoad(system, workload, pause, number);
+  };
   return (await takeTurns(systems, options.rounds, round)).map((rounds) => rounds.flat());
 }
 
@@ -251,8 +260,10 @@ async function compare(selected: readonly System[], layout: Layout): Promise<str
   console.error(`${caption}: starting and warming up`);
   await using stack = new AsyncDisposableStack();
   const root = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
-  const hosts = stack.use(await Hosts.create(nodes + 1, await calibrateDelay(roundTripMs), nodes + 1));
-  if (!await hosts.prioritizeRouter()) console.error("warning: chrt was refused, so load will lengthen the round trip");
+  const hosts = stack.use(await Hosts.create(nodes + 1, roundTripMs && await calibrateDelay(roundTripMs), nodes + 1));
+  if (roundTripMs > 0 && !await hosts.prioritizeRouter()) {
+    console.error("warning: chrt was refused, so load will lengthen the round trip");
+  }
   const systems: RunningSystem[] = [];
   for (const [index, { heading, start }] of selected.entries()) {
     const placement = { hosts, port: 2000 + 10 * index, directory: Deno.makeTempDirSync({ dir: root }) };
@@ -262,7 +273,7 @@ async function compare(selected: readonly System[], layout: Layout): Promise<str
   await sleep(SETTLE_MS);
 
   const measuredMs = await measureRoundTrip(hosts);
-  if (Math.abs(measuredMs / roundTripMs - 1) > 0.1) {
+  if (roundTripMs > 0 && Math.abs(measuredMs / roundTripMs - 1) > 0.1) {
     console.error(`warning: the round trip takes ${measuredMs.toFixed(2)} ms. Is the host busy?`);
   }
   const [unit, unitMs] = roundTripMs < MIN_UNIT_MS ? ["milliseconds", 1] : ["round trips", measuredMs];

@@ -23,6 +23,8 @@ export interface DistantCluster extends Disposable {
   leader(): Promise<number>;
   /** Connects to a node from its own host. Calls must not overlap. */
   connect(node: number): Promise<LocalClient>;
+  /** Kills a node, runs `action`, and restarts the node. */
+  without<T>(node: number, action: () => Promise<T>): Promise<T>;
 }
 
 export interface Placement {
@@ -44,6 +46,22 @@ async function untilReady(nodes: readonly HostProcess[], ready: Promise<unknown>
   await Promise.race([ready, ...exits]);
 }
 
+/** Starts the nodes, and waits for them. Returns `DistantCluster.without`. */
+async function startNodes(
+  count: number,
+  spawn: (node: number) => HostProcess,
+  ready: (node: number) => Promise<unknown>,
+): Promise<DistantCluster["without"]> {
+  const running = Array.from({ length: count }, (_, node) => spawn(node));
+  for (const node of running.keys()) await untilReady(running, ready(node));
+  return async (node, action) => {
+    const [, result] = await Promise.all([running[node]!.kill(), action()]);
+    running[node] = spawn(node);
+    await untilReady(running, ready(node));
+    return result;
+  };
+}
+
 /** `program` holds the arguments that make Deno run `paxos`. Clients use HTTP. */
 export async function startDistantPaxos(
   { hosts, port, directory }: Placement,
@@ -55,22 +73,24 @@ export async function startDistantPaxos(
   const nodes = Object.fromEntries(names.map((name, node) => [name, { host: addresses[node], port }]));
   Deno.writeTextFileSync(config, JSON.stringify({ cluster: "distance", nodes, secretFile: "secret" }));
   Deno.writeTextFileSync(`${directory}/secret`, newSecret(), { mode: 0o600 });
-  const running = names.map((name, node) => {
+  const spawn = (node: number) => {
+    const name = names[node]!;
     const files = ["--config", config, "--state-dir", `${directory}/${name}`];
     const options = ["--quiet", "--http", `${httpPort}`, "--http-write", ...files, ...flags];
     return hosts.spawn(node + 1, Deno.execPath(), ...program, "serve", name, ...options);
-  });
+  };
 
   using undo = new DisposableStack();
   const observer = undo.use(await PaxosClient.fromConfig(config));
-  for (const name of names) {
+  const without = await startNodes(names.length, spawn, (node) => {
+    const name = names[node]!;
     const isReady = async () => {
       const status = await observer.status(name, { timeoutMs: 500 });
       return status?.votes && status.members.every(({ memory }) => memory !== null) && !status.rules?.next &&
         (status.mode === "plain" || status.master !== null);
     };
-    await untilReady(running, until(`node ${name} has joined the cluster`, isReady, { intervalMs: 100 }));
-  }
+    return until(`node ${name} has joined the cluster`, isReady, { intervalMs: 100 });
+  });
   undo.move();
 
   async function findLeader(): Promise<string | undefined> {
@@ -83,6 +103,7 @@ export async function startDistantPaxos(
   }
 
   return {
+    without,
     leader: async () => names.indexOf(await until("the cluster has a leader", findLeader)),
     async connect(node) {
       const connection = new HttpConnection(httpPort);
@@ -110,19 +131,16 @@ export async function startDistantEtcd(
 ): Promise<DistantCluster> {
   const [addresses, clientPort] = [addressesOf(hosts), port + 1];
   const at = (port: number) => addresses.map((address) => `${address}:${port}`);
-  const running = memberArguments(directory, at(clientPort), at(port))
-    .map((args, node) => hosts.spawn(node + 1, program, ...args));
+  const lines = memberArguments(directory, at(clientPort), at(port));
   const members = addresses.map((hostname) => ({ hostname, port: clientPort }));
 
   const health = (address: string) => fetch(`http://${address}/health`).then((answer) => answer.text(), () => "");
-  for (const address of at(clientPort)) {
-    const holds = (text: string) => text.includes("true");
-    await untilReady(
-      running,
-      until(`etcd at ${address} is healthy`, () => health(address), { holds, intervalMs: 100 }),
-    );
-  }
+  const without = await startNodes(lines.length, (node) => hosts.spawn(node + 1, program, ...lines[node]!), (node) => {
+    const [address, holds] = [at(clientPort)[node]!, (text: string) => text.includes("true")];
+    return until(`etcd at ${address} is healthy`, () => health(address), { holds, intervalMs: 100 });
+  });
   return {
+    without,
     leader: async () => addresses.indexOf((await leaderOf(members)).hostname),
     async connect(node) {
       const connection = await hosts.openOn(node + 1, () => EtcdConnection.open(clientPort, addresses[node]));
