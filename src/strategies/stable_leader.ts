@@ -26,10 +26,12 @@ const LOAD_WINDOW_MS = 400;
 const RESEND_INSTANCES = 4;
 /** How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission timeouts. */
 const TAKEOVER_RESENDS = 8;
+/** The longest wait for a forwarded update, in the same unit. */
+const FORWARD_RESENDS = 5;
 
 /**
  * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
- * to it instead of dueling. An idle cluster does the same if its nodes are apart, and otherwise runs both phases for every proposal.
+ * to it instead of dueling. An idle cluster does the same with `keepsLeader`, and otherwise runs both phases for every proposal.
  *
  * Leadership is only a hint. A node keeps the updates that it has forwarded, and proposes them itself as soon as the leader is slower than
  * usual. Sessions remove the duplicates.
@@ -50,10 +52,12 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
     #wasAwaited = false;
-    /** The peers that have forwarded updates since this node's last accept, and those that did so before it. */
+    /** The peers that have forwarded updates since this node's last accept. */
     #forwarders = new Set<string>();
+    /** The peers that this accept names as learners. */
     #learners: readonly string[] = [];
-    #receivedAtMs = -Infinity;
+    /** When the senders of all forwarded updates will have stopped waiting. */
+    #forwardedUntilMs = -Infinity;
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
@@ -69,7 +73,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     forwardsTo(): string | null {
       const leader = this.#leader;
-      if (leader === null || !this.#mayHaveLeader || this.heartbeats.saveTimes.isSlow(leader)) return null;
+      if (leader === null || !this.#mayHaveLeader) return null;
+      if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
       return this.isUnderLoad() || (this.heartbeats.roundTrips.isNear(leader) && !this.#hasCommands) ? leader : null;
     }
@@ -79,6 +84,19 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const { options, proposals, state: { runner } } = this;
       return options.createMachine !== undefined &&
         proposals.all.some(({ update }) => runner.program === null || isCommand(update));
+    }
+
+    /**
+     * Without load, the peers may have gone unnoticed. An entry that only this node has accepted would be chosen when they return, however
+     * late that is. So phase 1 must show that they are there, unless the entry has only updates and their heartbeats arrive.
+     */
+    get #maySkipPrepare(): boolean {
+      if (!this.#mayHaveLeader) return false;
+      if (this.isUnderLoad() || this.paxos.proposer.accept !== null) return true;
+      const entry = this.nextEntry();
+      if (entry === null) return true;
+      return (entry.members ?? entry.skipTo ?? entry.expired) === undefined &&
+        this.state.members.hasQuorum((name) => name === this.name || this.heartbeats.of(name) !== null);
     }
 
     #follow(leader: string | null): void {
@@ -107,7 +125,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const leader = this.forwardsTo();
       if (leader !== null) this.#forward(leader);
       const { proposer } = this.paxos;
-      if (!this.#mayHaveLeader && proposer instanceof StableProposer && proposer.continued) proposer.overtaken = true;
+      if (proposer instanceof StableProposer && proposer.continued && !this.#maySkipPrepare) proposer.overtaken = true;
       super.offer();
       // If no accept has left to carry the decision, announce it now.
       if (this.#wasAwaited) this.announceDecision();
@@ -157,8 +175,11 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (this.#waitsSinceMs !== null) return;
       const { env, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
       this.#waitsSinceMs = env.now();
-      const waitMs = Math.min(2 * backoffMinMs + 4 * roundTripMs + 3 * this.#usualWaitMs, 5 * resendMs);
-      out.setTimer("forward", waitMs + 2 * this.heartbeats.saveTimes.ownMs);
+      // An idle leader sends its accept at once, or after the save that it is in.
+      const leaderMs = this.isUnderLoad()
+        ? 4 * roundTripMs + 3 * this.#usualWaitMs
+        : 2 * roundTripMs + 2 * (this.heartbeats.of(this.#leader!)?.saveMs ?? 0);
+      out.setTimer("forward", Math.min(2 * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs));
     }
 
     #stopWaiting(): void {
@@ -189,13 +210,18 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       super.vote(from, message);
       if (from === this.name || message.type !== "accept" || message.decidedId === undefined) return;
+      if (this.#waitsSinceMs !== null && from === this.#leader && !this.isUnderLoad()) {
+        // The leader is alive, so the short wait begins again.
+        this.#stopWaiting();
+        this.#wait();
+      }
       const waitMs = Math.min(TAKEOVER_RESENDS * this.resendMs, this.settings.takeoverMs);
       if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
     }
 
     #receiveForwarded(from: string, { updates = [], removal, skipTo }: SyncMessage): void {
-      this.#receivedAtMs = this.env.now();
-      const untilMs = this.#receivedAtMs + this.settings.takeoverMs;
+      const untilMs = this.env.now() + this.settings.takeoverMs;
+      this.#forwardedUntilMs = this.env.now() + FORWARD_RESENDS * this.resendMs;
       if (this.voters.includes(from)) this.#forwarders.add(from);
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
@@ -237,7 +263,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override timerFired(name: string): void {
       super.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
-        if (this.env.now() - this.#receivedAtMs > 5 * this.resendMs) this.proposals.dropForwarded();
+        if (this.env.now() > this.#forwardedUntilMs) this.proposals.dropForwarded();
         this.#usualWaitMs = 0;
       }
       if (name !== "forward") return;

@@ -34,8 +34,8 @@ function conversations(): Line[][] {
 
 /** Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums. */
 const comparable = (text: string): string =>
-  text.replace(/"(pid|uptimeMs|heardMs|saveMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
-    .replace(/"program":"[^"]*"/, '"program":""').replace(/,"capacity":\[.*?\]/, "")
+  text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
+    .replace(/"program":"[^"]*"/, '"program":""').replace(/,"saveMs":\d+/, "").replace(/,"capacity":\[.*?\]/, "")
     .replace(/,"checksum":\{.*?\}(,"earlierChecksums":\[.*?\]\])?/, "");
 
 /** Builds the peer's reply to A's rollback check, reporting no newer state. */

@@ -96,15 +96,16 @@ Deno.test("a master names no learners, even if updates are forwarded to it (L6)"
 
 Deno.test("earlier slow writes do not lengthen the wait for a dead leader", () => {
   const { cluster } = apart({ latencyMs: 0.5 });
-  for (const saveMs of [8, 30, 90]) {
-    cluster.saveMsOf.set("A", saveMs);
+  for (let count = 0; count < 4; count++) write(cluster, "A", 0);
+  for (const delayMs of [4, 12, 30]) {
+    cluster.delayMs = () => delayMs;
     write(cluster, "B", 0);
-    for (let count = 0; count < 4; count++) write(cluster, "A", 0);
   }
-  cluster.saveMsOf.clear();
-  cluster.run(1000);
-  cluster.crash(cluster.nodes.find(({ paxos }) => paxos.proposer.leading)!.name);
-  assertEquals(write(cluster, cluster.nodes[0]!.name), 12);
+  cluster.delayMs = () => 0.5;
+  write(cluster, "A", 0);
+  cluster.run(450);
+  cluster.crash("A");
+  assertEquals(write(cluster, "B", 0), 12);
 });
 
 Deno.test("an occasional write does not wait for a leader that is distant or long gone", () => {
@@ -113,6 +114,60 @@ Deno.test("an occasional write does not wait for a leader that is distant or lon
   const { cluster } = apart();
   cluster.crash("A");
   assertEquals([write(cluster, "B", 10_000), write(cluster, "C")], [40, 20]);
+});
+
+Deno.test("the first write after the leader's crash takes four round trips, and after its removal two", () => {
+  const { cluster } = apart({ nodes: [..."ABCDE"] });
+  cluster.crash("A");
+  assert(write(cluster, "B") <= 4 * 20 + 2 * cluster.settings.backoffMinMs);
+  const { memory } = cluster.node("B").state.members.find("B")!;
+  cluster.request("C", { operation: "remove", member: "B", memory, force: true, requestId: "+", timeoutMs: 5000 });
+  assertEquals([write(cluster, "D"), cluster.retired.has("B")], [40, true]);
+});
+
+Deno.test("two occasional writes at about the same time cause no takeover", () => {
+  for (let delayMs = 0; delayMs < 40; delayMs += 4) {
+    const { cluster, sent } = apart({ nodes: [..."ABCDE"] }, (cluster) => cluster.saveMs = 5);
+    cluster.propose("C", "x");
+    write(cluster, "B", delayMs);
+    assertEquals(sent.filter((text) => text.startsWith("prepare")), [], `${delayMs} ms`);
+  }
+});
+
+Deno.test("a request that times out at an isolated leader has no effect when its peers return (M15)", () => {
+  const requests = [
+    [0, (cluster: VirtualCluster) => {
+      const { memory } = cluster.node("A").state.members.find("C")!;
+      cluster.request("A", { operation: "remove", member: "C", memory, force: true, requestId: "+", timeoutMs: 500 });
+    }],
+    [0, (cluster: VirtualCluster) => {
+      cluster.request("A", { operation: "advance", instanceNumber: 1e6, requestId: "+", timeoutMs: 500 });
+    }],
+    [9000, (cluster: VirtualCluster) => cluster.propose("A", "late", {}, 500)],
+  ] as const;
+  for (const [afterMs, send] of requests) {
+    const { cluster } = apart();
+    const { instanceNumber } = cluster.node("A");
+    cluster.run(1000);
+    cluster.isolate("A");
+    cluster.run(afterMs);
+    send(cluster);
+    cluster.run(5000);
+    cluster.heal();
+    cluster.run(5000);
+    assertEquals(cluster.node("A").instanceNumber, instanceNumber, `${send}`);
+  }
+});
+
+Deno.test("a key lease that is almost over when an outage begins gets time for a renewal afterwards (C7)", () => {
+  const { cluster } = apart();
+  cluster.propose("A", null, { steps: [{ op: "grant", lease: "L", ttlMs: 10_000 }] });
+  cluster.run(9500);
+  cluster.isLost = () => true;
+  cluster.run(20_000);
+  cluster.heal();
+  cluster.run(5000);
+  assert(cluster.nodes.every(({ state }) => state.store!.leases.get("L") !== undefined));
 });
 
 Deno.test("a node proposes an occasional command itself, so that one that loops stops no other node", () => {
@@ -127,7 +182,18 @@ Deno.test("the leader stays if all disks are equally slow", () => {
   assertEquals(sent.filter((text) => text.startsWith("prepare")), []);
 });
 
-const warnings = ({ trace }: VirtualCluster) => trace.filter((line) => line.includes("leaves the lead"));
+const warnings = ({ trace }: VirtualCluster) => trace.filter((line) => line.includes("what else uses its disk"));
+
+Deno.test("restarted nodes do not count as fast before they have saved", () => {
+  const { cluster } = apart({ latencyMs: 0.5 }, (cluster) => cluster.saveMs = 30);
+  for (let count = 0; count < 5; count++) write(cluster, "A");
+  for (const name of "BC") {
+    cluster.crash(name);
+    cluster.start(name);
+    cluster.run(8000);
+  }
+  assertEquals(warnings(cluster), []);
+});
 
 Deno.test("a master with a slow disk hands its lease over, and says why", () => {
   const { cluster } = apart({ nodeClass: MasterNode, latencyMs: 0.5 });
@@ -137,7 +203,7 @@ Deno.test("a master with a slow disk hands its lease over, and says why", () => 
   for (const untilMs = cluster.nowMs + 10_000; cluster.nowMs < untilMs;) write(cluster, peer, 200);
   assert(write(cluster, peer) <= 1);
   assertEquals(warnings(cluster).length, 1);
-  assert(warnings(cluster)[0]!.includes(`node ${master} leaves the lead to the others, because its saves take 300 ms`));
+  assert(warnings(cluster)[0]!.includes(`the saves of node ${master} take 300 ms, and those of a quorum 0 ms`));
 });
 
 longTest("a slow disk on the leader or master does not delay the other nodes, whether or not it has clients", () => {

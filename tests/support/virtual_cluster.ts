@@ -74,7 +74,7 @@ export class VirtualCluster {
   /** Decides the outcome of each save. */
   saveFate: (name: string) => "done" | "fails" | "hangs" = () => "done";
   saveMs = 0;
-  /** The nodes whose saves take another time than `saveMs`. */
+  /** Per-node overrides of `saveMs`. */
   readonly saveMsOf: Map<string, number> = new Map();
   readonly founders: ReadonlyMap<string, string>;
   readonly settings: Settings;

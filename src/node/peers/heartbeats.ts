@@ -109,7 +109,7 @@ export class Heartbeats {
     } = this.node;
     const timeMs = wantsTime ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
-    const known = this.of(name);
+    const [known, saveMs] = [this.of(name), this.saveTimes.ownMs];
     return {
       version: newestVersion,
       memory: this.own.storageId,
@@ -123,7 +123,7 @@ export class Heartbeats {
       ...(holdsQuota(this.node) && { holdsQuota: true }),
       ...(leaseGuard.windowMs > 0 && { follows: version }),
       ...(timeMs !== undefined && { timeMs: Math.round(timeMs) }),
-      saveMs: this.saveTimes.ownMs,
+      ...(saveMs !== undefined && { saveMs }),
       ...this.roundTrips.stampsFor(name),
       ...this.topics.tell(name, known),
     };
@@ -133,7 +133,7 @@ export class Heartbeats {
   greet(): void {
     const { name: self, env, peers, options: { founders }, settings: { syncIntervalMs } } = this.node;
     this.roundTrips.keep((name) => this.of(name) !== null);
-    this.saveTimes.review(this.roundTrips.quorumMs);
+    this.saveTimes.findSlowMembers(this.roundTrips.quorumMs);
     for (const name of new Set([...peers, ...founders.keys()])) {
       const sent = this.#sent.get(name);
       if (name === self || (sent !== undefined && env.now() < sent.atMs + sent.pauseMs)) continue;

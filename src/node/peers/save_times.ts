@@ -3,7 +3,7 @@ import type { Context } from "../context.ts";
 
 /** A node reports the fastest of this many saves, which filters out single stalls. */
 const SAMPLES = 5;
-/** A disk is slow if its saves take this much longer than twice the quorum's, besides a round trip, which would hide them. */
+/** A disk is slow if a save takes this much longer than a round trip and two saves of a quorum. A shorter one hardly delays a write. */
 const MARGIN_MS = 20;
 /** How long that must last, in units of `syncIntervalMs`. If all disks slow down together, the heartbeats show it sooner. */
 const SLOW_INTERVALS = 4;
@@ -14,7 +14,7 @@ const SLOW_INTERVALS = 4;
  * @internal
  */
 export class SaveTimes {
-  #samplesMs: number[] = new Array(SAMPLES).fill(0);
+  #samplesMs: number[] = [];
   #slowSinceMs = new Map<string, number>();
   #wasSlow = false;
 
@@ -23,13 +23,12 @@ export class SaveTimes {
 
   /** The host calls this after each save, because the node's clock stands still meanwhile. */
   add(saveMs: number): void {
-    this.#samplesMs.shift();
-    this.#samplesMs.push(saveMs);
+    if (this.#samplesMs.push(saveMs) > SAMPLES) this.#samplesMs.shift();
   }
 
-  /** How long this node's saves take, in whole milliseconds. */
-  get ownMs(): number {
-    return Math.round(Math.min(...this.#samplesMs));
+  /** How long this node's saves take, in whole milliseconds; `undefined` until there are enough of them. */
+  get ownMs(): number | undefined {
+    return this.#samplesMs.length < SAMPLES ? undefined : Math.round(Math.min(...this.#samplesMs));
   }
 
   isSlow(name: string): boolean {
@@ -37,16 +36,16 @@ export class SaveTimes {
     return env.now() - (this.#slowSinceMs.get(name) ?? Infinity) >= SLOW_INTERVALS * settings.syncIntervalMs;
   }
 
-  /** Compares the members. One that reports no time, being down or of an earlier release, is neither slow nor fast. */
-  review(roundTripMs: number): void {
+  /** Call this periodically. A member that reports no time, for example because it is down, is neither slow nor fast. */
+  findSlowMembers(roundTripMs: number): void {
     const { name: self, env, out, state: { members: { names, quorumSize } } } = this.node;
     const timesMs = names.map((name) => name === self ? this.ownMs : this.helloOf(name)?.saveMs);
     const quorumMs = timesMs.filter((ms) => ms !== undefined).sort((a, b) => a - b)[quorumSize - 1] ?? Infinity;
     const slow = names.filter((_, index) => (timesMs[index] ?? 0) > 2 * quorumMs + roundTripMs + MARGIN_MS);
     this.#slowSinceMs = new Map(slow.map((name) => [name, this.#slowSinceMs.get(name) ?? env.now()]));
     if (this.isSlow(self) && !this.#wasSlow) {
-      const text = `node ${self} leaves the lead to the others, because its saves take ${this.ownMs} ms, and ` +
-        `a quorum's ${quorumMs} ms: find out what else uses its disk`;
+      const text = `the saves of node ${self} take ${this.ownMs} ms, and those of a quorum ${quorumMs} ms: ` +
+        "find out what else uses its disk";
       out.put({ kind: "trouble", text });
     }
     this.#wasSlow = this.isSlow(self);
