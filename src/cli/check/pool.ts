@@ -24,21 +24,25 @@ export async function runJobs(
   onProgress: (progress: readonly Progress[]) => void,
   cores: number = navigator.hardwareConcurrency,
 ): Promise<readonly JobResult[]> {
-  const results: JobResult[] = jobs.map((job) => ({ job, report: null, progress: NO_PROGRESS, wallMs: 0 }));
-  // All cores take their jobs from this iterator.
-  const queue = results.values();
+  const progress = jobs.map(() => NO_PROGRESS);
+  const done: JobResult[] = jobs.map((job) => ({ job, report: null, progress: NO_PROGRESS, wallMs: 0 }));
+  let next = 0;
   const work = async (run: typeof inProcess): Promise<void> => {
-    for (const result of queue) {
-      if (signal.aborted) return;
-      await run(result.job, signal, ({ kind: _, ...fields }) => {
-        Object.assign(result, fields);
-        onProgress(results.map(({ progress }) => progress));
+    while (next < jobs.length && !signal.aborted) {
+      const index = next++;
+      const job = jobs[index]!;
+      await run(job, signal, (message) => {
+        if (message.kind === "report") {
+          done[index] = { ...done[index]!, report: message.report, wallMs: message.wallMs };
+        } else progress[index] = message.progress;
+        onProgress(progress);
       });
+      done[index] = { ...done[index]!, progress: progress[index]! };
     }
   };
   const count = mayStartWorker(WORKER) ? Math.min(cores, jobs.length) : 1;
   await Promise.all(Array.from({ length: count }, () => work(count > 1 ? inWorker : inProcess)));
-  return results;
+  return done;
 }
 
 type OnMessage = (message: WorkerMessage) => void;
