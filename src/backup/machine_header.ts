@@ -12,8 +12,9 @@ export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
 /** Returns the machine that a header names; `null` for any other item. */
 export function machineOf(item: Item | undefined): RunningMachine | null {
   if (item?.key !== MACHINE_PREFIX) return null;
-  const { name, version } = (tryParse(item.value) ?? {}) as RunningMachine;
-  const isValid = typeof name === "string" && Number.isSafeInteger(version) && version > 0;
+  const { name, version } = (tryParse(item.value) ?? {}) as Record<string, unknown>;
+  const isValid = typeof name === "string" && typeof version === "number" && Number.isSafeInteger(version) &&
+    version > 0;
   return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
 }
 

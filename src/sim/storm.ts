@@ -223,7 +223,9 @@ export class Storm implements Scheduler {
   /** Schedules a request or a fault that the next fork cancels. */
   #addUntilFork(atMs: number, action: () => void): void {
     const generation = this.#generation;
-    this.#queue.add(atMs, () => generation === this.#generation && action());
+    this.#queue.add(atMs, () => {
+      if (generation === this.#generation) action();
+    });
   }
 
   #planRefills(seed: number, span: Span): Plan["faults"] {
@@ -276,7 +278,9 @@ export class Storm implements Scheduler {
     this.#step({ kind: "call", client, operation, node }, atMs);
     const calls = this.world.clients[client]!.calls;
     const whileWaiting = (dueMs: number, event: WorldEvent) =>
-      this.#queue.add(dueMs, () => this.world.clients[client]!.calls === calls && this.#step(event, dueMs));
+      this.#queue.add(dueMs, () => {
+        if (this.world.clients[client]!.calls === calls) this.#step(event, dueMs);
+      });
     for (let waitMs = RETRY_MS; waitMs < CLIENT_TIMEOUT_MS; waitMs += 2 * waitMs) {
       // A retry may go to any node, because the session deduplicates it.
       const target = this.#random.chance(0.5) ? node : this.#random.pick(this.nodes);

@@ -92,6 +92,7 @@ export class PlayView extends StageView {
   }
 
   override leave(): void {
+    super.leave();
     this.playback.stop();
   }
 
