@@ -134,7 +134,9 @@ export async function startDistantEtcd(
   const lines = memberArguments(directory, at(clientPort), at(port));
   const members = addresses.map((hostname) => ({ hostname, port: clientPort }));
 
-  const health = (address: string) => fetch(`http://${address}/health`).then((answer) => answer.text(), () => "");
+  // `fetch` may reuse a connection to an earlier host with this address, on which nothing ever arrives.
+  const health = (address: string) =>
+    fetch(`http://${address}/health`, { signal: AbortSignal.timeout(1000) }).then((answer) => answer.text(), () => "");
   const without = await startNodes(lines.length, (node) => hosts.spawn(node + 1, program, ...lines[node]!), (node) => {
     const [address, holds] = [at(clientPort)[node]!, (text: string) => text.includes("true")];
     return until(`etcd at ${address} is healthy`, () => health(address), { holds, intervalMs: 100 });

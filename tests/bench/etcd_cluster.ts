@@ -32,7 +32,9 @@ export function memberArguments(directory: string, clients: readonly string[], p
 export async function leaderOf(members: readonly Address[]): Promise<Address> {
   return await until("etcd elects a leader", async () => {
     for (const { hostname, port } of members) {
-      const metrics = await fetch(`http://${hostname}:${port}/metrics`).then((answer) => answer.text()).catch(() => "");
+      const metrics = await fetch(`http://${hostname}:${port}/metrics`, { signal: AbortSignal.timeout(2000) }).then((
+        answer,
+      ) => answer.text()).catch(() => "");
       if (/^etcd_server_is_leader 1$/m.test(metrics)) return { hostname, port };
     }
     return null;
