@@ -5,7 +5,7 @@
 //   deno task bench distance [--rtt 2,20] [--nodes 3,5] [--rounds 2] [--only REGEXP] [--systems etcd,default,master]
 //                            [--against VERSION|CHECKOUT] [--etcd PATH]
 //
-// It prints a table for each number of nodes and each round trip in milliseconds, in two or three minutes each. `--only`
+// It prints a table for each number of nodes and each round trip in milliseconds, in about four minutes each. `--only`
 // selects rows by their title, and `--systems` columns. `--against` adds the selected modes of the other version. More
 // `--rounds` give more samples: a round has 20 writes in the rows "now and then", three kills in the last row, and 1.5
 // seconds in the others. `--rtt 0` joins the hosts without a delay.
@@ -282,7 +282,9 @@ async function compare(selected: readonly System[], layout: Layout): Promise<str
     console.error(`  ${workload.title}`);
     rows.push([workload.title, ...formatLatencies(await measure(systems, workload), (ms) => (ms / unitMs).toFixed(2))]);
   }
-  return `${caption} (measured: ${measuredMs.toFixed(2)} ms). Latency in ${unit}:\n\n${formatTable(rows)}\n`;
+  return `${caption} (measured: ${Math.max(measuredMs, 0).toFixed(2)} ms). Latency in ${unit}:\n\n${
+    formatTable(rows)
+  }\n`;
 }
 
 const options = parseOptions();

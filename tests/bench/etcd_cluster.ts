@@ -32,9 +32,8 @@ export function memberArguments(directory: string, clients: readonly string[], p
 export async function leaderOf(members: readonly Address[]): Promise<Address> {
   return await until("etcd elects a leader", async () => {
     for (const { hostname, port } of members) {
-      const metrics = await fetch(`http://${hostname}:${port}/metrics`, { signal: AbortSignal.timeout(2000) }).then((
-        answer,
-      ) => answer.text()).catch(() => "");
+      const answer = fetch(`http://${hostname}:${port}/metrics`, { signal: AbortSignal.timeout(2000) });
+      const metrics = await answer.then((answer) => answer.text()).catch(() => "");
       if (/^etcd_server_is_leader 1$/m.test(metrics)) return { hostname, port };
     }
     return null;

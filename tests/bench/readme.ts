@@ -9,7 +9,12 @@ export function speedSummary(): string {
     new RegExp(`^\\| ${title} +\\|[^|]+\\| (?<rate>\\S+) \\((?<ratio>.*?)×`, "m").exec(page)?.groups;
   const ratio = (title: string) => row(title)!.ratio;
   const peer = (name: string) => new RegExp(`\\| (${name} \\d+\\.\\d+)`).exec(page)![1];
-  return `- **Speed:** On two cores, 64 clients of the leader commit ${
+  /** Returns the medians of the default mode and of etcd. The first table with the row has three nodes and 20 ms. */
+  const apart = (title: string) => {
+    const [etcd, , ours] = new RegExp(`^\\| ${title} +\\|(.*)`, "m").exec(page)![1]!.split("|").map(Number);
+    return `${ours!.toFixed(1)} (etcd: ${etcd!.toFixed(1)})`;
+  };
+  return `- **Speed:** On loopback and two cores, 64 clients of the leader commit ${
     row("put, 64 clients")!.rate
   } writes per second, ` +
     `${ratio("put, 64 clients")} times as many as with ${peer("etcd")}. The ratio is ` +
@@ -17,7 +22,16 @@ export function speedSummary(): string {
       ratio("put, 1 client")
     } for a single client. ` +
     `Over HTTP, 64 clients write at ${ratio("PUT, 64 clients")} times the rate of ${peer("Consul")}, and read at ` +
-    `${ratio("GET, 64 clients")} times its rate ([method and all figures](${PAGE})).`;
+    `${
+      ratio("GET, 64 clients")
+    } times its rate. With 20 ms between three nodes, an occasional write takes this many round trips: ` +
+    `${apart("put, now and then, at the leader")} at the leader, and ${
+      apart("put, now and then, at changing nodes")
+    } at ` +
+    `changing nodes. With 16 clients at the leader, it takes ${
+      apart("put, 16 clients, at the leader")
+    }. At 2 ms, etcd ` +
+    `writes faster in most cases ([method and all figures](${PAGE})).`;
 }
 
 export function writeSpeedSummary(): void {
