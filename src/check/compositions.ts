@@ -45,9 +45,9 @@ class LoadedNode extends FollowingNode {
     return null;
   }
 
-  /** As if A had forwarded an update. In these models, votes reach no other node. */
+  /** As if B had forwarded an update. */
   override addressed(message: PaxosMessage<Entry>): ChainMessage {
-    return { ...super.addressed(message), ...(message.type === "accept" && this.name !== "A" && { learners: ["A"] }) };
+    return { ...super.addressed(message), ...(message.type === "accept" && this.name !== "B" && { learners: ["B"] }) };
   }
 
   /** Announcements by the other nodes would multiply the states, and say the same. */

@@ -48,6 +48,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     /** The instance in which an operator's change was last forwarded; `null` if none waits. */
     #changeForwardedAt: number | null = null;
     #waitsSinceMs: number | null = null;
+    #waitsSinceInstance = 0;
+    /** Whether a wait has timed out, and no update of this node has been chosen since. */
+    #hasTimedOut = false;
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
     /** Whether a peer's client waits for the latest decision. */
@@ -75,8 +78,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const leader = this.#leader;
       if (leader === null || !this.#mayHaveLeader) return null;
       if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
+      if (this.isUnderLoad()) return leader;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
-      return this.isUnderLoad() || (this.heartbeats.roundTrips.isNear(leader) && !this.#hasCommands) ? leader : null;
+      return this.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands ? leader : null;
     }
 
     /** A command that loops would stop the leader, and then this node as it takes over. */
@@ -95,8 +99,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (this.isUnderLoad() || this.paxos.proposer.accept !== null) return true;
       const entry = this.nextEntry();
       if (entry === null) return true;
+      const { heartbeats, state: { members } } = this;
       return (entry.members ?? entry.skipTo ?? entry.expired) === undefined &&
-        this.state.members.hasQuorum((name) => name === this.name || this.heartbeats.of(name) !== null);
+        members.hasQuorum((name) => name === this.name || members.isVoter(name, heartbeats.of(name)?.memory ?? null));
     }
 
     #follow(leader: string | null): void {
@@ -140,9 +145,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       this.#wait();
     }
 
-    /** Returns the operator's request in an entry. A distant node's own prepares for it would always come too late. */
+    /** Returns the operator's request in an entry. Under load, a distant node's own prepares for it would always come too late. */
     #changeToForward(entry: Entry | null): Pick<SyncMessage, "removal" | "skipTo"> | null {
-      if (!this.state.rules.forwardsChanges) return null;
+      if (!this.state.rules.forwardsChanges || !this.isUnderLoad()) return null;
       if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
       const change = entry?.members?.find(({ kind }) => kind === "remove");
       if (change === undefined) return null;
@@ -173,13 +178,20 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     #wait(): void {
       if (this.#waitsSinceMs !== null) return;
-      const { env, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
-      this.#waitsSinceMs = env.now();
+      this.#waitsSinceMs = this.env.now();
+      this.#waitsSinceInstance = this.instanceNumber;
+      this.#setForwardTimer();
+    }
+
+    #setForwardTimer(): void {
+      const { heartbeats, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
       // An idle leader sends its accept at once, or after the save that it is in.
       const leaderMs = this.isUnderLoad()
         ? 4 * roundTripMs + 3 * this.#usualWaitMs
-        : 2 * roundTripMs + 2 * (this.heartbeats.of(this.#leader!)?.saveMs ?? 0);
-      out.setTimer("forward", Math.min(2 * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs));
+        : 2 * roundTripMs + 2 * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
+      // A busy node may have to vote twice before its update is chosen.
+      const ownMs = this.isUnderLoad() ? 2 * (heartbeats.saveTimes.ownMs ?? 0) : 0;
+      out.setTimer("forward", Math.min(2 * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs) + ownMs);
     }
 
     #stopWaiting(): void {
@@ -210,11 +222,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       super.vote(from, message);
       if (from === this.name || message.type !== "accept" || message.decidedId === undefined) return;
-      if (this.#waitsSinceMs !== null && from === this.#leader && !this.isUnderLoad()) {
-        // The leader is alive, so the short wait begins again.
-        this.#stopWaiting();
-        this.#wait();
-      }
+      // The leader is alive, so the short wait begins again, until the entry that should have the update.
+      const isDue = this.#waitsSinceMs !== null && this.instanceNumber <= this.#waitsSinceInstance + 1;
+      if (isDue && from === this.#leader && !this.isUnderLoad()) this.#setForwardTimer();
       const waitMs = Math.min(TAKEOVER_RESENDS * this.resendMs, this.settings.takeoverMs);
       if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
     }
@@ -243,6 +253,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       super.learn(entry);
       // Without load, no next accept will carry the decision to the watchers.
       this.#wasAwaited ||= proposals.forwarded < forwarded || (promisedEarlier && !this.isUnderLoad());
+      if (proposals.size < size || size === 0) this.#hasTimedOut = false;
       // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
       if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
     }
@@ -270,6 +281,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       this.#stopWaiting();
       const { acceptor } = this.paxos;
       if (this.nextEntry() === null && acceptor.acceptedId === null && !this.clients.wantDecision) return;
+      this.#hasTimedOut = true;
       this.#follow(null);
       this.decisionWanted();
     }

@@ -121,7 +121,7 @@ Deno.test("the first write after the leader's crash takes four round trips, and 
   cluster.crash("A");
   assert(write(cluster, "B") <= 4 * 20 + 2 * cluster.settings.backoffMinMs);
   const { memory } = cluster.node("B").state.members.find("B")!;
-  cluster.request("C", { operation: "remove", member: "B", memory, force: true, requestId: "+", timeoutMs: 5000 });
+  cluster.request("B", { operation: "remove", member: "B", memory, force: true, requestId: "+", timeoutMs: 5000 });
   assertEquals([write(cluster, "D"), cluster.retired.has("B")], [40, true]);
 });
 
@@ -156,6 +156,36 @@ Deno.test("a request that times out at an isolated leader has no effect when its
     cluster.heal();
     cluster.run(5000);
     assertEquals(cluster.node("A").instanceNumber, instanceNumber, `${send}`);
+  }
+});
+
+Deno.test("a leader does not accept a write alone because of the heartbeats of a node that has lost its disk", () => {
+  const { cluster } = apart();
+  cluster.crash("B");
+  cluster.crash("C");
+  cluster.disks.delete("C");
+  cluster.start("C");
+  cluster.run(20_000);
+  cluster.propose("A", "late", {}, 500);
+  cluster.run(1000);
+  assertEquals(cluster.node("A").paxos.acceptor.acceptedValue, null);
+});
+
+Deno.test("a follower of an idle leader proposes a skip itself, without a duel", () => {
+  const { cluster, sent } = apart();
+  cluster.run(1000);
+  const answers = cluster.request("B", { operation: "advance", instanceNumber: 1e6, requestId: "+", timeoutMs: 5000 });
+  assert(cluster.runUntil(() => answers.length > 0, 41));
+  assertEquals(sent.filter((text) => text.startsWith("prepare")), ["prepare BA", "prepare BC"]);
+});
+
+Deno.test("a leader with steady writes does not starve a follower whose messages to it are lost", () => {
+  for (const [latencyMs, saveMs, pauseMs] of [[10, 100, 230], [0.5, 100, 150]] as const) {
+    const { cluster } = apart({ latencyMs }, (cluster) => cluster.saveMs = saveMs);
+    for (let ms = 0; ms < 12_000; ms += pauseMs) cluster.schedule(ms, () => cluster.propose("A", "x"));
+    cluster.run(6000);
+    cluster.isLost = (from, to) => from === "B" && to === "A";
+    assert(write(cluster, "B", 0) < 2500);
   }
 });
 
