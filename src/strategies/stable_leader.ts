@@ -189,8 +189,8 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const leaderMs = this.isUnderLoad()
         ? 4 * roundTripMs + 3 * this.#usualWaitMs
         : 2 * roundTripMs + 2 * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
-      // A busy node may have to vote twice before its update is chosen.
-      const ownMs = this.isUnderLoad() ? 2 * (heartbeats.saveTimes.ownMs ?? 0) : 0;
+      // This node hears nothing while it saves, and may have to vote twice before its update is chosen.
+      const ownMs = 2 * (heartbeats.saveTimes.ownMs ?? 0);
       out.setTimer("forward", Math.min(2 * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs) + ownMs);
     }
 

@@ -12,8 +12,14 @@ export function speedSummary(): string {
   /** Returns the medians of the default mode and of etcd. The first table with the row has three nodes and 20 ms. */
   const apart = (title: string) => {
     const [etcd, , ours] = new RegExp(`^\\| ${title} +\\|(.*)`, "m").exec(page)![1]!.split("|").map(Number);
-    return `${ours!.toFixed(1)} (etcd: ${etcd!.toFixed(1)})`;
+    return { ours: ours!.toFixed(1), etcd: etcd!.toFixed(1) };
   };
+  const [leader, changing, busy] = [
+    "now and then, at the leader",
+    "now and then, at changing nodes",
+    "16 clients, at the leader",
+  ]
+    .map((title) => apart(`put, ${title}`));
   return `- **Speed:** On loopback and two cores, 64 clients of the leader commit ${
     row("put, 64 clients")!.rate
   } writes per second, ` +
@@ -22,15 +28,13 @@ export function speedSummary(): string {
       ratio("put, 1 client")
     } for a single client. ` +
     `Over HTTP, 64 clients write at ${ratio("PUT, 64 clients")} times the rate of ${peer("Consul")}, and read at ` +
-    `${
-      ratio("GET, 64 clients")
-    } times its rate. With 20 ms between three nodes, an occasional write takes this many round trips: ` +
-    `${apart("put, now and then, at the leader")} at the leader, and ${
-      apart("put, now and then, at changing nodes")
-    } at ` +
-    `changing nodes. With 16 clients at the leader, it takes ${
-      apart("put, 16 clients, at the leader")
-    }. At 2 ms, etcd ` +
+    `${ratio("GET, 64 clients")} times its rate. With 20 ms between three nodes, an occasional write takes ` +
+    `${leader!.ours} round trips at the leader (etcd: ${leader!.etcd}), and ${
+      changing!.ours
+    } if clients change nodes ` +
+    `(etcd: ${changing!.etcd}). With 16 clients at the leader, a write takes ${busy!.ours} (etcd: ${
+      busy!.etcd
+    }). At 2 ms, etcd ` +
     `writes faster in most cases ([method and all figures](${PAGE})).`;
 }
 
