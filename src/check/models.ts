@@ -173,6 +173,12 @@ export const LARGE: readonly Plan[] = [
     sometimes: sometimes.CHAIN.slice(0, 2),
   },
   {
+    name: "round-trip-learner",
+    summary: "like round-trip, but follower B counts votes too",
+    bounds: { ...TWO_INSTANCES, reach: { accepted: ["A", "B"], sync: ["A"] } },
+    ...ROUND_TRIP,
+  },
+  {
     name: "round-trip-votes",
     summary: "like round-trip, but two nodes receive votes",
     bounds: { ...TWO_INSTANCES, reach: { accepted: ["A", "C"], sync: [], snapshot: ["B"] } },
