@@ -1,4 +1,5 @@
 import type { PaxosMessage } from "../paxos/messages.ts";
+import { sameProposalId } from "../paxos/proposal_id.ts";
 import type { Entry } from "../state/entry.ts";
 import type { Chain } from "../node/chain.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
@@ -37,6 +38,13 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       this.#repliesToProposer = !onlyWithoutPrepare || message.decidedId !== undefined;
       this.#learners = message.learners ?? [];
       super.vote(from, message);
+    }
+
+    /** A vote may overtake the next accept, which brings this node up to date sooner than a snapshot. */
+    override isCurrent(from: string, message: ChainMessage): boolean {
+      const isEarly = message.type === "accepted" && message.instanceNumber === this.instanceNumber + 1 &&
+        sameProposalId(message.proposalId, this.paxos.acceptor.acceptedId);
+      return !isEarly && super.isCurrent(from, message);
     }
 
     override broadcast(message: PaxosMessage<Entry>, beforeSave?: boolean): void {

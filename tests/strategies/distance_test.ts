@@ -83,6 +83,19 @@ Deno.test("a read sees a write that only the forwarding follower has learned, an
   }
 });
 
+Deno.test("a vote that overtakes its accept causes no snapshot", () => {
+  // A periodic sync that crosses a decision fetches a snapshot too.
+  const { cluster, sent } = apart({ settings: { keepsLeader: true, syncIntervalMs: 4000 } });
+  cluster.delayMs = (_from, _to, bytes) => bytes > 1000 ? 15 : 10;
+  cluster.propose("A", "x");
+  cluster.propose("B", "y".repeat(1000));
+  cluster.run(200);
+  assertEquals([cluster.node("B").state.read("")!.length, sent.filter((text) => !text.startsWith("accept"))], [
+    1000,
+    [],
+  ]);
+});
+
 Deno.test("a master names no learners, even if updates are forwarded to it (L6)", () => {
   const { cluster, sent } = apart({ nodeClass: MasterLease(StableLeader(PlainNode)) });
   const master = cluster.node(cluster.masters[0]!);
