@@ -26,6 +26,8 @@ export interface Settings extends BaseSettings {
   readonly leaseWindowMs: number;
   /** A cluster is under load if it chooses four entries within this time. The default is 400. */
   readonly loadWindowMs?: number;
+  /** Whether a leader lets the followers that forward updates count the votes, so that they may learn a decision before it does. Servers set this. */
+  readonly followersCountVotes?: boolean;
   /**
    * Whether the leader stays without load too. A server sets this unless all nodes are on loopback, where phase 1 costs little.
    *

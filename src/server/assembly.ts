@@ -111,6 +111,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const { createMachine } = composition;
   const clocks = new StepClocks();
   const sizes = { ...DEFAULT_SIZES };
+  const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
   const marker = new TimerMarker(path);
   const node = new composition.nodeClass({
     name,
@@ -119,7 +120,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     join: options.join || configuration.join,
     waitForAll: configuration.waitForAll === true,
     env: systemEnv(clocks),
-    settings: { ...settings, keepsLeader: [...nodes.values()].some(({ host }) => !isLoopbackHost(host)) },
+    settings: { ...settings, followersCountVotes: true, keepsLeader: isApart },
     pid: Deno.pid,
     program: VERSION,
     recalls: true,

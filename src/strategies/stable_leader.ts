@@ -116,7 +116,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       super.acceptLeaves(message);
       this.#follow(null);
       // A master's local reads would miss what another learner has learned first (L6).
-      this.#learners = this.isMaster ? [] : [...this.#forwarders];
+      this.#learners = this.settings.followersCountVotes && !this.isMaster ? [...this.#forwarders] : [];
       this.#forwarders.clear();
     }
 

@@ -58,6 +58,10 @@ Deno.test("among five nodes, the votes also go to the follower that waits, and t
   assertEquals([write(cluster, "A"), votes()], [20, ["BA", "CA", "DA", "EA"]]);
 });
 
+Deno.test("without followersCountVotes, a follower waits for the leader's announcement", () => {
+  assertEquals(write(apart({ settings: { keepsLeader: true, followersCountVotes: false } }).cluster, "B"), 40);
+});
+
 Deno.test("a follower answers only after it has saved its own vote", () => {
   const { cluster } = apart();
   cluster.saveMsOf.set("B", 7);

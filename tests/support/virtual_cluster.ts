@@ -93,7 +93,7 @@ export class VirtualCluster {
     const { nodes = ["A", "B", "C"], founded = true, createMachine, settings, seed = 1, version = NEWEST_VERSION } =
       options;
     this.#seed = seed;
-    this.settings = { ...DEFAULT_SETTINGS, ...settings };
+    this.settings = { ...DEFAULT_SETTINGS, followersCountVotes: true, ...settings };
     this.founders = new Map(nodes.map((name) => [name, name]));
     if (!founded) return;
     const states = bootstrappedStates(

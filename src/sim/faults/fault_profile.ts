@@ -25,6 +25,7 @@ export const STORM_SETTINGS: Settings = {
   foundingMs: 200,
   // The few requests of a storm must count as load about half of the time.
   loadWindowMs: 8000,
+  followersCountVotes: true,
 };
 
 /** Storms that target leases use a long window, so that many faults fit into one lease. */
