@@ -40,7 +40,7 @@ export class Pool {
   limit: number;
   #used = 0;
   readonly #accounts = new Map<string, Account>();
-  /** Spares a flood of refused claims the search for a stalled one. */
+  /** No holder can have stalled before this time, so a flood of refused claims need not search for one. */
   #noStallBeforeMs = -Infinity;
   #waitTimer: ReturnType<typeof setTimeout> | undefined;
   #isEnding = false;

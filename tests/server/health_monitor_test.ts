@@ -75,6 +75,15 @@ Deno.test("a process pause is reported, but time spent saving is reported as a s
   assertEquals(fixture.texts(), ["stood_still A: node A spent 3.0 s in the command plan of the state machine"]);
 });
 
+Deno.test("a save of 250 ms is reported only if the disk is slower than the peers' disks", () => {
+  const fixture = new Fixture();
+  fixture.monitor.saved(900, false);
+  fixture.monitor.saved(249, true);
+  assertEquals(fixture.texts(), []);
+  fixture.monitor.saved(300, true);
+  assertEquals(fixture.texts(), ["slow_disk A: the disk of node A is slow: a save took 0.3 s"]);
+});
+
 Deno.test("dropped messages are logged once, and appear in the status only if they explain a silent peer", () => {
   const fixture = new Fixture();
   const texts = (...silent: string[]) =>

@@ -5,6 +5,7 @@ import { REAL_HOST } from "../../src/storage/state_store.ts";
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
+import { until } from "../support/until.ts";
 
 systemTest(
   "two of three initial members can choose a value, and a clean stop persists the last decision",
@@ -261,4 +262,24 @@ systemTest("a busy leader announces its last decision before it stops", async ()
   await servers.until("B has learned it", () => b!.node.state.read("") === "last");
   assertEquals(b!.node.decidedId, decidedId, "no other node had to finish the instance");
   await write;
+});
+
+systemTest(
+  "a server keeps its leader unless every host is loopback, and always lets followers count votes",
+  async () => {
+    for (const [host, keepsLeader] of [["127.0.0.1", false], ["localhost", false], ["b.example", true]] as const) {
+      await using servers = new Servers();
+      const nodes = { ...servers.nodes, B: { ...servers.nodes.B, host } };
+      const { node } = await servers.start("A", { config: { nodes }, lookup: () => Promise.resolve(["127.0.0.1"]) });
+      assertEquals([node.settings.keepsLeader, node.settings.followersCountVotes], [keepsLeader, true], host);
+    }
+  },
+);
+
+systemTest("a server tells its peers how long its saves take", async () => {
+  await using servers = new Servers();
+  const [, b] = await Promise.all(["A", "B"].map((name) => servers.start(name)));
+  const client = await servers.client();
+  for (let count = 0; count < 5; count++) await client.propose("x", { node: "A" });
+  await until("B knows the time", () => b!.node.heartbeats.of("A")?.saveMs !== undefined);
 });

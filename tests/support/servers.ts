@@ -24,6 +24,8 @@ export interface StartOptions {
   readonly createMachine?: () => StateMachine;
   /** Replaces the class that `master` selects. */
   readonly nodeClass?: ServerOptions["composition"]["nodeClass"];
+  /** Replaces DNS. */
+  readonly lookup?: ServerOptions["lookup"];
   /** Extra configuration keys. */
   readonly config?: Readonly<Record<string, unknown>>;
 }
@@ -61,8 +63,8 @@ export class Servers implements AsyncDisposable {
 
   async start(
     name: string,
-    { join = false, master = false, machine, createMachine, nodeClass, log, credentials, config = {} }: StartOptions =
-      {},
+    { join = false, master = false, machine, createMachine, nodeClass, log, credentials, lookup, config = {} }:
+      StartOptions = {},
   ): Promise<Server> {
     const nodes = { ...this.nodes, ...(name in this.nodes ? {} : this.other) };
     const configuration = parseConfiguration(JSON.stringify({ cluster: this.cluster, nodes, ...config }), "test.json");
@@ -84,6 +86,7 @@ export class Servers implements AsyncDisposable {
         },
       },
       ...(machine && { machine }),
+      ...(lookup && { lookup }),
     });
     this.running.set(name, server);
     return server;
