@@ -69,6 +69,12 @@ export interface NodeOptions {
   readonly pid?: number;
   /** The version of the program, for the peers. */
   readonly program?: string;
+  /**
+   * The JavaScript runtime, which decides how the source text of a function is printed.
+   *
+   * @internal
+   */
+  readonly runtime?: string;
   /** Enables rollback detection: after `restore`, the node does not vote until its peers confirm that its state is current. */
   readonly recalls?: boolean;
   /** Creates the replicated state machine. The default is `Values`. */

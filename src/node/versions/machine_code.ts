@@ -4,9 +4,12 @@ import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../peers/checksum.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
+const DENO = "deno";
+
 /**
  * Notices peers with other code under the same version of a keyed machine, before replicas diverge. Other names of commands or collections
- * prove a difference. Other source text only suggests one, because a bundler changes it too.
+ * prove a difference. Other source text only suggests one, because a bundler changes it too. Each runtime removes types in its own way,
+ * so the text says nothing about a peer on another runtime.
  *
  * @internal
  */
@@ -18,11 +21,16 @@ export class MachineCode {
       .map(({ version, names, source, upgrade }) => [version, fnv1a(names), fnv1a(source), fnv1a(upgrade)]);
   }
 
+  get #runtime(): string {
+    return this.node.options.runtime ?? DENO;
+  }
+
   /** A node withdraws a version whose migration has failed, so that a corrected one waits until all have restarted. */
-  tell(): Pick<Hello, "code"> {
+  tell(): Pick<Hello, "code" | "runtime"> {
     const { upgradeFailure, version: current } = this.node.state.runner;
     if (this.#own.length === 0) return {};
     return {
+      ...(this.#runtime !== DENO && { runtime: this.#runtime }),
       code: this.#own.filter(([version]) => upgradeFailure === null ? version >= current : version === current),
     };
   }
@@ -31,11 +39,13 @@ export class MachineCode {
   compare(peer: string, version: number): "same" | "unknown" | "names" | "source" {
     const own = this.#own.find((code) => code[0] === version);
     if (own === undefined) return "same";
-    const theirs = this.heartbeats.of(peer)?.code?.find((code) => code[0] === version);
+    const { code, runtime = DENO } = this.heartbeats.of(peer) ?? {};
+    const theirs = code?.find(([other]) => other === version);
     if (theirs === undefined) return "unknown";
+    if (theirs[1] !== own[1]) return "names";
     // A file may drop a migration that has run.
     const migratesAlike = theirs[3] === own[3] || version <= this.node.state.runner.version;
-    return theirs[1] !== own[1] ? "names" : theirs[2] === own[2] && migratesAlike ? "same" : "source";
+    return runtime !== this.#runtime || (theirs[2] === own[2] && migratesAlike) ? "same" : "source";
   }
 
   /** Why this node must leave its clients to the others; `null` unless a quorum has other names. */
