@@ -1,5 +1,6 @@
 /**
- * Runs a durable node inside your own program, with its socket and state file, like `paxos serve`.
+ * Runs a durable node inside your own program, with its socket and state file, like `paxos serve`. It works on Deno, and as
+ * `@paxos/client/server` on Node.js. The process stays yours: the node handles no signals or uncaught errors, and never exits.
  *
  * Without a name and a configuration, it runs a temporary one-node cluster, as for a test:
  *
@@ -21,6 +22,8 @@ import { forNode } from "../config/environment.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import type { NodeEvent } from "../server/log.ts";
 import { platform } from "../platform/platform.ts";
+import { Resources } from "../platform/resources.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 import { temporaryDirectory } from "../storage/temporary_directory.ts";
 import { Server } from "../server/server.ts";
 import type { PaxosClient } from "../client/client.ts";
@@ -94,7 +97,12 @@ export function runNode(
 export function runNode(
   options: RunOptions,
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
-export async function runNode(options: Partial<RunOptions> = {}) {
+export function runNode(options: Partial<RunOptions> = {}) {
+  return Resources.acquire((resources) => start(options, resources));
+}
+
+async function start(options: Partial<RunOptions>, resources: Resources): ReturnType<typeof runNode> {
+  if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   // A name from an unset environment variable must not turn a real node into a temporary one.
   const isDefault = !("name" in options || "config" in options);
   const { config = isDefault ? SINGLE_NODE : undefined, master = false, log = () => {} } = options;
@@ -117,10 +125,10 @@ export async function runNode(options: Partial<RunOptions> = {}) {
         "give each node its own object, or give them the class.",
     );
   }
-  await using undo = new AsyncDisposableStack();
-  if (machine !== undefined) undo.adopt(used.add(machine), () => void used.delete(machine));
+  if (machine !== undefined) resources.adopt(used.add(machine), () => used.delete(machine));
+  const temporary = () => resources.adopt(temporaryDirectory("paxos-node-"), (made) => made[Symbol.dispose]()).path;
   const stateDir = options.stateDir ?? configuration.stateDir ??
-    (isDefault ? undo.use(temporaryDirectory("paxos-node-")).path : defaultStateDir(platform.os, platform.env));
+    (isDefault ? temporary() : defaultStateDir(platform.os, platform.env));
   let removal: string | null = null;
   const event = (event: NodeEvent) => {
     if (event.kind === "retired") removal = event.text;
@@ -132,22 +140,22 @@ export async function runNode(options: Partial<RunOptions> = {}) {
     configuration,
     stateDir,
     isTemporary: isDefault && options.stateDir === undefined,
+    isEmbedded: true,
     join: options.join ?? false,
     listenOn: options.listen,
     insecure: options.insecure ?? false,
     composition: { nodeClass: master ? MasterNode : FollowingNode, ...(machine && { createMachine: () => machine }) },
     log: { showsMessages: false, sent: () => {}, received: () => {}, event },
   });
-  undo.defer(async () => {
+  resources.adopt(server, async () => {
     server.stop();
     await server.finished;
   });
-  const client = undo.use(await clientOf(server, configuration));
+  const client = resources.adopt(await clientOf(server, configuration), (client) => client.close());
   if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
-  const resources = undo.move();
   let isObserved = options.log !== undefined;
   let endReason: string | null = null;
-  const finished = server.finished.finally(() => resources.disposeAsync());
+  const finished = server.finished.finally(() => resources.release());
   server.finished.then((error) => {
     const unexpected = error?.message ?? removal;
     endReason = unexpected ?? "it was stopped";

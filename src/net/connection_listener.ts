@@ -1,7 +1,8 @@
 import { formatAddress, isLoopback } from "./addresses.ts";
 import { Connection, type ConnectionEvents, type SharedLimits } from "./connection.ts";
 import { isNamed, isOutOfDescriptors, osReason } from "../platform/errors.ts";
-import { streamOf } from "../platform/platform.ts";
+import type { ByteStream, TcpListener } from "../platform/runtime.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 import { ReadPacer } from "./read_pacer.ts";
 
 /** Maximum number of connections that have not sent a valid message yet. Beyond it, the oldest is evicted. */
@@ -48,14 +49,19 @@ export class ConnectionListener {
     },
   };
 
-  private constructor(readonly listener: Deno.Listener, readonly options: ConnectionListenerOptions) {
+  private constructor(private readonly listener: TcpListener, readonly options: ConnectionListenerOptions) {
     this.finished = this.#accept();
   }
 
   /** Returns a warning instead of a listener if the port is unavailable. */
-  static open({ hostname, port }: Deno.NetAddr, options: ConnectionListenerOptions): ConnectionListener | string {
+  static async open(
+    { hostname, port }: Deno.NetAddr,
+    options: ConnectionListenerOptions,
+  ): Promise<ConnectionListener | string> {
     try {
-      return new ConnectionListener(Deno.listen({ hostname, port, tcpBacklog: BACKLOG }), options);
+      const listener = serverPlatform.listenTcp({ hostname, port }, BACKLOG);
+      await listener.bound?.();
+      return new ConnectionListener(listener, options);
     } catch (error) {
       if (isNamed(error, "NotCapable")) throw error;
       return `no TCP connections on ${formatAddress({ hostname, port })}: ${osReason(error)}. ` +
@@ -81,9 +87,9 @@ export class ConnectionListener {
   async #accept(): Promise<void> {
     for (let count = 1;; count++) {
       if (count % ACCEPTS_PER_TURN === 0) await new Promise((resolve) => setImmediate(resolve));
-      let accepted: Deno.TcpConn;
+      let accepted: ByteStream;
       try {
-        accepted = await this.listener.accept() as Deno.TcpConn;
+        accepted = await this.listener.accept();
       } catch (error) {
         if (isNamed(error, "BadResource", "Interrupted")) return;
         if (isOutOfDescriptors(error)) this.#shedConnections();
@@ -121,14 +127,14 @@ export class ConnectionListener {
     for (const connection of [...this.#all].slice(this.#maxConnections)) connection.close();
   }
 
-  #register(accepted: Deno.TcpConn): void {
+  #register(accepted: ByteStream): void {
     this.#evictionCandidate()?.close();
     if (this.#all.size >= this.#maxConnections) {
       this.options.onFull?.();
       return accepted.close();
     }
     const { line, tooLong, closed, trustsLoopback } = this.options;
-    const connection = new Connection(streamOf(accepted), {
+    const connection = new Connection(accepted, {
       line,
       tooLong,
       closed: (connection) => {

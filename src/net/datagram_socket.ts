@@ -39,16 +39,27 @@ export function openSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): Da
   try {
     return platform.listen(address);
   } catch (error) {
-    if (isNamed(error, "NotCapable")) throw error;
-    const advice = isNamed(error, "AddrInUse")
-      ? "Another process listens there, perhaps this node: stop it, or give the node another port in the configuration"
-      : isNamed(error, "AddrNotAvailable")
-      ? "This host has no such address: run the node on the host that has it, or correct the configuration"
-      : "Remove the cause, or give the node another address in the configuration";
-    throw new NetworkError(`Cannot listen on ${formatAddress(address)}: ${osReason(error)}. ${advice}.`, {
-      cause: error,
-    });
+    throw listenError(address, error);
   }
+}
+
+/** Like `openSocket`, but also reports a failure on runtimes that bind asynchronously. */
+export async function bindSocket(address: Pick<Deno.NetAddr, "hostname" | "port">): Promise<DatagramSocket> {
+  const socket = openSocket(address);
+  await socket.bound?.().catch((error) => Promise.reject(listenError(address, error)));
+  return socket;
+}
+
+function listenError(address: Pick<Deno.NetAddr, "hostname" | "port">, error: unknown): unknown {
+  if (isNamed(error, "NotCapable")) return error;
+  const advice = isNamed(error, "AddrInUse")
+    ? "Another process listens there, perhaps this node: stop it, or give the node another port in the configuration"
+    : isNamed(error, "AddrNotAvailable")
+    ? "This host has no such address: run the node on the host that has it, or correct the configuration"
+    : "Remove the cause, or give the node another address in the configuration";
+  return new NetworkError(`Cannot listen on ${formatAddress(address)}: ${osReason(error)}. ${advice}.`, {
+    cause: error,
+  });
 }
 
 /** Returns a socket that is opened by its first `send`. */

@@ -9,6 +9,7 @@ import {
 } from "./addresses.ts";
 import type { DatagramSocket } from "./datagram_socket.ts";
 import { ConfigurationError, isNamed, UsageError } from "../platform/errors.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 
 /** Interval between DNS lookups of the node's own host name. */
 export const RESOLVE_INTERVAL_MS = 2000;
@@ -24,7 +25,7 @@ export interface ListenerOptions {
   readonly mayBeExposed: boolean;
   /** Whether all nodes share one host, so that loopback is sufficient. */
   readonly isSingleHost: boolean;
-  readonly open: (address: Deno.NetAddr) => DatagramSocket;
+  readonly open: (address: Deno.NetAddr) => DatagramSocket | Promise<DatagramSocket>;
   readonly warn: (text: string) => void;
   readonly lookup?: Lookup | undefined;
   /** Overrides the delay between lookups. */
@@ -57,11 +58,11 @@ export class Listener {
   }
 
   /** Binds the first of these addresses that is available on this host. */
-  open(addresses: readonly Deno.NetAddr[]): DatagramSocket {
+  async open(addresses: readonly Deno.NetAddr[]): Promise<DatagramSocket> {
     let failure: unknown;
     for (const address of addresses) {
       try {
-        const socket = this.options.open(address);
+        const socket = await this.options.open(address);
         this.#hostname = address.hostname;
         this.#warnIfLoopback(address);
         return socket;
@@ -75,11 +76,12 @@ export class Listener {
 
   /** Like `open`, for port 0. The system chooses a UDP port, whose number may be taken for TCP. */
   async openAnyPort(addresses: readonly Deno.NetAddr[], attempts = 10): Promise<DatagramSocket> {
-    const socket = this.open(addresses);
+    const socket = await this.open(addresses);
     try {
-      await socket.bound?.();
       const { hostname, port } = socket.addr as Deno.NetAddr;
-      Deno.listen({ hostname, port }).close();
+      const probe = serverPlatform.listenTcp({ hostname, port }, 1);
+      await probe.bound?.();
+      probe.close();
       this.#bindAddress = { ...this.#bindAddress, port };
       return socket;
     } catch (error) {
@@ -97,7 +99,7 @@ export class Listener {
       const found = await this.#lookUp();
       // Keep the current address during a DNS outage.
       if (found instanceof Error || found.some(({ hostname }) => hostname === this.#hostname)) return null;
-      return this.open(found);
+      return await this.open(found);
     } catch (error) {
       this.#warnOnce(`node ${this.options.name} stays on ${this.#hostname}: ${(error as Error).message}`);
       return null;

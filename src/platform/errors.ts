@@ -1,4 +1,5 @@
 // Errors that a user can fix. The command line prints only the message, and uses the exit code.
+import { platform } from "./platform.ts";
 
 /** An error that is printed without a stack trace. */
 export class ReportedError extends Error {
@@ -26,28 +27,39 @@ export class UsageError extends ReportedError {
   override readonly exitCode: number = 2;
 }
 
+/** The names of Deno's error classes for the codes that Node.js has instead. */
+const NAMES_BY_CODE: Readonly<Record<string, string>> = {
+  ENOENT: "NotFound",
+  EADDRINUSE: "AddrInUse",
+  EADDRNOTAVAIL: "AddrNotAvailable",
+};
+
 /** Returns whether the error belongs to one of these Deno classes. It compares names, because other runtimes do not have the classes. */
 export function isNamed(error: unknown, ...names: readonly string[]): boolean {
-  return error instanceof Error && names.includes(error.name);
+  return names.includes(NAMES_BY_CODE[osCode(error) ?? ""] ?? Object(error).name);
 }
 
-/** Returns the code of a system error, such as `ENOSPC`; `null` if there is none. */
+/** Returns the code of a system error, such as `ENOSPC`; `null` if there is none. Under Jest, it is no instance of `Error`. */
 export function osCode(error: unknown): string | null {
-  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : null;
+  const { code } = Object(error);
+  return typeof code === "string" ? code : null;
 }
 
-/** Returns the reason of a system error, without the call and the path that Deno adds, or the full stop of Windows. */
+/** Returns the reason of a system error, without the call and the path that the runtime adds, or the full stop of Windows. */
 export function osReason(error: unknown): string {
   const code = osCode(error);
   const message = error instanceof Error ? error.message : String(error);
-  return code === null ? message : `${code}, ${message.replace(/\.? \(os error \d+\).*$/s, "")}`;
+  if (code === null) return message;
+  const ofNode = /^(?:\w+ )?E[A-Z]+: ([^,]+)/.exec(message)?.[1];
+  return `${code}, ${ofNode ?? message.replace(/\.? \(os error \d+\).*$/s, "")}`;
 }
 
 /**
- * Recognizes ENFILE and EMFILE by number, because Deno does not give every such error a code. Windows has ERROR_TOO_MANY_OPEN_FILES and
+ * Recognizes ENFILE and EMFILE by number too, because Deno does not give every such error a code. Windows has ERROR_TOO_MANY_OPEN_FILES and
  * WSAEMFILE instead, and uses 23 and 24 for other errors.
  */
-export function isOutOfDescriptors(error: unknown, os: string = Deno.build.os): boolean {
+export function isOutOfDescriptors(error: unknown, os: string = platform.os): boolean {
+  if (/^E[MN]FILE$/.test(osCode(error) ?? "")) return true;
   return (os === "windows" ? /\(os error (4|10024)\)/ : /\(os error 2[34]\)/).test(String(error));
 }
 

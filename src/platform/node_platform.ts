@@ -1,5 +1,6 @@
 // The platform on Node.js and Bun. The CommonJS build of the client uses this module in place of platform.ts.
 import * as dgram from "node:dgram";
+import { once } from "node:events";
 import * as fs from "node:fs";
 import type { Socket } from "node:net";
 import process from "node:process";
@@ -21,11 +22,7 @@ export const platform: Platform = {
     const file = fs.statSync(path);
     return { mode: file.mode, isFile: file.isFile(), size: file.size, uid: file.uid, gid: file.gid };
   },
-  listen({ hostname, port }) {
-    const socket = dgram.createSocket(hostname.includes(":") ? "udp6" : "udp4");
-    socket.bind(port, hostname);
-    return new NodeSocket(socket, { transport: "udp", hostname, port });
-  },
+  listen: (address) => new NodeSocket({ transport: "udp", ...address }),
   connect: connectWithNode,
   async connectTls({ hostname: host, port }, signal, ca) {
     const [{ connect }, { isIP }] = [await import("node:tls"), await import("node:net")];
@@ -47,65 +44,93 @@ async function connectWithNode(
 }
 
 async function streamAfter(event: string, socket: Socket, hostname: string, port: number): Promise<ByteStream> {
-  await new Promise<void>((resolve, reject) => socket.once(event, resolve).once("error", reject));
+  await once(socket, event);
+  return streamOf(socket, hostname, port);
+}
+
+/** Adapts a connected socket to `ByteStream`. */
+export function streamOf(socket: Socket, hostname: string, port: number): ByteStream {
+  // Reads and writes report errors. Without a listener, one would also end the process.
+  socket.on("error", () => {});
   return {
     address: { transport: "tcp", hostname, port },
-    input: socket,
+    // The last writes may still be under way when reading ends.
+    input: socket.iterator({ destroyOnReturn: false }),
     write: (bytes) =>
       new Promise<void>((resolve, reject) => socket.write(bytes, (error) => error ? reject(error) : resolve())),
     close: () => void socket.destroy(),
   };
 }
 
-/** Adapts a `node:dgram` socket to Deno's API. */
-class NodeSocket implements DatagramSocket {
-  #queue: [Uint8Array, Deno.NetAddr][] = [];
-  #receiver: { resolve(datagram: [Uint8Array, Deno.NetAddr]): void; reject(error: Error): void } | null = null;
-  #closeReason: Error | null = null;
+/** Holds what a socket has received, for one reader that asks for it in turn. */
+export class Inbox<Item> {
+  readonly queue: Item[] = [];
+  closeReason: Error | null = null;
+  #reader: { resolve(item: Item): void; reject(error: Error): void } | null = null;
 
-  /** Binding is asynchronous. Until it completes, `addr` is the requested address. */
-  constructor(readonly socket: dgram.Socket, public addr: Deno.NetAddr) {
-    socket.on("listening", () => {
-      const { address, port } = socket.address();
-      this.addr = { transport: "udp", hostname: address, port };
-    });
-    socket.on("message", (bytes, { address, port }) => {
-      const datagram: [Uint8Array, Deno.NetAddr] = [bytes, { transport: "udp", hostname: address, port }];
-      if (this.#receiver === null) this.#queue.push(datagram);
-      else this.#receiver.resolve(datagram);
-      this.#receiver = null;
-    });
-    socket.on("error", (error) => this.#stop(error));
+  put(item: Item): void {
+    if (this.#reader === null) this.queue.push(item);
+    else this.#reader.resolve(item);
+    this.#reader = null;
   }
 
-  bound(): Promise<void> {
-    return new Promise((resolve, reject) => this.socket.once("listening", resolve).once("error", reject));
+  take(): Promise<Item> {
+    if (this.queue.length > 0) return Promise.resolve(this.queue.shift()!);
+    if (this.closeReason !== null) return Promise.reject(this.closeReason);
+    return new Promise((resolve, reject) => void (this.#reader = { resolve, reject }));
+  }
+
+  close(reason: Error = Object.assign(new Error("the socket is closed"), { name: "BadResource" })): void {
+    this.#reader?.reject(this.closeReason ?? reason);
+    this.#reader = null;
+    this.closeReason ??= reason;
+  }
+}
+
+/** Adapts a `node:dgram` socket to Deno's API. */
+class NodeSocket implements DatagramSocket {
+  readonly #socket: dgram.Socket;
+  readonly #inbox = new Inbox<[Uint8Array, Deno.NetAddr]>();
+  readonly #binding: Promise<unknown>;
+
+  /** Binding is asynchronous. Until it completes, `addr` is the requested address. */
+  constructor(public addr: Deno.NetAddr) {
+    const family = addr.hostname.includes(":") ? 6 : 4;
+    // All addresses are numeric. The usual lookup would hold a datagram back until after a blocking save, or lose it at `close`.
+    const socket = dgram.createSocket({ type: `udp${family}`, lookup: (host, _, done) => done(null, host, family) });
+    socket.on("listening", () => this.addr = { ...addr, port: socket.address().port });
+    socket.on("message", (bytes, { address, port }) => {
+      this.#inbox.put([bytes, { transport: "udp", hostname: address, port }]);
+    });
+    // A failed receive, as after an ICMP error, leaves the socket usable.
+    socket.on("error", (error: NodeJS.ErrnoException) => error.syscall?.startsWith("recv") || this.#close(error));
+    (this.#binding = once(socket, "listening")).catch(() => {});
+    // Workers of `node:cluster` would otherwise share the port.
+    (this.#socket = socket).bind({ address: addr.hostname, port: addr.port, exclusive: true });
+  }
+
+  bound(): Promise<unknown> {
+    return this.#binding;
   }
 
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {
     const { hostname, port } = to as Deno.NetAddr;
     return new Promise((resolve, reject) => {
-      if (this.#closeReason !== null) return reject(this.#closeReason);
-      this.socket.send(bytes, port, hostname, (error, sent) => error ? reject(error) : resolve(sent));
+      if (this.#inbox.closeReason !== null) return reject(this.#inbox.closeReason);
+      this.#socket.send(bytes, port, hostname, (error, sent) => error ? reject(error) : resolve(sent));
     });
   }
 
   receive(): Promise<[Uint8Array, Deno.Addr]> {
-    const datagram = this.#queue.shift();
-    if (datagram !== undefined) return Promise.resolve(datagram);
-    if (this.#closeReason !== null) return Promise.reject(this.#closeReason);
-    return new Promise((resolve, reject) => void (this.#receiver = { resolve, reject }));
+    return this.#inbox.take();
   }
 
   close(): void {
-    if (this.#closeReason !== null) return;
-    this.socket.close();
-    this.#stop(Object.assign(new Error("the socket is closed"), { name: "BadResource" }));
+    this.#close();
   }
 
-  #stop(error: Error): void {
-    this.#closeReason ??= error;
-    this.#receiver?.reject(this.#closeReason);
-    this.#receiver = null;
+  #close(reason?: Error): void {
+    if (this.#inbox.closeReason === null) this.#socket.close();
+    this.#inbox.close(reason);
   }
 }

@@ -1,9 +1,10 @@
 // What the Deno and Node.js implementations of the platform have in common.
+import type { FileSystem } from "./file_system.ts";
 
 /** The subset of Deno's UDP socket API that paxos uses. */
 export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" | "close"> {
-  /** Where binding is asynchronous, waits for it. Call it right after opening. */
-  bound?(): Promise<void>;
+  /** Where binding is asynchronous, waits for it. */
+  bound?(): Promise<unknown>;
   /** Receives a datagram into the buffer. */
   receive(buffer?: Uint8Array): Promise<[Uint8Array, Deno.Addr]>;
 }
@@ -39,6 +40,30 @@ export interface Platform {
   connectTls(address: Pick<Deno.NetAddr, "hostname" | "port">, signal: AbortSignal, ca?: string): Promise<ByteStream>;
   /** Calls `fire` after the delay. Returns a function that cancels the timer. */
   startTimer(delayMs: number, fire: () => void): () => void;
+}
+
+/** A listening TCP socket. */
+export interface TcpListener {
+  /** Where binding is asynchronous, waits for it. Call it right after opening. */
+  bound?(): Promise<unknown>;
+  /** Rejects with a `BadResource` or `Interrupted` error once the socket is closed. */
+  accept(): Promise<ByteStream>;
+  close(): void;
+}
+
+/** The operations that a node needs in addition. */
+export interface ServerPlatform {
+  readonly runtime: "deno" | "node";
+  /** Why this runtime cannot run a node; `null` if it can. */
+  readonly refusal: string | null;
+  readonly files: FileSystem;
+  /** Creates a temporary directory, and returns its path. */
+  makeTempDirSync(prefix: string): string;
+  listenTcp(address: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener;
+  /** Returns whether the process may ask the operating system for this without a prompt. */
+  mayAsk(kind: "statfs" | "systemMemoryInfo"): boolean;
+  /** Returns the resident memory of the process; 0 if it is unknown. */
+  residentBytes(): number;
 }
 
 /** Implements `Platform.startTimer` with `setTimeout`. */

@@ -1,5 +1,5 @@
 // The encrypted message format (AEAD), as specified in `protocol.md`.
-import { allocate } from "../platform/bytes.ts";
+import { allocate, toHex } from "../platform/bytes.ts";
 import { MAX_SENDER_BYTES } from "./signed.ts";
 
 export type Crypto = typeof import("node:crypto");
@@ -197,10 +197,6 @@ function cipherOf(bytes: Uint8Array): Cipher | null {
 }
 
 const PREFIXES = (Object.keys(CIPHERS) as Cipher[]).map((cipher) => [encoder.encode(cipher), cipher] as const);
-
-function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
 
 function fromHex(text: string): Uint8Array {
   return Uint8Array.from(text.match(/../g) ?? [], (digits) => parseInt(digits, 16));

@@ -1,4 +1,5 @@
 // Reads and writes the file that holds the cluster's shared secrets.
+import { toHex } from "../platform/bytes.ts";
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
 import { type Platform, platform } from "../platform/platform.ts";
 import { quoted } from "../platform/shell.ts";
@@ -45,7 +46,7 @@ export function isClientName(sender: string): boolean {
 
 /** Returns a new secret of 256 random bits, as the text of its file. */
 export function newSecret(): string {
-  return `${crypto.getRandomValues(new Uint8Array(32)).toHex()}\n`;
+  return `${toHex(crypto.getRandomValues(new Uint8Array(32)))}\n`;
 }
 
 /** Describes usable secrets that are probably mistakes. Refusing or normalizing them would lock out a running cluster. */

@@ -1,4 +1,5 @@
 // Builds a server's parts from its configuration.
+import process from "node:process";
 import { blameNameClash } from "../node/name_clashes.ts";
 import { flowOf, isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { Owner } from "../node/node_state.ts";
@@ -11,9 +12,11 @@ import { isLoopbackHost, type Lookup, writeAddress } from "../net/addresses.ts";
 import type { Machine } from "../storage/atomic_file.ts";
 import { StepClocks, systemEnv } from "../platform/clock.ts";
 import { type ClusterConfiguration, nodeAddress } from "../config/configuration.ts";
-import { type DatagramSocket, openSocket } from "../net/datagram_socket.ts";
+import { bindSocket, type DatagramSocket } from "../net/datagram_socket.ts";
 import { Drops } from "./drops.ts";
 import { ConfigurationError } from "../platform/errors.ts";
+import { Resources } from "../platform/resources.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 import { upgradeFormat1 } from "../storage/format_1.ts";
 import { Listener } from "../net/listener.ts";
 import type { NodeLog } from "./log.ts";
@@ -49,6 +52,8 @@ export interface ServerOptions {
   readonly stateDir: string;
   /** Whether the state is not meant to last. */
   readonly isTemporary?: boolean;
+  /** Whether the node shares its process with an application. */
+  readonly isEmbedded?: boolean;
   /** Whether the node only joins an existing cluster. The configuration can also say so. */
   readonly join?: boolean;
   /** Whether to allow a non-loopback address without a secret. */
@@ -87,8 +92,12 @@ export interface ServerParts extends Pick<ServerOptions, "credentials"> {
 }
 
 /** Restores the node from its state file and opens its sockets. Releases both on failure. */
-export async function assemble(options: ServerOptions): Promise<ServerParts> {
-  const { name, configuration, log, composition, lookup, listenOn, listen = openSocket } = options;
+export function assemble(options: ServerOptions): Promise<ServerParts> {
+  return Resources.acquire((resources) => build(options, resources));
+}
+
+async function build(options: ServerOptions, resources: Resources): Promise<ServerParts> {
+  const { name, configuration, log, composition, lookup, listenOn, listen = bindSocket } = options;
   const { cluster, nodes, secretFile, settings } = configuration;
   let address = nodeAddress(configuration, name);
   const warn = (text: string) => log.event({ kind: "trouble", text });
@@ -100,8 +109,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   });
   const found = await listener.find();
 
-  await using undo = new AsyncDisposableStack();
-  const adopt = (socket: DatagramSocket) => undo.adopt(socket, () => socket.close());
+  const adopt = (socket: DatagramSocket) => resources.adopt(socket, () => socket.close());
   // The node must know its address, so port 0 is bound before the state is loaded.
   const early = address.port === 0 ? adopt(await listener.openAnyPort(found)) : null;
   if (early !== null) address = { ...address, port: (early.addr as Deno.NetAddr).port };
@@ -121,8 +129,9 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     waitForAll: configuration.waitForAll === true,
     env: systemEnv(clocks),
     settings: { ...settings, followersCountVotes: true, keepsLeader: isApart },
-    pid: Deno.pid,
+    pid: process.pid,
     program: VERSION,
+    runtime: serverPlatform.runtime,
     recalls: true,
     logsChanges: true,
     sizes,
@@ -134,7 +143,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
   if (upgradeWarning !== null) warn(upgradeWarning);
   const store = StateStore.open(path, options.machine);
-  const saver = undo.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
   const large = largeStoreOf(path);
   if (large !== null) {
     log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });
@@ -154,6 +163,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
   await saver.saveAtStartup();
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
+  monitor.isEmbedded = options.isEmbedded === true;
   const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
@@ -172,7 +182,7 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     lookup,
     (peer, error) => monitor.onLookupFailure(peer, error.message),
   );
-  const socket = early ?? adopt(listener.open(found));
+  const socket = early ?? adopt(await listener.open(found));
   const leaseWindowMs = node.leaseStatus().mode === "master" ? settings.leaseWindowMs : 0;
   const sender = { cluster, from: name, leaseWindowMs };
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
@@ -199,9 +209,8 @@ export async function assemble(options: ServerOptions): Promise<ServerParts> {
     disconnected,
   });
   messenger.transport.onFull = () => noteLack(node, "tcp_connections");
-  const tcpWarning = options.withoutTcp ? null : messenger.transport.listen();
+  const tcpWarning = options.withoutTcp ? null : await messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
-  undo.move();
   const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
   return { owner, node, store, saver, marker, messenger, listener, drops, timers, clocks, ...observers };
 }

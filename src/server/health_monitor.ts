@@ -36,6 +36,8 @@ type Occurrence = Diagnostic & { readonly atMs: number };
 
 /** Detects host and network problems that the node cannot see. Each appears in the status, and is logged once when it begins. */
 export class HealthMonitor {
+  /** Whether the node shares its process with an application. */
+  isEmbedded = false;
   readonly #name: string;
   readonly #clocks: Clocks;
   readonly #warn: (text: string) => void;
@@ -76,9 +78,10 @@ export class HealthMonitor {
     }
     const call = causeOf?.(pausedMs);
     if (pausedMs < PAUSE_MS) return;
+    const suspect = this.isEmbedded ? ", or its application blocked the event loop" : "";
     const text = call
       ? `node ${this.#name} spent ${seconds(pausedMs)} in ${call} of the state machine`
-      : `the process of node ${this.#name} was paused for ${seconds(pausedMs)}`;
+      : `the process of node ${this.#name} was paused for ${seconds(pausedMs)}${suspect}`;
     this.#record("stood_still", this.#name, text);
   }
 

@@ -4,6 +4,8 @@ import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { DEFAULT_SIZES, type Sizes } from "../node/sizes.ts";
 import { dirname } from "../platform/paths.ts";
+import { platform } from "../platform/platform.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 import type { HostLimits } from "../service/capacity.ts";
 import {
   betterSample,
@@ -42,7 +44,7 @@ const VOLATILE: Readonly<Record<number, string>> = {
 
 /** Returns the type of the file system that holds a file, if it is one of those. */
 export function volatileFileSystemOf(path: string): string | undefined {
-  return Deno.build.os === "linux" ? VOLATILE[ask("statfs", () => statfsSync(path).type >>> 0) ?? 0] : undefined;
+  return platform.os === "linux" ? VOLATILE[ask("statfs", () => statfsSync(path).type >>> 0) ?? 0] : undefined;
 }
 
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
@@ -92,7 +94,7 @@ export class HostGauge {
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
     const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
     const memoryBytes = this.#memoryBytes;
-    const otherBytes = Math.max(Deno.memoryUsage().rss - resident, 0);
+    const otherBytes = Math.max(serverPlatform.residentBytes() - resident, 0);
     return {
       heapBytes: heapBytes || null,
       memoryBytes,
@@ -151,7 +153,7 @@ function memoryLimit(): number | null {
 /** Asks the operating system, as far as the process's permissions allow without a prompt. */
 function ask<T>(kind: "statfs" | "systemMemoryInfo", read: () => T): T | null {
   try {
-    return Deno.permissions.querySync({ name: "sys", kind }).state === "granted" ? read() : null;
+    return serverPlatform.mayAsk(kind) ? read() : null;
   } catch {
     return null;
   }

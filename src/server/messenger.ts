@@ -3,6 +3,7 @@ import type { ClientAddress, Input } from "../node/ports.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../protocol/requests.ts";
 import { encodePeerMessage } from "../wire/datagram.ts";
 import { encodeText } from "../platform/bytes.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 import { InboundFilter, type InboundOptions } from "./inbound_filter.ts";
 import { LOCAL, ResponseBatcher } from "./response_batcher.ts";
 import { type Counts, Transport } from "./transport.ts";
@@ -19,7 +20,7 @@ export const OVERLOAD_DATAGRAMS = 64;
 /** Inputs beyond this number are not held back to share a save. */
 const MAX_BURST = 4096;
 
-/** Microtask ticks within which a socket delivers an already queued datagram. */
+/** Microtask ticks within which Deno delivers an already queued datagram. Node.js does so only in a later callback. */
 const RECEIVE_TICKS = 4;
 
 /** Sends and receives a node's messages. */
@@ -56,7 +57,7 @@ export class Messenger {
     return this.transport.run((bytes, from, connection) => {
       const inputs = this.inbound.accept(bytes, from, connection);
       if (this.#burst.length === 0 && inputs.length > 0) {
-        if (connection === null) deliverSoon();
+        if (connection === null && serverPlatform.runtime === "deno") deliverSoon();
         else setImmediate(this.#deliver);
       }
       if (connection === null && inputs[0]?.kind === "request") this.#requestDatagrams++;

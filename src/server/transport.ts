@@ -60,6 +60,7 @@ export class Transport {
   #listener: ConnectionListener | null = null;
   /** Whether another program had the TCP port at the last attempt. */
   #isPortTaken = false;
+  #isClosed = false;
   /** Called when there are too many connections. */
   onFull: () => void = () => {};
   #receive: Receive = () => {};
@@ -81,7 +82,8 @@ export class Transport {
   }
 
   /** Starts the TCP listener. Returns a warning if the port is unavailable. */
-  listen(): string | null {
+  async listen(): Promise<string | null> {
+    const socket = this.#socket;
     const forget = (connection: Connection) => {
       this.#connections.forget(connection);
       for (const client of this.#clientsOf.get(connection) ?? []) {
@@ -91,16 +93,19 @@ export class Transport {
       }
       this.#clientsOf.delete(connection);
     };
-    const listener = ConnectionListener.open(this.address, {
+    const listener = await ConnectionListener.open(this.address, {
       line: (line, connection) => this.#onLine(line, connection),
       tooLong: (connection) => this.#tooLong(connection),
       closed: forget,
       onFull: () => this.onFull(),
       trustsLoopback: () => this.options.security?.isOpen ?? true,
     });
-    this.#isPortTaken = typeof listener === "string";
+    // The transport may have closed or moved meanwhile.
+    const isWanted = !this.#isClosed && socket === this.#socket && this.#listener === null;
+    if (isWanted) this.#isPortTaken = typeof listener === "string";
     if (typeof listener === "string") return listener;
-    this.#listener = listener;
+    if (isWanted) this.#listener = listener;
+    else listener.close();
     return null;
   }
 
@@ -236,7 +241,7 @@ export class Transport {
   }
 
   close(): void {
-    this.#isPortTaken = false;
+    this.#isClosed = true;
     this.#listener?.close();
     this.#connections.close();
     this.tcpCheck.close();

@@ -1,38 +1,14 @@
 // Atomic file replacement: a crash at any point leaves either the old content or the new.
-import { osCode, osReason, StateError } from "../platform/errors.ts";
+import { isNamed, osCode, osReason, StateError } from "../platform/errors.ts";
+import { type FileSystem, FROM_START, type OpenedFile, type OpenMode } from "../platform/file_system.ts";
 import { dirname } from "../platform/paths.ts";
 
-export type OpenedFile =
-  & Pick<Deno.FsFile, "readSync" | "writeSync" | "seekSync" | "syncSync" | "syncDataSync" | "close">
-  & Pick<Deno.FsFile, "tryLockSync" | "unlockSync">
-  & Partial<Pick<Deno.FsFile, "sync">>;
-
-export type OpenMode = Pick<Deno.OpenOptions, "read" | "write" | "create" | "createNew" | "mode">;
-
-/** The subset of Deno's file system API that storage uses. */
-export interface FileSystem {
-  mkdirSync(path: string, options: { recursive: boolean; mode: number }): void;
-  /** Opens a file. Without a mode, opens a directory to sync it. */
-  openSync(path: string, mode?: OpenMode): OpenedFile;
-  readFileSync(path: string): Uint8Array;
-  removeSync(path: string): void;
-  /** Must replace `to` atomically. */
-  renameSync(from: string, to: string): void;
-  /** Throws `Deno.errors.NotFound` if there is no such file. */
-  statSync(path: string): unknown;
-  chownSync?(path: string, uid: number, gid: number | null): void;
-  readDirSync?(path: string): Iterable<{ readonly name: string }>;
-  /** Without the following, background work uses the blocking calls. */
-  readFile?(path: string): Promise<Uint8Array>;
-  open?(path: string, mode?: OpenMode): Promise<Pick<Deno.FsFile, "write" | "sync" | "close">>;
-  rename?(from: string, to: string): Promise<void>;
-  remove?(path: string): Promise<void>;
-}
+export type { FileSystem, OpenedFile, OpenMode };
 
 /** The host's file system and OS. Tests substitute them to record calls and inject faults. */
 export interface Machine {
   readonly files: FileSystem;
-  readonly os: typeof Deno.build.os;
+  readonly os: string;
 }
 
 const advice: Readonly<Record<string, string>> = {
@@ -58,7 +34,7 @@ export function step<T>(verb: string, path: string, run: () => T): T {
 /** Returns the error that `step` throws. */
 export function explained(verb: string, path: string, error: unknown): unknown {
   // A missing Deno permission is not a disk problem; the CLI reports it separately.
-  if (error instanceof Deno.errors.NotCapable) return error;
+  if (isNamed(error, "NotCapable")) return error;
   const remedy = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
   return new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`, { cause: error });
 }
@@ -91,7 +67,7 @@ export function absentAsNull<T>(run: () => T): T | null {
   try {
     return run();
   } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return null;
+    if (isNamed(error, "NotFound")) return null;
     throw error;
   }
 }
@@ -225,7 +201,7 @@ export function reading<T>({ files }: Machine, path: string, read: (file: Opened
 
 /** Fills a buffer from this offset on, and returns the part that the file has filled. */
 export function readAt(file: OpenedFile, offset: number, buffer: Uint8Array): Uint8Array {
-  file.seekSync(offset, Deno.SeekMode.Start);
+  file.seekSync(offset, FROM_START);
   let length = 0;
   for (let count; length < buffer.length && (count = file.readSync(buffer.subarray(length)));) length += count;
   return buffer.subarray(0, length);

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { osCode } from "../platform/errors.ts";
 import { join } from "../platform/paths.ts";
+import { FROM_END } from "../platform/file_system.ts";
 import { inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
 import { sparePath } from "./spare_file.ts";
 
@@ -74,7 +75,7 @@ export class OwnFiles {
       const file = this.machine.files.openSync(path, { write: true, create: true, mode: 0o600 });
       try {
         inheritOwner(this.machine, path);
-        file.seekSync(0, Deno.SeekMode.End);
+        file.seekSync(0, FROM_END);
         // A file system that compresses would store zeros in no space.
         writeAll(file, randomBytes(STEP_BYTES));
       } finally {

@@ -1,6 +1,6 @@
 // Migrates state files of format 1, which predates release 0.1. They are directly in the state directory, because clusters had no names.
 import { Buffer } from "node:buffer";
-import { crc32 } from "node:zlib";
+import * as zlib from "node:zlib";
 import type { Entry, SessionTag } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import { encodeState, type NodeState, type Owner } from "../node/node_state.ts";
@@ -92,7 +92,9 @@ export function readFormat1(bytes: Uint8Array): { name: string; state: NodeState
 /** Returns the lease window in the node's format 1 file; `null` if there is no intact one. */
 export function leaseWindowOfFormat1(stateDir: string, name: string): number | null {
   try {
-    const content: Format1 | null = JSON.parse(textOf(Deno.readFileSync(join(stateDir, `${name}.json`))) ?? "null");
+    const content: Format1 | null = JSON.parse(
+      textOf(REAL_HOST.files.readFileSync(join(stateDir, `${name}.json`))) ?? "null",
+    );
     return content?.uid === name ? content.lease_window_ms ?? 0 : null;
   } catch {
     return null;
@@ -127,7 +129,7 @@ function textOf(bytes: Uint8Array): string | null {
 }
 
 function checksum(text: string): string {
-  return crc32(Buffer.from(text, "utf16le")).toString(16).padStart(8, "0");
+  return zlib.crc32(Buffer.from(text, "utf16le")).toString(16).padStart(8, "0");
 }
 
 function convert(old: Format1, fresh: Pick<NodeState, "memory" | "wasMember" | "snapshot">): NodeState {

@@ -1,5 +1,5 @@
 // Keeps a copy of a store that the cluster contradicts, before the node replaces it. It may be the only right one.
-import { rmSync } from "node:fs";
+import { linkSync, rmSync } from "node:fs";
 import { segmentNames } from "../node/log/segment.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
@@ -49,7 +49,7 @@ export function keepState({ path, machine }: StateFile): boolean {
 function link(machine: Machine, source: string, target: string): void {
   makeDirectory(machine, dirname(target));
   try {
-    Deno.linkSync(source, target);
+    linkSync(source, target);
   } catch {
     writeAtomically(machine, target, machine.files.readFileSync(source));
   }

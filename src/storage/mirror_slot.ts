@@ -1,4 +1,5 @@
 import { COPIES } from "../node/state_copies.ts";
+import { FROM_START } from "../platform/file_system.ts";
 import { type Machine, step, writeAll } from "./atomic_file.ts";
 
 /**
@@ -10,7 +11,7 @@ export function mirrorSlot(machine: Machine, path: string, bytes: Uint8Array, sl
   const file = step("open", path, () => machine.files.openSync(path, { write: true }));
   try {
     step("write", path, () => {
-      file.seekSync((slot ^ 1) * slotBytes, Deno.SeekMode.Start);
+      file.seekSync((slot ^ 1) * slotBytes, FROM_START);
       writeAll(file, bytes.subarray(slot * slotBytes, (slot + 1) * slotBytes));
     });
     step("sync", path, () => file.syncDataSync());

@@ -5,14 +5,14 @@ import { formatBytes } from "../state/byte_sizes.ts";
 import { absentAsNull } from "./atomic_file.ts";
 import { readFormat1 } from "./format_1.ts";
 import { newestText } from "./state_slots.ts";
-import { adviceFor, type StateStore } from "./state_store.ts";
+import { adviceFor, REAL_HOST, type StateStore } from "./state_store.ts";
 
 /**
  * Reads a state file of any format without locking or changing it; `null` if it does not exist. Throws `StateDamage` if it is unusable or
  * does not belong to `expected`, and the OS error if it is unreadable. Format 1 records neither a cluster name nor addresses.
  */
 export function readState(path: string, expected?: Owner): { state: NodeState; owner: Owner } | null {
-  const bytes = absentAsNull(() => Deno.readFileSync(path));
+  const bytes = absentAsNull(() => REAL_HOST.files.readFileSync(path));
   if (bytes === null) return null;
   const old = readFormat1(bytes);
   const newest = old === null

@@ -1,8 +1,9 @@
 // Reads, writes, checks and deletes the segment files of the change log.
 import type { Segment, SegmentFiles } from "../node/log/segment.ts";
 import { StateDamage } from "../node/node_state.ts";
-import { isOutOfDescriptors, StateError } from "../platform/errors.ts";
+import { isNamed, isOutOfDescriptors, StateError } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
+import { FROM_END } from "../platform/file_system.ts";
 import {
   absentAsNull,
   cleanUp,
@@ -69,7 +70,7 @@ export class SegmentStore implements SegmentFiles {
   read(directory: string, name: string): Segment {
     const path = this.pathOf(directory, name);
     const segment = reading(this.machine, path, (file) => {
-      const size = file.seekSync(0, Deno.SeekMode.End);
+      const size = file.seekSync(0, FROM_END);
       const buffer = (this.#scratch ?? new Scratch()).take(size);
       const first = decodeSegment(readAt(file, 0, buffer.subarray(0, size >> 1)));
       if (first !== null) return first;
@@ -181,7 +182,7 @@ export class SegmentStore implements SegmentFiles {
       bytes = files.readFile ? await files.readFile(path) : files.readFileSync(path);
     } catch (error) {
       // `verify` reports a missing file, unless it was dropped.
-      if (error instanceof Deno.errors.NotFound || isOutOfDescriptors(error)) return;
+      if (isNamed(error, "NotFound") || isOutOfDescriptors(error)) return;
       throw explained("read", path, error);
     }
     const repaired = repairedSegment(bytes);

@@ -1,7 +1,7 @@
 // The content of a segment file: two equal halves, each a line with a length and a checksum, the segment as JSON, and padding.
 // This module does no I/O.
 import { Buffer } from "node:buffer";
-import { crc32 } from "node:zlib";
+import * as zlib from "node:zlib";
 import type { Segment } from "../node/log/segment.ts";
 import { Scratch } from "./scratch.ts";
 
@@ -65,5 +65,5 @@ function intactBody(file: Uint8Array): Uint8Array | null {
 }
 
 function checksumOf(body: Uint8Array): string {
-  return crc32(body).toString(16).padStart(8, "0");
+  return zlib.crc32(body).toString(16).padStart(8, "0");
 }

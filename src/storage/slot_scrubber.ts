@@ -1,6 +1,7 @@
 // Checks a state file of format 4 or 5 against what was written to it, with a bounded amount of reading per call.
-import { crc32 } from "node:zlib";
+import * as zlib from "node:zlib";
 import { COPIES, pairOf } from "../node/state_copies.ts";
+import { FROM_END } from "../platform/file_system.ts";
 import { type OpenedFile, readAt } from "./atomic_file.ts";
 import type { Pair, StateLog } from "./state_log.ts";
 
@@ -15,13 +16,13 @@ export class SlotScrubber {
 
   /** Returns whether all that it has read is as it should be. */
   looksIntact(file: OpenedFile, log: StateLog): boolean {
-    if (file.seekSync(0, Deno.SeekMode.End) !== COPIES * log.slotBytes) return false;
+    if (file.seekSync(0, FROM_END) !== COPIES * log.slotBytes) return false;
     for (let slot = 0; slot < COPIES; slot++) if (!hasTrailer(file, log, slot)) return false;
     for (let budget = PIECE_BYTES, count = 0; budget > 0 && count < COPIES; count++) {
       const pair = log.pairs[this.#slot >> 1]!;
       const from = this.#read?.since === pair.since ? this.#read : { offset: 0, sum: 0 };
       const length = Math.min(budget, pair.offset - from.offset);
-      const sum = crc32(readAt(file, this.#slot * log.slotBytes + from.offset, new Uint8Array(length)), from.sum);
+      const sum = zlib.crc32(readAt(file, this.#slot * log.slotBytes + from.offset, new Uint8Array(length)), from.sum);
       this.#read = { offset: from.offset + length, sum, since: pair.since };
       budget -= length;
       if (this.#read.offset < pair.offset) break;

@@ -1,6 +1,7 @@
 // Blank state files. Writing one takes tens of milliseconds, so a growing node prepares it in the background.
 import { COPIES } from "../node/state_copies.ts";
 import { dirname } from "../platform/paths.ts";
+import { FROM_START } from "../platform/file_system.ts";
 import { cleanUp, inheritOwner, type Machine, type OpenedFile, step, syncDirectory, writeAll } from "./atomic_file.ts";
 
 /** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
@@ -51,7 +52,7 @@ export class SpareFile {
     try {
       for (let slot = 0; slot < COPIES; slot++) {
         step("write", path, () => {
-          file.seekSync(slot * this.slotBytes, Deno.SeekMode.Start);
+          file.seekSync(slot * this.slotBytes, FROM_START);
           writeAll(file, start);
         });
       }

@@ -3,7 +3,7 @@
 // The log records how the state changed, not the entries that changed it: replaying entries would need the state machine, and would give
 // another result once its code has been edited.
 import { Buffer } from "node:buffer";
-import { crc32 } from "node:zlib";
+import * as zlib from "node:zlib";
 import type { LogState } from "../node/log/segment.ts";
 import { checkInvariants, encodeState, formatOf, type NodeState, type Owner } from "../node/node_state.ts";
 import { encodeText } from "../platform/bytes.ts";
@@ -126,7 +126,7 @@ export class StateLog {
     const bytes = Buffer.allocUnsafe(Math.max(end, isLastPart ? pair.staleEnd : 0) - pair.offset);
     bytes.set(first);
     bytes.set(second, first.length);
-    const sum = crc32(bytes.subarray(0, length), pair.sum);
+    const sum = zlib.crc32(bytes.subarray(0, length), pair.sum);
     const trailer = logTrailer(save, offset, sum);
     this.pairs[save % 2] = { offset, sum, trailer, since: pair.since, staleEnd };
     // `Buffer.fill` is far slower.

@@ -6,7 +6,7 @@
 // `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
 //
 // Release 0.1 writes two slots and reads only the first slot of each half, so the layouts are compatible in both directions.
-import { crc32 } from "node:zlib";
+import * as zlib from "node:zlib";
 import { COPIES, newestSave } from "../node/state_copies.ts";
 import { applyPatch } from "./json_patch.ts";
 
@@ -76,7 +76,7 @@ export function logPreamble(slotBytes: number): string {
 
 /** Returns the line that ends a log. `sum` is the CRC-32 of the `bytes` bytes before it. */
 export function logTrailer(save: number, bytes: number, sum: number): string {
-  return checksumLine(save, bytes, (numbers) => crc32(numbers, sum));
+  return checksumLine(save, bytes, (numbers) => zlib.crc32(numbers, sum));
 }
 
 /** Returns the newest state in a file, or a description of the damage. `loneSlot` is set if only that slot has the newest log. */
@@ -146,7 +146,9 @@ function decodeLog(bytes: Uint8Array, start: number, slotBytes: number): Slot | 
   let end = start;
   while (end > 0 && bytes[end + 2] !== TRAILER_INITIAL) end = bytes.indexOf(NEWLINE, end) + 1;
   const trailer = checksumLineAt(bytes, end);
-  if (trailer === null || logTrailer(trailer.save, end, crc32(bytes.subarray(0, end))) !== trailer.line) return null;
+  if (trailer === null || logTrailer(trailer.save, end, zlib.crc32(bytes.subarray(0, end))) !== trailer.line) {
+    return null;
+  }
   return { ...trailer, body: bytes.subarray(start, end - 1), isLog: true, fileSizes: [COPIES * slotBytes] };
 }
 
@@ -156,7 +158,7 @@ function checksumLineAt(bytes: Uint8Array, at: number): { line: string; save: nu
 }
 
 function headerOf(save: number, body: Uint8Array): string {
-  return checksumLine(save, body.length, (numbers) => crc32(body, crc32(numbers)));
+  return checksumLine(save, body.length, (numbers) => zlib.crc32(body, zlib.crc32(numbers)));
 }
 
 function checksumLine(save: number, bytes: number, checksum: (numbers: string) => number): string {

@@ -1,3 +1,4 @@
+import { FROM_START } from "../platform/file_system.ts";
 import {
   cleanUp,
   exists,
@@ -19,6 +20,8 @@ import { StateError } from "../platform/errors.ts";
 import { encodeState, formatOf, LOG_FORMAT, type NodeState, type Owner } from "../node/node_state.ts";
 import { COPIES, pairOf } from "../node/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
+import { platform } from "../platform/platform.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 import { mirrorSlot } from "./mirror_slot.ts";
 import { hasSave, SlotScrubber } from "./slot_scrubber.ts";
 import { blankSlots, PAGE_BYTES, SpareFile, sparePath } from "./spare_file.ts";
@@ -36,7 +39,7 @@ interface WholeStates {
   copyDue: boolean;
 }
 
-export const REAL_HOST: Machine = { files: Deno, os: Deno.build.os };
+export const REAL_HOST: Machine = { files: serverPlatform.files, os: platform.os };
 
 /** Returns the path of a state file. Each cluster has a directory, and each node a file. */
 export function statePath(stateDir: string, cluster: string, name: string): string {
@@ -273,7 +276,7 @@ export class StateStore {
 
   #write(offset: number, bytes: Uint8Array): void {
     step("write", this.path, () => {
-      this.#file!.seekSync(offset, Deno.SeekMode.Start);
+      this.#file!.seekSync(offset, FROM_START);
       writeAll(this.#file!, bytes);
     });
   }

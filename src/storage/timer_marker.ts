@@ -1,5 +1,7 @@
 // A file that names the timer which a node is running. A timer that ends the process, as by exhausting its memory, would otherwise do so
 // again after every restart, on every node.
+import { FROM_START, type OpenedFile } from "../platform/file_system.ts";
+import { serverPlatform } from "../platform/server_platform.ts";
 
 /** The length of the record, which is overwritten in place. */
 const BYTES = 128;
@@ -8,12 +10,12 @@ const BYTES = 128;
 export class TimerMarker {
   readonly #path: string;
   readonly #last = { key: "", crashes: 0 };
-  #file: Deno.FsFile | undefined;
+  #file: OpenedFile | undefined;
 
   constructor(statePath: string) {
     this.#path = statePath.replace(/(\.json)?$/, ".timer");
     try {
-      const [crashes, key = ""] = Deno.readTextFileSync(this.#path).split(" ");
+      const [crashes, key = ""] = new TextDecoder().decode(serverPlatform.files.readFileSync(this.#path)).split(" ");
       this.#last = { key, crashes: Number(crashes) };
     } catch {
       // No timer has run here.
@@ -24,8 +26,8 @@ export class TimerMarker {
   mark(key: string | null): number {
     const crashes = key === this.#last.key ? this.#last.crashes : 0;
     try {
-      this.#file ??= Deno.openSync(this.#path, { write: true, create: true, mode: 0o600 });
-      this.#file.seekSync(0, Deno.SeekMode.Start);
+      this.#file ??= serverPlatform.files.openSync(this.#path, { write: true, create: true, mode: 0o600 });
+      this.#file.seekSync(0, FROM_START);
       this.#file.writeSync(new TextEncoder().encode((key === null ? "" : `${crashes + 1} ${key}`).padEnd(BYTES)));
     } catch {
       // The disk may be full.

@@ -1,6 +1,7 @@
 // The line-based TCP protocol and its connection limits.
 import { PaxosClient } from "../../src/client/client.ts";
 import { MAX_LINE_BYTES } from "../../src/net/connection.ts";
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { ConnectionListener, MAX_UNVERIFIED } from "../../src/net/connection_listener.ts";
 import { Connections } from "../../src/net/connections.ts";
 import { platform } from "../../src/platform/platform.ts";
@@ -98,14 +99,14 @@ systemTest("a node runs on UDP alone while its TCP port is taken, and binds the 
 
 systemTest("the oldest unverified connection is evicted at the limit", async () => {
   const closed = Promise.withResolvers<string>();
-  const listener = ConnectionListener.open({ transport: "tcp", hostname: "127.0.0.1", port: 0 }, {
+  const port = freePorts(1)[0]!;
+  const listener = await ConnectionListener.open({ transport: "tcp", hostname: "127.0.0.1", port }, {
     line: () => {},
     tooLong: () => {},
     closed: ({ from }) => closed.resolve(from),
     trustsLoopback: () => false,
   });
   assert(typeof listener !== "string");
-  const { port } = listener.listener.addr as Deno.NetAddr;
   const connections: Deno.TcpConn[] = [];
   for (let count = 0; count <= MAX_UNVERIFIED; count++) {
     connections.push(await Deno.connect({ hostname: "127.0.0.1", port }));

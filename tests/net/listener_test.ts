@@ -41,7 +41,7 @@ Deno.test("the listener retries DNS with one warning, and rebinds when its addre
     if (++pauses === 3) host.names = { db1: ["10.0.0.1"] };
   };
   const listener = host.listener();
-  assertEquals(at(listener.open(await listener.find())), "10.0.0.1:7");
+  assertEquals(at(await listener.open(await listener.find())), "10.0.0.1:7");
   assertEquals([pauses, host.warnings.length], [3, 1]);
   assertStringIncludes(host.warnings[0]!, "Node A starts as soon as the name is known");
 
@@ -61,7 +61,7 @@ Deno.test("the listener binds the first available address, and warns if its host
   host.names = { db1: ["127.0.1.1", "10.0.0.9", "2001:db8::1"] };
   const open = async (options?: Partial<ListenerOptions>) => {
     const listener = host.listener(options);
-    return at(listener.open(await listener.find()));
+    return at(await listener.open(await listener.find()));
   };
   assertEquals(await open(), "[2001:db8::1]:7");
   assertEquals(host.warnings, []);

@@ -120,6 +120,20 @@ const NODE_INTERNALS = /^src\/(node|service|server(?!\/(log|messenger)\.ts))\//;
 /** Keeps src/paxos short enough to read first. Comments and blank lines do not count. */
 const MAX_CORE_LINES = 250;
 
+/** The entry points of the npm package. What they import must also run on Node.js. */
+const PORTABLE_ENTRIES = ["src/client/client.ts", "src/machine/machine.ts", "src/embed/run_node.ts"];
+/** The files that call Deno for the others. */
+const DENO_PLATFORM = ["src/platform/platform.ts", "src/platform/server_platform.ts"];
+/** The members of `Deno` that exist only as types. */
+const DENO_TYPES = ["Addr", "NetAddr", "DatagramConn", "FileInfo", "OpenOptions", "FsFile", "SeekMode"];
+/** Features that Deno has and Node.js 22 lacks. */
+const NEWER_THAN_NODE = /^(using|(Async)?DisposableStack|SuppressedError|Temporal|Float16Array|reportError)$/;
+const NEWER_METHODS = /^((to|from|setFrom)(Hex|Base64)|try|escape|isError|sumPrecise|getOrInsert(Computed)?)$/;
+/** It tests for the methods before it calls them. */
+const HAS_FALLBACK = "src/client/kv/encoding.ts";
+/** An embedded node leaves signals, uncaught errors, globals and the exit to the application. */
+const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependListener|chdir|umask)$/;
+
 /** `src/paxos/learner.ts` is in layer `paxos`, `src/mod.ts` in `mod.ts`. */
 export function layerOf(path: string): string {
   return path.replace(/^src\//, "").split("/")[0]!;
@@ -143,7 +157,7 @@ export function violations(files: Files): string[] {
       if (token.text === "any" && tokens[i - 1]?.text !== ".") anyUses.push(`${path}:${token.line}`);
     }
   }
-  found.push(...cycles(files));
+  found.push(...cycles(files), ...unportable(files));
   const core = [...files].filter(([path]) => layerOf(path) === "paxos");
   const coreLines = core.reduce((sum, [, source]) => sum + new Set(tokensOf(source).map(({ line }) => line)).size, 0);
   if (coreLines > MAX_CORE_LINES) {
@@ -181,6 +195,32 @@ function cycles(files: Files): string[] {
     const cycle = [start];
     do cycle.unshift(reachedFrom.get(cycle[0]!)!); while (cycle[0] !== start);
     return [`${start}:1: import cycle: ${cycle.join(" > ")}`];
+  });
+}
+
+/** Reports what would fail on Node.js, or take the process from the application, in the files of the npm package. */
+function unportable(files: Files): string[] {
+  const reached = new Set(PORTABLE_ENTRIES);
+  for (const path of reached) for (const target of targetsOf(path, files.get(path) ?? "")) reached.add(target);
+  return [...reached].flatMap((path) => {
+    const tokens = tokensOf(files.get(path) ?? "");
+    return tokens.flatMap(({ text, line }, i) => {
+      const [before, member, next] = [
+        tokens[i - 1]?.text,
+        tokens[i + 1]?.text === "." ? tokens[i + 2]!.text : "",
+        tokens[i + 3]?.text,
+      ];
+      const isType = DENO_TYPES.includes(member) && next !== "." && before !== "instanceof";
+      const problem = text === "Deno" && !isType && !DENO_PLATFORM.includes(path)
+        ? "it uses Deno, but also runs on Node.js: go through the platform"
+        : NEWER_THAN_NODE.test(text) || (before === "." && NEWER_METHODS.test(text) && path !== HAS_FALLBACK)
+        ? `it uses ${text}, which Node.js 22 lacks`
+        : (text === "process" && PROCESS_CONTROL.test(member)) || (text === "globalThis" && before !== "in") ||
+            (text === "addEventListener" && before !== ".") || text === "addSignalListener"
+        ? `it uses ${text}, but the process belongs to the application`
+        : null;
+      return problem === null ? [] : [`${path}:${line}: ${problem}`];
+    });
   });
 }
 

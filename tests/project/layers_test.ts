@@ -130,6 +130,26 @@ Deno.test("the layer check rejects Deno in the lab, and the DOM in the lab's mod
   assertEquals(violations(planted("src/lab/model/a.ts", 'import { x } from "../../server/b.ts";')).length, 1);
 });
 
+Deno.test("the layer check keeps the files of the npm package portable, and their hands off the process", () => {
+  const check = (source: string, path = "src/storage/a.ts") =>
+    violations(new Map([["src/embed/run_node.ts", 'import "../storage/a.ts";'], [path, source]]));
+  const wrong = {
+    "it uses Deno": ["Deno.pid;", "const files = Deno;", "Deno.SeekMode.End;", "x instanceof Deno.FsFile;"],
+    "Node.js 22 lacks": ["await using x = y;", "new AsyncDisposableStack();", "bytes.toHex();", "Promise.try(f);"],
+    "belongs to the application": [
+      ...["process.exit(1);", 'process.on("SIGTERM", f);'],
+      ...['addEventListener("unhandledrejection", f);', "globalThis.Iterator ??= x;"],
+    ],
+  };
+  for (const [what, sources] of Object.entries(wrong)) {
+    for (const source of sources) {
+      assertStringIncludes(check(source).join(), what, source);
+      assertEquals(check(source, "src/storage/not_imported.ts"), [], source);
+    }
+  }
+  assertEquals(check('let to: Deno.NetAddr; process.pid; signal.addEventListener("abort", f); try {} finally {}'), []);
+});
+
 Deno.test("the layer check ignores comments, strings and regular expressions", () => {
   const source = [
     "// await Date",

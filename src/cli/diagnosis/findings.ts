@@ -275,7 +275,7 @@ function nextStep(
     case "stood_still":
       return text.includes("of the state machine")
         ? "make that call faster, or lower the machine's timeLimitMs"
-        : `find out what keeps the host of ${name} busy: uptime`;
+        : `find out what keeps the ${text.includes("event loop") ? "application or " : ""}host of ${name} busy: uptime`;
     case "other":
       // These diagnostics end with their own advice.
       return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;

@@ -10,7 +10,7 @@ import { signalGroup } from "../processes/process_group.ts";
 import { Subreaper } from "../processes/subreaper.ts";
 import { type CommandLimits, EXPIRED, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
 import { flushNotes, type Terminal } from "../shared/terminal.ts";
-import { Deadline } from "../../client/leases/clock.ts";
+import { Deadline, SleepClock } from "../../client/leases/clock.ts";
 import { leaseMs } from "../../client/leases/election.ts";
 import { onStopSignal } from "../shared/signals.ts";
 
@@ -81,7 +81,7 @@ class Guard {
 
   constructor(ttlMs: number, readonly parent: Parent, readonly terminal: Terminal) {
     const { stopMs, killMs } = leaseMs(ttlMs);
-    this.#deadline = new Deadline(stopMs);
+    this.#deadline = new Deadline(stopMs, new SleepClock(undefined, () => Deno.osUptime()));
     this.#graceMs = killMs - stopMs;
   }
 

@@ -1,6 +1,7 @@
 /**
  * Detects host suspension. The monotonic clock may stop during a suspend. System uptime keeps counting and cannot be
- * set, but has a resolution of one second.
+ * set, but has a resolution of one second. Reading it needs a permission, so the default is the wall clock, whose forward
+ * jumps only end a lease early.
  */
 export class SleepClock {
   #monotonicMs: number;
@@ -8,7 +9,7 @@ export class SleepClock {
 
   constructor(
     readonly monotonic: () => number = () => performance.now(),
-    readonly uptime: () => number = () => Deno.osUptime(),
+    readonly uptime: () => number = () => Date.now() / 1000,
   ) {
     this.#monotonicMs = monotonic();
     this.#uptimeSeconds = uptime();

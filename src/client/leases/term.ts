@@ -6,7 +6,7 @@ import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
 import type { WatchEvent } from "../outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
 import { within } from "../within.ts";
-import { Deadline, SleepClock } from "./clock.ts";
+import { Deadline } from "./clock.ts";
 import { type Condition, DISPLACED, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import { HolderWrites, type LastRead } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
@@ -82,8 +82,7 @@ export class Term {
     this.#timeoutMs = Math.max(timeoutMs, 0);
     this.#calls = withinOneCluster(new HolderWrites(client, ttlMs > TTL_MS.usual ? warnOnce : undefined, lastReads));
     this.#election = new Election(ttlMs);
-    // Reading the uptime needs a permission. A forward jump of the wall clock only ends the lease early, which is safe.
-    this.#deadline = new Deadline(leaseMs(ttlMs).stopMs, new SleepClock(undefined, () => Date.now() / 1000));
+    this.#deadline = new Deadline(leaseMs(ttlMs).stopMs);
     open.add(this);
   }
 

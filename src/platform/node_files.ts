@@ -1,0 +1,98 @@
+// The file system on Node.js.
+import * as fs from "node:fs";
+import { dirname } from "node:path";
+import { promisify } from "node:util";
+import { type FileSystem, FROM_END, type OpenedFile, type OpenMode } from "./file_system.ts";
+import { openLocked } from "./node_lock.ts";
+
+const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL } = fs.constants;
+
+export const files: FileSystem = {
+  mkdirSync,
+  openSync: (path, mode) => new NodeFile(path, fs.openSync(path, flagsOf(mode), mode?.mode)),
+  readFileSync: fs.readFileSync,
+  removeSync: (path) => fs.lstatSync(path).isDirectory() ? fs.rmdirSync(path) : fs.unlinkSync(path),
+  renameSync: fs.renameSync,
+  statSync: fs.statSync,
+  chownSync: (path, uid, gid) => fs.chownSync(path, uid, gid ?? -1),
+  readDirSync: (path) => fs.readdirSync(path, { withFileTypes: true }),
+  readFile: fs.promises.readFile,
+  open: async (path, mode) => new NodeFile(path, await promisify(fs.open)(path, flagsOf(mode), mode?.mode)),
+  rename: fs.promises.rename,
+  remove: fs.promises.unlink,
+};
+
+/** The option `recursive` of Node.js loops forever where a directory refuses new entries with ENOENT, as /proc does. */
+function mkdirSync(path: string, options: { mode: number }): void {
+  if (dirname(path) !== path && !fs.existsSync(dirname(path))) mkdirSync(dirname(path), options);
+  try {
+    fs.mkdirSync(path, options.mode);
+  } catch (error) {
+    if (!fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) throw error;
+  }
+}
+
+function flagsOf({ read, write, create, createNew }: OpenMode = {}): number {
+  const access = !write ? O_RDONLY : read ? O_RDWR : O_WRONLY;
+  return access | (createNew ? O_CREAT | O_EXCL : create ? O_CREAT : 0);
+}
+
+/** An open file. Node.js cannot seek, so every call names its position. */
+class NodeFile implements OpenedFile {
+  /** `null` once it is closed, because the number may then belong to a file of the application. */
+  #fd: number | null;
+  #position = 0;
+
+  constructor(private readonly path: string, fd: number) {
+    this.#fd = fd;
+  }
+
+  readSync(buffer: Uint8Array): number | null {
+    return this.#advance(fs.readSync(this.#fd!, buffer, 0, buffer.length, this.#position)) || null;
+  }
+
+  writeSync(bytes: Uint8Array): number {
+    return this.#advance(fs.writeSync(this.#fd!, bytes, 0, bytes.length, this.#position));
+  }
+
+  async write(bytes: Uint8Array): Promise<number> {
+    return this.#advance((await promisify(fs.write)(this.#fd!, bytes, 0, bytes.length, this.#position)).bytesWritten);
+  }
+
+  seekSync(offset: number | bigint, from: Deno.SeekMode): number {
+    return this.#position = Number(offset) + (from === FROM_END ? fs.fstatSync(this.#fd!).size : 0);
+  }
+
+  syncSync(): void {
+    fs.fsyncSync(this.#fd!);
+  }
+
+  syncDataSync(): void {
+    fs.fdatasyncSync(this.#fd!);
+  }
+
+  sync(): Promise<void> {
+    return promisify(fs.fsync)(this.#fd!);
+  }
+
+  /** Some systems lock a file only while they open it. */
+  tryLockSync(): boolean {
+    this.close();
+    return (this.#fd = openLocked(this.path)) !== null;
+  }
+
+  unlockSync(): void {
+    this.close();
+  }
+
+  close(): void {
+    const fd = this.#fd;
+    this.#fd = null;
+    if (fd !== null) fs.closeSync(fd);
+  }
+
+  #advance(count: number): number {
+    this.#position += count;
+    return count;
+  }
+}
