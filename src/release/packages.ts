@@ -22,57 +22,87 @@ export function buildPackages(folder: string): void {
   }
 }
 
-/** Bundles the client twice, as an ES module and as CommonJS, each with type declarations. */
+/** The entry points of @paxos/client. `client.machine` takes its types from a user's file, which imports `machine`. */
+const ENTRIES = { client: "src/client/client", machine: "src/machine/machine", server: "src/embed/run_node" } as const;
+
+/** These modules select an implementation with top-level await, which CommonJS does not have. */
+const FOR_COMMONJS = {
+  "src/platform/platform.ts": 'export * from "./node_platform.ts";',
+  "src/platform/server_platform.ts": 'export * from "./node_server_platform.ts";',
+  "src/platform/paths.ts": 'export * from "node:path";',
+};
+
+/** The server takes the public classes from the client's bundle, so that `instanceof` recognizes its errors. */
+const FOR_SERVER = {
+  "src/client/client.ts": 'export { PaxosClient } from "./client.js";',
+  "src/platform/errors.ts":
+    'export * from "./errors.ts.original.ts"; export { ConfigurationError } from "./client.js";',
+};
+
+/** Bundles each entry point twice, as an ES module and as CommonJS, with type declarations. */
 function buildClient(source: string, folder: string): void {
-  const entry = "src/client/client";
-  // `client.machine` takes its types from the user's state machine file, which imports this module.
-  const machine = "src/machine/machine";
   const read = (path: string) => JSON.parse(Deno.readTextFileSync(`${source}/${path}`));
   const { version, license, engines } = read("package.json");
   const identity = { name: "@paxos/client", version, license };
+  const exportsOf = (target: (name: string, path: string) => unknown): object =>
+    Object.fromEntries(
+      Object.entries(ENTRIES).map(([name, path]) => [name === "client" ? "." : `./${name}`, target(name, path)]),
+    );
   // `deno pack` supplies only the declarations, because its JavaScript would lack the standard library.
   const { imports } = read("src/npm_import_map.json");
   for (const name in imports) if (!imports[name].startsWith("npm:")) delete imports[name];
-  const exports = { ".": `./${entry}.ts`, "./machine": `./${machine}.ts` };
+  const exports = exportsOf((_, path) => `./${path}.ts`);
   Deno.writeTextFileSync(`${source}/deno.json`, JSON.stringify({ ...identity, exports, imports }));
   // With a package.json, Deno would look for packages in node_modules.
   Deno.removeSync(`${source}/package.json`);
   run(source, Deno.execPath(), "pack", "--allow-dirty", "--output=types.tgz");
-  const bundle = (format: string, output: string): void => {
+  for (const [format, output] of [["esm", `${source}/package`], ["cjs", `${source}/package/cjs`]] as const) {
     Deno.mkdirSync(output);
     run(output, "tar", "-xf", `${source}/types.tgz`, "--strip-components=1");
     // The declarations use `Symbol.dispose`, which older compilation targets lack.
-    const types = `${output}/${entry}.d.ts`;
+    const types = `${output}/${ENTRIES.client}.d.ts`;
     Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
-    for (const [name, path] of [["client", entry], ["machine", machine]]) {
-      const flags = ["--platform=browser", `--format=${format}`, `--output=${output}/${name}.js`];
+    for (const [name, path] of Object.entries(ENTRIES)) {
+      using _ = replace(source, { ...(format === "cjs" && FOR_COMMONJS), ...(name === "server" && FOR_SERVER) });
+      const flags = [
+        "--platform=browser",
+        `--format=${format}`,
+        "--external=./client.js",
+        `--output=${output}/${name}.js`,
+      ];
       run(source, Deno.execPath(), "bundle", ...flags, `${path}.ts`);
     }
-  };
-  bundle("esm", `${source}/package`);
-  // These two modules select an implementation with top-level await, which CommonJS does not have.
-  Deno.writeTextFileSync(`${source}/src/platform/platform.ts`, 'export * from "./node_platform.ts";');
-  Deno.writeTextFileSync(`${source}/src/platform/paths.ts`, 'export * from "node:path";');
-  bundle("cjs", `${source}/package/cjs`);
+  }
   Deno.writeTextFileSync(`${source}/package/cjs/package.json`, '{ "type": "commonjs" }');
 
-  const conditions = (name: string, path: string): object => ({
-    require: { types: `./cjs/${path}.d.ts`, default: `./cjs/${name}.js` },
-    default: { types: `./${path}.d.ts`, default: `./${name}.js` },
-  });
   const manifest = {
     ...identity,
-    description: "The paxos client, for Node.js, Bun and Deno",
+    description: "The paxos client for Node.js, Bun and Deno, and a node to embed in Node.js",
     type: "module",
     main: "./cjs/client.js",
-    types: `./cjs/${entry}.d.ts`,
-    exports: { ".": conditions("client", entry), "./machine": conditions("machine", machine) },
+    types: `./cjs/${ENTRIES.client}.d.ts`,
+    exports: exportsOf((name, path) => ({
+      require: { types: `./cjs/${path}.d.ts`, default: `./cjs/${name}.js` },
+      default: { types: `./${path}.d.ts`, default: `./${name}.js` },
+    })),
     files: ["/*.js", "/cjs/*.js", "/cjs/package.json", "**/*.d.ts"],
     engines,
   };
   Deno.writeTextFileSync(`${source}/package/package.json`, JSON.stringify(manifest, null, 2));
   Deno.copyFileSync(`${source}/src/release/client_readme.md`, `${source}/package/README.md`);
   run(`${source}/package`, "npm", "pack", "--silent", `--pack-destination=${folder}`);
+}
+
+/** Replaces modules until the result is disposed. */
+function replace(source: string, texts: Readonly<Record<string, string>>): Disposable {
+  const undo = new DisposableStack();
+  for (const [name, text] of Object.entries(texts)) {
+    const path = `${source}/${name}`;
+    Deno.renameSync(path, `${path}.original.ts`);
+    undo.defer(() => Deno.renameSync(`${path}.original.ts`, path));
+    Deno.writeTextFileSync(path, text);
+  }
+  return undo;
 }
 
 function run(cwd: string, command: string, ...args: string[]): void {
