@@ -1,0 +1,27 @@
+// Finds a Node.js that can run a node, and sets up projects that use the npm package.
+import { delimiter } from "node:path";
+import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
+import type { Requirement } from "../permissions.ts";
+
+/** Returns the first `node` on the PATH that runs TypeScript files, as 22.18 and later do. The soak appends one from conda-forge. */
+export function findNodeJs(): string | undefined {
+  return (Deno.env.get("PATH") ?? "").split(delimiter).map((directory) => `${directory}/node`).find((path) => {
+    try {
+      return new Deno.Command(path, { args: ["-e", "process.exit(process.features.typescript ? 0 : 1)"] })
+        .outputSync().success;
+    } catch {
+      return false;
+    }
+  });
+}
+
+export const NODE_JS: Requirement = { name: "Node.js 22.18", isMet: () => findNodeJs() !== undefined };
+
+/** Makes a directory a project with @paxos/client, which is built from the last commit. */
+export function installPackage(directory: string): void {
+  buildPackages(directory);
+  Deno.writeTextFileSync(`${directory}/package.json`, '{ "type": "module" }');
+  const args = ["install", "--offline", "--no-audit", `./${PACKAGES.client}`];
+  const { success, stderr } = new Deno.Command("npm", { args, cwd: directory }).outputSync();
+  if (!success) throw new Error(`npm ${args.join(" ")} failed: ${new TextDecoder().decode(stderr)}`);
+}
