@@ -14,6 +14,7 @@ import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
 import { OutlivingKeys } from "./outliving_keys.ts";
 import { refusalOf } from "../machine_errors.ts";
 import { truncatedResult } from "../results.ts";
+import { tryParse } from "../try_parse.ts";
 
 /**
  * Runs the store behind a subclass of `Values`. Every write, also a step of a transaction or an expiry, passes through `Values.apply`,
@@ -137,13 +138,10 @@ export class SubclassWriter implements StoreRunner, Writer {
 
   /** Returns `null` if the subclass answers with something else than keys and their texts. */
   #allValues(): Map<string, string> | null {
-    const json = this.runner.read(ALL_VALUES, this.#place);
-    try {
-      const entries = Object.entries(JSON.parse(json!));
-      return entries.every(([, value]) => typeof value === "string") ? new Map(entries as [string, string][]) : null;
-    } catch {
-      return null;
-    }
+    const all = tryParse(this.runner.read(ALL_VALUES, this.#place) ?? "");
+    if (all === null) return null;
+    const entries = Object.entries(all as object);
+    return entries.every(([, value]) => typeof value === "string") ? new Map(entries as [string, string][]) : null;
   }
 
   // `Writer`.
