@@ -4,7 +4,7 @@ import type { ClientRequest, ClientResponse } from "../protocol/requests.ts";
 import { clientRequest, clientResponse } from "./client_shapes.ts";
 import { peerMessage } from "./peer_shapes.ts";
 import { withoutLaterKeys } from "./protocol_v1.ts";
-import { listOf, record, type Shape, text, whole } from "./shapes.ts";
+import { listOf, openRecord, record, type Shape, text, whole } from "./shapes.ts";
 
 /** The first fields of every datagram from a node. */
 export interface Sender {
@@ -61,13 +61,14 @@ export function encodeResponses(
 }
 
 const clusterName = text(100);
-const peerDatagram = record(
-  { cluster: clusterName, from: text(64, 1), leaseWindowMs: whole(), message: peerMessage },
-  {},
-  "remove",
-);
+const peerDatagram = openRecord({
+  cluster: clusterName,
+  from: text(64, 1),
+  leaseWindowMs: whole(),
+  message: peerMessage,
+});
 const requestsDatagram = record({ cluster: clusterName, requests: listOf(clientRequest) });
-const responsesDatagram = record({ cluster: clusterName, responses: listOf(clientResponse) }, {}, "remove");
+const responsesDatagram = openRecord({ cluster: clusterName, responses: listOf(clientResponse) });
 
 /** Parses a datagram. It never throws. */
 export function decodeDatagram(text: string): Decoded {

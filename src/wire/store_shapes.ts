@@ -8,7 +8,7 @@ import {
   RESULT_MARK,
 } from "../state/limits.ts";
 import type { Step } from "../state/store/steps.ts";
-import { flag, listOf, oneOf, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
+import { flag, listOf, oneOf, openRecord, record, type Shape, text, tuple, variant, whole } from "./shapes.ts";
 import { ATTRIBUTE_NAMES, ATTRIBUTES, CONTENT_NAMES } from "../state/store/row.ts";
 
 export const MAX_NOTE_UNITS = 200;
@@ -76,12 +76,12 @@ export const steps: Shape = (json) =>
       ? ` may delete at most ${MAX_PREFIX_DELETIONS} prefixes`
       : null);
 
-const attributes = record({}, attributeShapes(ATTRIBUTE_NAMES), "remove");
+const attributes = openRecord({}, attributeShapes(ATTRIBUTE_NAMES));
 export const row: Shape = tuple([text(), text(), whole(), whole(), revision, attributes], 3);
 
 const leaseFields = { id: leaseId, createRevision: revision, revision };
 const leaseDetails = { remainingMs: whole(), keyCount: whole(), keys: listOf(key) };
-export const detailedLease: Shape = record(leaseFields, { ...leaseOptions, ...leaseDetails }, "remove");
+export const detailedLease: Shape = openRecord(leaseFields, { ...leaseOptions, ...leaseDetails });
 
 const endedFields = { delayedKeys: listOf(key), result: text() };
 const storedLease = record({ ...leaseFields, id: storedId }, { ...leaseOptions, ...endedFields }, "keep");
@@ -98,7 +98,7 @@ export const storeState: Shape = record(
 );
 
 export const quota: Shape = whole(MIN_QUOTA_BYTES, MAX_QUOTA_BYTES);
-export const digest: Shape = record({ sum: whole(), keys: whole(), bytes: whole() }, {}, "remove");
+export const digest: Shape = openRecord({ sum: whole(), keys: whole(), bytes: whole() });
 export const cursor: Shape = (json) => typeof json === "string" && /^([kl]|$)/.test(json) ? null : " must be a cursor";
 
 const tombstone = tuple([key, () => null, whole(), whole()]);
@@ -106,8 +106,7 @@ export const keyChange: Shape = (json) => (Array.isArray(json) && json[1] === nu
 const change: Shape = (json) =>
   (Array.isArray(json) ? keyChange : typeof json === "string" ? storedId : storedLease)(json);
 
-export const slice: Shape = record(
+export const slice: Shape = openRecord(
   { since: whole(), upTo: whole(), changes: listOf(tuple([whole(), listOf(change)])) },
-  { page: record({ cursor, next: cursor, rows: listOf(row), leases: listOf(storedLease) }, {}, "remove") },
-  "remove",
+  { page: openRecord({ cursor, next: cursor, rows: listOf(row), leases: listOf(storedLease) }) },
 );
