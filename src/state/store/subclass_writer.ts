@@ -24,8 +24,8 @@ export class SubclassWriter implements StoreRunner, Writer {
   readonly store: Store;
   /** Whether the store has rolled back an update, and a subclass's own state may still contain part of it. */
   hasRolledBack = false;
+  revision = 0;
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
-  #revision = 0;
   /** The size of a subclass's own state at the last `begin`. */
   #ownBytes = 0;
   readonly #overridesRead: boolean;
@@ -40,10 +40,6 @@ export class SubclassWriter implements StoreRunner, Writer {
     return this.limits.rules;
   }
 
-  get revision(): number {
-    return this.#revision;
-  }
-
   /** Call this before the updates that `keep` will follow. */
   begin(): void {
     this.hasRolledBack = false;
@@ -52,7 +48,7 @@ export class SubclassWriter implements StoreRunner, Writer {
 
   apply(update: Update, place: CommandPlace, revision: number): Applied {
     this.#place = place;
-    this.#revision = revision;
+    this.revision = revision;
     const outcome = applyUpdate(this, update);
     if (typeof outcome !== "string") return outcome;
     this.hasRolledBack = true;
@@ -88,7 +84,7 @@ export class SubclassWriter implements StoreRunner, Writer {
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void {
     const { store, runner, rules } = this;
     this.#place = { instanceNumber, position: POSITIONS - 1, now };
-    this.#revision = revisionAt(instanceNumber, POSITIONS - 1);
+    this.revision = revisionAt(instanceNumber, POSITIONS - 1);
     if (!runner.hasOwnState) return applyExpiry(this, expired);
     const keep = () => runner.keep({ ...rules, maxStateBytes: Infinity });
     const undo = store.mark();
@@ -176,7 +172,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     // `Values.apply` has no parameters for the revision and the attributes. The subclass may change the command, or add others.
     backend.redirect = (command) => {
       const isAsGiven = (command.key ?? "") === pending.key && (!attributes?.binary || command.value === pending.value);
-      store.write(command, this.#revision, isAsGiven ? attributes : undefined);
+      store.write(command, this.revision, isAsGiven ? attributes : undefined);
     };
     try {
       const outcome = this.runner.call(pending, this.#place, this.rules);
@@ -190,7 +186,7 @@ export class SubclassWriter implements StoreRunner, Writer {
 
   endLease(lease: StoredLease): void {
     if (this.rules.routesEveryWrite) this.#endLease(lease, (key) => this.#tryToDelete(key));
-    else this.store.endLease(lease, this.#revision);
+    else this.store.endLease(lease, this.revision);
   }
 
   /** The lease must end whatever the subclass does. A key that remains is only released, for the reason that `remove` returns. */
