@@ -11,7 +11,7 @@ import { isRows } from "../../state/values.ts";
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import { MachineCode } from "./machine_code.ts";
-import { ALIKE_VERSION } from "./upgrade.ts";
+import { ALIKE_VERSION, entryIn } from "./upgrade.ts";
 import { UpgradeSchedule } from "./upgrade_schedule.ts";
 
 /**
@@ -159,11 +159,6 @@ export class MachineVersions {
     return rulesOf(version).namesMachine && this.#current < runner.identity.newest &&
       runner.upgradeFailure === null && !this.node.state[DEFERS_UPGRADE] && this.lacking.length === 0;
   }
-}
-
-function entryIn(message: PeerMessage): Entry | null {
-  if (message.type === "accept") return message.value;
-  return message.type === "promise" ? message.acceptedValue : null;
 }
 
 function describe(name: string): string {

@@ -91,7 +91,7 @@ export class Upgrade {
   /** Returns whether this node supports the protocol version of the message's entry or snapshot. */
   understands(from: string, message: PeerMessage): boolean {
     const { env, peers } = this.node;
-    const version = versionIn(message) ?? 1;
+    const version = (message.type === "snapshot" ? message.snapshot : entryIn(message))?.version ?? 1;
     if (version > this.#newest && peers.includes(from)) this.#unknown = { version, atMs: env.now() };
     return version <= this.#newest;
   }
@@ -115,8 +115,7 @@ export class Upgrade {
   }
 }
 
-function versionIn(message: PeerMessage): number | undefined {
-  if (message.type === "accept") return message.value.version;
-  if (message.type === "promise") return message.acceptedValue?.version;
-  return message.type === "snapshot" ? message.snapshot.version : undefined;
+export function entryIn(message: PeerMessage): Entry | null {
+  if (message.type === "accept") return message.value;
+  return message.type === "promise" ? message.acceptedValue : null;
 }
