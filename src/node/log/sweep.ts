@@ -144,7 +144,7 @@ export class Sweep {
     // Under overload, saves wait all the time. Without a limit, no page would be written and no segment dropped.
     const isOverdue = !isFirstSweep && this.#deferredPageWeight > Math.max(2 * sizes.tail, contents.weight / 8);
     const maxWeight = isOverdue ? 0 : wanted;
-    for (; changes.length < this.#tail.length && weight < maxWeight;) {
+    while (changes.length < this.#tail.length && weight < maxWeight) {
       weight += this.#weights[changes.length]!;
       changes.push(this.#tail[changes.length]!);
     }

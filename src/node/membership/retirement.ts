@@ -1,7 +1,6 @@
-import type { Poll } from "../peers/polls.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
-import type { Polls } from "../peers/polls.ts";
+import type { Poll, Polls } from "../peers/polls.ts";
 
 /**
  * Shuts down a removed or replaced node, but only after a majority has learned of the change: until then they may need its snapshot.

@@ -112,15 +112,7 @@ export class QuorumCheck {
 }
 
 function isAnswerTo(name: string, message: PeerMessage): boolean {
-  switch (message.type) {
-    case "promise":
-    case "nack":
-    case "accepted":
-      return message.proposalId.node === name;
-    case "position":
-    case "snapshot":
-      return true;
-    default:
-      return false;
-  }
+  const { type } = message;
+  if (type === "promise" || type === "nack" || type === "accepted") return message.proposalId.node === name;
+  return type === "position" || type === "snapshot";
 }
