@@ -1,3 +1,4 @@
+import { setBounded } from "../node/bounded_map.ts";
 import type { StaleKeyClient } from "../protocol/requests.ts";
 import { fingerprintIn, isSigned, type MessageSecurity, type Protection } from "./message_security.ts";
 
@@ -16,12 +17,7 @@ export class StaleKeyClients {
   heard({ hostname: host, port }: Deno.NetAddr, protection: Protection): void {
     const isCurrent = this.#isCurrent(protection);
     if (isCurrent && this.#seen.size === 0) return;
-    const client = `${host} ${port}`;
-    this.#seen.delete(client);
-    if (isCurrent) return;
-    this.#seen.set(client, { host, protection, atMs: this.now() });
-    const [oldest] = this.#seen.keys();
-    if (this.#seen.size > MAX_CLIENTS) this.#seen.delete(oldest!);
+    setBounded(this.#seen, `${host} ${port}`, isCurrent ? null : { host, protection, atMs: this.now() }, MAX_CLIENTS);
   }
 
   /** Returns the stale clients grouped by host, most recent first. */
