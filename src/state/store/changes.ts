@@ -11,8 +11,6 @@ export interface StoredLease extends KeyLease {
   readonly result?: string;
 }
 
-export type { Tombstone };
-
 /** A key as it was written, or its deletion. */
 export type KeyChange = Row | Tombstone;
 
