@@ -6,7 +6,7 @@ import { DUE_TIMERS } from "./commands/due_timers.ts";
 import { EXECUTION } from "./commands/execution.ts";
 import { Components } from "./deprecated.ts";
 import { EntrySize } from "./entry_size.ts";
-import { reasonToDrop, route, screen, serve } from "./inbound.ts";
+import { reasonToDrop, route, screen } from "./inbound.ts";
 import { instanceAfter } from "../protocol/instance_numbers.ts";
 import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./whole_updates.ts";
 import * as lifecycle from "./lifecycle.ts";
@@ -122,7 +122,9 @@ export class Chain extends Components {
     // Like `#enter`, but without a closure for each input.
     try {
       this.adoptReplacedParts();
-      if (input.kind === "request") serve(this, input.from, input.request);
+      if (input.kind === "request" && this.identity.serves(input.from, input.request)) {
+        this.clients.receive(input.from, input.request);
+      }
       if (input.kind !== "message") {
         super.step(input);
         if (input.kind === "start") refuseNameClashes(this);

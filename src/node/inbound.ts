@@ -4,8 +4,6 @@ import { TIME_LIMIT } from "./commands/time_limit.ts";
 import type { Parts } from "./parts.ts";
 import { type ChainMessage, isTransfer, type PeerMessage } from "../protocol/messages.ts";
 import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
-import type { ClientAddress } from "./ports.ts";
-import type { ClientRequest } from "../protocol/requests.ts";
 
 /** Hooks for the polls that extend a lease. An override of `receive` would lengthen the path of every vote. */
 export const CONFIRM_EXTENSION: unique symbol = Symbol("confirm extension");
@@ -15,11 +13,6 @@ interface PollHooks {
   /** Returns whether it has answered the request. */
   [CONFIRM_EXTENSION]?(from: string, message: PositionRequestMessage): boolean;
   [POSITION_HEARD]?(from: string, message: PositionMessage): void;
-}
-
-/** The single entry point for requests from clients. */
-export function serve(node: Parts, from: ClientAddress, request: ClientRequest): void {
-  if (node.identity.serves(from, request)) node.clients.receive(from, request);
 }
 
 /** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
