@@ -29,6 +29,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/http/java_test.ts",
   ],
   "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts", "tests/project/linked_project_test.ts"],
+  "node-js": ["tests/long/node_js_test.ts"],
   "containers": ["tests/containers/containers_test.ts"],
   "lab": [
     "tests/long/lab_page_test.ts",

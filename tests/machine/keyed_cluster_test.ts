@@ -32,12 +32,12 @@ const Marked = defineMachine({
 
 function start(Machine: new () => StateMachine, ceiling?: number) {
   const cluster = new VirtualCluster({ founded: false, wallMs: () => 1.8e12 });
-  const restart = (names: string[], Next = Machine) => {
+  const restart = (names: string[], Next = Machine, runtime = "deno") => {
     for (const name of names) {
       const weight = () => cluster.isUp(name) ? cluster.node(name).state.contents?.weight ?? 0 : 0;
       const measureRoom = () => ({ resource: "disk", spareWeight: ceiling! - weight() } as const);
       cluster.crash(name);
-      cluster.start(name, { createMachine: () => new Next(), ...(ceiling && { measureRoom }) });
+      cluster.start(name, { createMachine: () => new Next(), runtime, ...(ceiling && { measureRoom }) });
     }
     cluster.run(5000);
   };
@@ -140,6 +140,22 @@ Deno.test("a migration runs once, when all members have it, and survives restart
   cluster.run(20_000);
   assertEquals([versions(), everywhere("get", "a")], [[3, 3, 3], "x!"]);
   assertEquals(cluster.node("B").state.read("_machine/"), '{"name":"notes","version":3}');
+});
+
+Deno.test("an upgrade waits for the same source within a runtime, and for the same names across runtimes", () => {
+  const { commands } = Marked.definition;
+  const Reworded = defineMachine({ ...Marked.definition, commands: { ...commands, drop: () => false } });
+  const Renamed = defineMachine({ ...Marked.definition, commands: { ...commands, more: () => false } });
+  const versionWith = (...files: [Machine: new () => StateMachine, runtime: string][]) => {
+    const { restart, run, versions } = start(Notes);
+    for (const [index, [Machine, runtime]] of files.entries()) restart([NAMES[index]!], Machine, runtime);
+    run("now");
+    return Math.max(...versions());
+  };
+  assertEquals(versionWith([Marked, "deno"], [Marked, "deno"], [Reworded, "node"]), 2);
+  assertEquals(versionWith([Marked, "deno"], [Marked, "deno"], [Renamed, "node"]), 1);
+  assertEquals(versionWith([Marked, "deno"], [Marked, "deno"], [Reworded, "deno"]), 1);
+  assertEquals(versionWith([Marked, "node"], [Marked, "node"], [Reworded, "node"]), 1);
 });
 
 Deno.test("a migration that is too large leaves the old version running", () => {

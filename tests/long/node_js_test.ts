@@ -1,0 +1,287 @@
+// Follows guides/node-js.md in a project outside the checkout, and tests what it says about embedded nodes.
+import { dirname } from "node:path";
+import { linesOf } from "../../src/cli/shared/lines.ts";
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
+import { PaxosClient } from "../../src/client/client.ts";
+import { buildPackages } from "../../src/release/packages.ts";
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
+import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
+import { expectedOutput, stepsOf } from "../support/doc_steps.ts";
+import { read } from "../support/documents.ts";
+import { findNodeJs, NODE_JS } from "../support/node_js.ts";
+import { HANG_MS, until } from "../support/until.ts";
+
+const needs = [GIT_CHECKOUT, NODE_JS, "npm", "curl", "flock"];
+const PORTS = /\b[28]00[123]\b/g;
+
+let scratch: string | undefined;
+Deno.test.afterAll(() => {
+  if (scratch !== undefined) Deno.removeSync(scratch, { recursive: true });
+});
+
+/** Returns the parent of all projects. The first call puts the package there, and a `paxos` that runs the checkout. */
+function folder(): string {
+  if (scratch !== undefined) return scratch;
+  scratch = Deno.makeTempDirSync({ prefix: "paxos-node-js-" });
+  Deno.mkdirSync(`${scratch}/paxos/dist`, { recursive: true });
+  buildPackages(`${scratch}/paxos/dist`);
+  const { command, args } = selfCommand([]);
+  const script = `#!/bin/sh\nexec ${[command, ...args].map(quoted).join(" ")} "$@"\n`;
+  Deno.writeTextFileSync(`${scratch}/paxos/paxos`, script, { mode: 0o755 });
+  return scratch;
+}
+
+/** A reader's project, with free ports in place of the guide's. */
+class Project implements AsyncDisposable {
+  readonly directory = Deno.makeTempDirSync({ dir: folder(), prefix: "theatre-" });
+  readonly #free = freePorts(6);
+  readonly #ports = new Map<string, number>();
+  readonly running = new Map<string, { child: Deno.ChildProcess; output: string[]; ended: Promise<number> }>();
+  readonly steps = stepsOf({
+    path: "",
+    text: read("src/docs/guides/node-js.md").text.replace(/<!-- test: skip .*/g, ""),
+  });
+
+  /** Returns a project with the package and the guide's files, in which nothing runs yet. */
+  static async create(): Promise<Project> {
+    const project = new Project();
+    await project.run("npm init -y && npm pkg set type=module && npm install ../paxos/dist/paxos-client-*.tgz");
+    for (const step of project.steps) if (step.kind === "file") project.write(step.name, step.text);
+    return project;
+  }
+
+  write(name: string, text: string): void {
+    Deno.writeTextFileSync(`${this.directory}/${name}`, this.#localize(text));
+  }
+
+  edit(name: string, from: string | RegExp, to: string): void {
+    const text = Deno.readTextFileSync(`${this.directory}/${name}`);
+    assert(text.replace(from, to) !== text, `${name} lacks ${from}`);
+    Deno.writeTextFileSync(`${this.directory}/${name}`, text.replace(from, to));
+  }
+
+  /** Runs a command line, which must exit with this code, and returns its output. */
+  async run(line: string, code = 0): Promise<string> {
+    const { output, ended } = this.#spawn(line);
+    assertEquals(await ended, code, `${line}: ${output.join("\n")}`);
+    return output.join("\n");
+  }
+
+  /** Starts a node, by default as the guide does, and waits until it listens. */
+  async start(name: string, line = `node main.ts ${name} 800${"ABC".indexOf(name) + 1}`): Promise<void> {
+    const process = this.#spawn(`exec ${line}`);
+    this.running.set(name, process);
+    const listens = until(`${line} listens`, () => process.output.some((text) => /serves port|listen/.test(text)));
+    await Promise.race([listens, process.ended.then(() => Promise.reject(new Error(process.output.join("\n"))))]);
+  }
+
+  async startAll(): Promise<void> {
+    await Promise.all(["A", "B", "C"].map((name) => this.start(name)));
+    await this.settle();
+  }
+
+  /** Waits for as long as a person would take to type the next command. */
+  async settle(): Promise<void> {
+    using client = await this.client();
+    for (const name of this.running.keys()) {
+      await until(`node ${name} votes`, async () => {
+        const status = await client.status(name);
+        return status?.votes && status.members.every(({ memory }) => memory !== null);
+      });
+    }
+  }
+
+  client(): Promise<PaxosClient> {
+    return PaxosClient.fromConfig(`${this.directory}/paxos.json`);
+  }
+
+  async kill(name: string, signal: Deno.Signal = "SIGKILL"): Promise<number> {
+    const { child, ended } = this.running.get(name)!;
+    this.running.delete(name);
+    await Promise.try(() => child.kill(signal)).catch(() => {});
+    return await ended;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const name of [...this.running.keys()]) await this.kill(name);
+  }
+
+  #spawn(line: string) {
+    const PATH = `${dirname(findNodeJs()!)}:${folder()}/paxos:${Deno.env.get("PATH")}`;
+    const child = new Deno.Command("bash", {
+      args: ["-c", `exec 2>&1; ${this.#localize(line).replace(/^curl /, "curl --silent --noproxy '*' ")}`],
+      ...{ cwd: this.directory, env: { PATH, NO_COLOR: "1" }, signal: AbortSignal.timeout(2 * HANG_MS) },
+      ...{ stdin: "null", stdout: "piped" },
+    }).spawn();
+    const output: string[] = [];
+    const ended = (async () => {
+      for await (const text of linesOf(child.stdout)) output.push(text);
+      return (await child.status).code;
+    })();
+    return { child, output, ended };
+  }
+
+  #localize(text: string): string {
+    return text.replace(PORTS, (port) => `${this.#ports.getOrInsertComputed(port, () => this.#free.pop()!)}`);
+  }
+}
+
+systemTest("the Node.js guide works as it is written, and its package installs nothing else", async () => {
+  await using project = new Project();
+  const outputs = new Map<string, string>();
+  for (const step of project.steps) {
+    if (step.kind === "file") project.write(step.name, step.text);
+    if (step.kind === "kill") await project.kill(step.node);
+    for (const line of step.kind === "commands" ? step.lines : []) {
+      const node = /^(?:node main\.ts|paxos serve) (\w)/.exec(line)?.[1];
+      if (node !== undefined) await project.start(node, line);
+      else {
+        if (project.running.size > 0) await project.settle();
+        // A peer's report of the killed process takes a moment to expire.
+        const isPolled = line === "paxos status";
+        const output = await until(line, () => project.run(line), { holds: () => true, retryErrors: isPolled });
+        for (const expected of expectedOutput(line)) assertEquals(output, expected, line);
+        outputs.set(line, output);
+      }
+    }
+  }
+  assertMatch(outputs.get("node --test")!, /pass 1\n.*fail 0/);
+  assertMatch(outputs.get("paxos status")!, /quorum: yes, 3 of 3/);
+  assertEquals((await project.run("npm ls --omit=dev --all --parseable")).split("\n").length, 2);
+  assertEquals([await project.kill("A", "SIGTERM"), await project.kill("B", "SIGINT")], [0, 0]);
+}, { needs });
+
+systemTest("the guide's service survives a command that forgets a promise, but only with its handler", async () => {
+  await using project = await Project.create();
+  project.edit("seats.ts", "seats.set(", 'Promise.reject(new Error("forgotten")); seats.set(');
+  await project.startAll();
+  for (const port of [8001, 8002, 8003]) {
+    assertEquals(await project.run(`curl -X PUT 'localhost:${port}/seats/${port}x?guest=Ann'`), "booked");
+  }
+  const printed = () => [...project.running.values()].flatMap(({ output }) => output).join("\n");
+  await until("the error is logged", () => printed().includes("unhandled rejection: Error: forgotten"));
+  for (const name of ["A", "B", "C"]) assertEquals(await project.kill(name, "SIGTERM"), 0);
+
+  project.edit("main.ts", /^process\.on\("unhandledRejection".*/m, "");
+  await project.startAll();
+  await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann' || true");
+  assertEquals(await Promise.race([...project.running.values()].map(({ ended }) => ended)), 1);
+}, { needs });
+
+systemTest("a state directory is locked across runtimes until its process is killed", async () => {
+  await using project = await Project.create();
+  const lines = ["node main.ts A 8001", "paxos serve A --node seats.ts"];
+  for (const first of [...lines, ...lines]) {
+    await project.start("A", first);
+    for (const second of lines) assertStringIncludes(await project.run(second, 1), "This node is already running");
+    await project.kill("A");
+  }
+}, { needs });
+
+systemTest("a node refuses to start without a working lock, on a taken port, and on Node.js 20", async () => {
+  await using project = await Project.create();
+  const withPath = (path: string) => project.run(`PATH=${path} ${quoted(findNodeJs()!)} main.ts A 8001`, 1);
+  assertMatch(await withPath("/nonexistent"), /StateError: Cannot lock .*flock.*install util-linux/);
+  await project.run("mkdir fake && ln -s /bin/true fake/flock");
+  assertMatch(await withPath("fake"), /StateError: Cannot lock .*locks have no effect/);
+
+  await project.start("A");
+  project.edit("paxos.json", '"state"', '"elsewhere"');
+  assertMatch(await project.run("node main.ts A 8002", 1), /NetworkError: Cannot listen .*Another process listens/);
+
+  const oldest = `node-${Deno.build.os}-${Deno.build.arch === "x86_64" ? "x64" : "arm64"}`;
+  await project.run(`npm install --no-bin-links ${oldest}@20.0.0`);
+  for (const load of ['import("@paxos/client/server")', 'Promise.resolve(require("@paxos/client/server"))']) {
+    project.write("old.cjs", `${load}.then(({ runNode }) => runNode()).catch((error) => console.log(error.message));`);
+    assertMatch(
+      await project.run(`node_modules/${oldest}/bin/node old.cjs`),
+      /^A node cannot run on Node\.js 20\.0\.0: use/,
+    );
+  }
+}, { needs });
+
+systemTest("a node leaves handlers, globals and descriptors as they were, with import and with require", async () => {
+  await using project = await Project.create();
+  const body = `
+    import assert from "node:assert/strict";
+    import fs from "node:fs";
+    const look = () => [
+      process.eventNames().map((name) => [name, process.listenerCount(name)]),
+      [globalThis, Object, Promise, Symbol, Iterator.prototype, Uint8Array.prototype].map(Reflect.ownKeys),
+    ];
+    async function main() {
+      const before = look();
+      const { ConfigurationError, PaxosClient } = await import("@paxos/client");
+      const { runNode } = await import("@paxos/client/server");
+      await assert.rejects(runNode({ name: "A", config: "missing.json" }), ConfigurationError);
+      await assert.rejects(runNode({ stateDir: "/proc/paxos" }), { name: "StateError" });
+      const descriptors = [];
+      for (const _ of [1, 2, 3]) {
+        const node = await runNode();
+        assert(node.client instanceof PaxosClient);
+        assert.equal((await node.client.propose("x".repeat(200_000))).outcome, "chosen");
+        assert.deepEqual(look(), before);
+        assert.equal(await node.stop(), null);
+        descriptors.push(fs.readdirSync("/dev/fd").length);
+      }
+      assert.equal(descriptors[2], descriptors[1]);
+      console.log("done");
+    }
+    main();`;
+  project.write("process.mjs", body);
+  project.write(
+    "process.cjs",
+    body.replace(/import (\w+) from (".*")/g, "const $1 = require($2)").replaceAll("await import(", "require("),
+  );
+  // The program must also end by itself.
+  for (const file of ["process.mjs", "process.cjs"]) assertEquals(await project.run(`node ${file}`), "done");
+}, { needs });
+
+systemTest("a cluster of both runtimes upgrades a machine that they print differently", async () => {
+  await using project = await Project.create();
+  // Deno drops these parentheses together with the type, and Node.js keeps them.
+  project.edit("seats.ts", "seats.set(seat, guest)", "seats.set((seat as string).trim(), guest)");
+  const startAll = async () => {
+    for (const name of [...project.running.keys()]) await project.kill(name);
+    await Promise.all([project.start("A"), project.start("B"), project.start("C", "paxos serve C --node seats.ts")]);
+    await project.settle();
+  };
+  await startAll();
+  await project.run("cp seats.ts seats_1.ts");
+  project.write(
+    "seats.ts",
+    `import { defineMachine } from "@paxos/client/machine";
+    import previous from "./seats_1.ts";
+    export default defineMachine({ ...previous.definition, version: 2, previous });`,
+  );
+  await startAll();
+  using client = await project.client();
+  await until("version 2 runs", async () => (await client.status("C"))?.machine?.version === 2);
+  await until("the cluster is healthy", () => project.run("paxos status"), { retryErrors: true });
+}, { needs });
+
+systemTest("the others carry on while an application blocks its event loop, and its node reports that", async () => {
+  await using project = await Project.create();
+  // The loop is blocked from the signal until the file exists, and for at least as long as the guide says.
+  project.edit(
+    "main.ts",
+    "const server =",
+    `process.on("SIGUSR2", () => {
+      const [fs, untilMs] = [process.getBuiltinModule("fs"), Date.now() + 3100];
+      fs.writeFileSync("blocked", "");
+      while (Date.now() < untilMs || !fs.existsSync("released"));
+    });
+    const server =`,
+  );
+  await project.startAll();
+  const { child, output } = project.running.get("A")!;
+  assertEquals(await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann'"), "booked");
+  child.kill("SIGUSR2");
+  await until("A blocks", () => Deno.stat(`${project.directory}/blocked`), { retryErrors: true });
+  assertEquals(await project.run("curl -X PUT 'localhost:8002/seats/7D?guest=Bob'"), "booked");
+  project.write("released", "");
+  assertEquals(await project.run("curl localhost:8001/seats/7D"), "Bob");
+  await until("A logs the block", () => output.some((line) => line.includes("application blocked the event loop")));
+  assertMatch(await project.run("paxos doctor", 1), /what keeps the application or host of A busy/);
+}, { needs });
