@@ -25,6 +25,7 @@ import { platform } from "../platform/platform.ts";
 import { Resources } from "../platform/resources.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
 import { temporaryDirectory } from "../storage/temporary_directory.ts";
+import { ClusterLog } from "../server/cluster_log.ts";
 import { Server } from "../server/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { clientOf, untilReady } from "./own_node.ts";
@@ -154,6 +155,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   const client = resources.adopt(await clientOf(server, configuration), (client) => client.close());
   if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
   let isObserved = options.log !== undefined;
+  const notice = (change: string, text: string) => event({ kind: "notice", text, change });
+  if (isObserved) new ClusterLog(server.node, notice).watchUntil(server.finished);
   let endReason: string | null = null;
   const finished = server.finished.finally(() => resources.release());
   server.finished.then((error) => {

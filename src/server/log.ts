@@ -16,8 +16,8 @@ export type NodeEvent =
   | Exclude<Announcement, { kind: "dropped" }>
   /** The node is receiving the store from a peer, and asks for the next piece. */
   | ({ readonly kind: "receiving" } & TransferReport)
-  /** Something that the operator should know, and that is no problem yet. */
-  | { readonly kind: "notice"; readonly text: string }
+  /** Something that the operator should know. News of the cluster has a `change`, such as `ready` or `quorum_lost`. */
+  | { readonly kind: "notice"; readonly text: string; readonly change?: string }
   /** Recently discarded messages, by reason. */
   | { readonly kind: "dropped"; readonly counts: ReadonlyMap<string, number> }
   /**

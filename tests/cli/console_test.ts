@@ -1,6 +1,6 @@
 // What a node prints by default, for the traffic of a virtual cluster.
 import { explanationJson, explanationLines } from "../../src/cli/explain/explanation.ts";
-import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { ClusterLog } from "../../src/server/cluster_log.ts";
 import { HIDDEN_NOTICE } from "../../src/cli/serve/idle_filter.ts";
 import { nodeLog } from "../../src/cli/serve/node_log.ts";
 import { START_NOTICE } from "../../src/cli/serve/start_filter.ts";

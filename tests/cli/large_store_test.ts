@@ -1,6 +1,6 @@
 // What the log, `status` and `doctor` say about a large store.
 import { checkSegments, leftoversOf } from "../../src/cli/doctor/segments.ts";
-import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { ClusterLog } from "../../src/server/cluster_log.ts";
 import { nodeLog } from "../../src/cli/serve/node_log.ts";
 import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
 import type { PaxosClient } from "../../src/client/client.ts";

@@ -3,7 +3,7 @@ import { type LogStyle, nodeLog } from "../../src/cli/serve/node_log.ts";
 import { BURST_LINES, FILE_LINES, PERIOD_LINES } from "../../src/cli/serve/log_budget.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeSystem } from "../platform/fake_system.ts";
-import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { ClusterLog } from "../../src/server/cluster_log.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 
 /** Returns the log output for a sample of node events. */

@@ -1,5 +1,5 @@
 // What `status` and `doctor` advise when one configuration has two clusters, a clone or a removed member.
-import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { ClusterLog } from "../../src/server/cluster_log.ts";
 import { COMPARE_CLUSTERS } from "../../src/cli/diagnosis/clusters.ts";
 import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
 import type { NodeReport } from "../../src/cli/diagnosis/reports.ts";

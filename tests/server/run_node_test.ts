@@ -5,6 +5,7 @@ import { newSecret } from "../../src/security/secret.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
+import { until } from "../support/until.ts";
 
 function cluster() {
   const stateDir = Deno.makeTempDirSync({ prefix: "paxos-test-" });
@@ -29,6 +30,19 @@ systemTest("runNode accepts a state machine class, and rejects an instance that 
   client.close();
   await Promise.all(running.map((node) => node.stop()));
   Deno.removeSync(two.stateDir, { recursive: true });
+});
+
+systemTest("an embedded node logs when it is ready, and when it loses the quorum", async () => {
+  const { config, stateDir } = cluster();
+  const options = { config: { ...config, syncIntervalMs: 100 }, stateDir };
+  const changes: unknown[] = [];
+  const a = await runNode({ name: "A", ...options, log: (event) => "change" in event && changes.push(event.change) });
+  const b = await runNode({ name: "B", ...options });
+  await until("A is ready", () => changes.includes("ready"));
+  await b.stop();
+  await until("A has lost the quorum", () => changes.includes("quorum_lost"));
+  await a.stop();
+  Deno.removeSync(stateDir, { recursive: true });
 });
 
 systemTest("endReason distinguishes a stopped, a removed and a failed node", async () => {

@@ -1,5 +1,5 @@
 import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
-import { ClusterLog } from "../../src/cli/serve/cluster_log.ts";
+import { ClusterLog } from "../../src/server/cluster_log.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { StatusResult } from "../../src/protocol/requests.ts";
 import { isStall } from "../../src/protocol/diagnostic.ts";

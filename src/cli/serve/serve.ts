@@ -5,6 +5,7 @@ import { openSocket } from "../../net/datagram_socket.ts";
 import { ConfigurationError, NetworkError, osCode, ReportedError, UsageError } from "../../platform/errors.ts";
 import { logLine } from "../../http/event_json.ts";
 import { blameNodeFile } from "../user_code/node_file.ts";
+import { ClusterLog } from "../../server/cluster_log.ts";
 import { Server } from "../../server/server.ts";
 import { temporaryDirectory } from "../../storage/temporary_directory.ts";
 import type { Given } from "../shared/arguments.ts";
@@ -18,13 +19,11 @@ import { nodeLog } from "./node_log.ts";
 import { loadGuarded } from "./stray_errors.ts";
 import { nameVariables, withVariables } from "./variables.ts";
 import { onStopSignal } from "../shared/signals.ts";
-import { ClusterLog } from "./cluster_log.ts";
 import { escapeForTerminal } from "../shared/escape.ts";
 import { secretWarnings } from "../../security/secret.ts";
 
 /** How long to wait for the log to flush at exit. */
 const FLUSH_MS = 500;
-const CLUSTER_CHECK_MS = 250;
 const DEV_HTTP_PORT = "8080";
 
 const DESCRIPTION = {
@@ -168,14 +167,11 @@ async function runNode(
     throw error;
   }
   for (const text of secretWarnings(configuration.secretFile)) trouble(text);
-  const clusterLog = new ClusterLog(
+  new ClusterLog(
     server.node,
     (change, text) => print(format === "json" ? logLine(name, "cluster", { change, text }) : escapeForTerminal(text)),
-  );
-  clusterLog.check();
-  const checks = setInterval(() => clusterLog.check(), CLUSTER_CHECK_MS);
+  ).watchUntil(server.finished);
   const error = await server.finished;
-  clearInterval(checks);
   removeSignalHandler();
   await http?.close();
   const lost = await output.flush(FLUSH_MS);

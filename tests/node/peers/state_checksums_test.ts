@@ -4,7 +4,7 @@ import { checksumText, fnv1a } from "../../../src/node/peers/checksum.ts";
 import type { Snapshot } from "../../../src/state/chain_state.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/state/rules.ts";
 import { findingsOf, recoverySteps } from "../../../src/cli/diagnosis/findings.ts";
-import { ClusterLog } from "../../../src/cli/serve/cluster_log.ts";
+import { ClusterLog } from "../../../src/server/cluster_log.ts";
 import { Health } from "../../../src/http/health.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";

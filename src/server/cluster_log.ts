@@ -1,10 +1,11 @@
-import { type Diagnostic, isDivergence, isStall } from "../../protocol/diagnostic.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import { type Diagnostic, isDivergence, isStall } from "../protocol/diagnostic.ts";
+import type { ReplicatedValue } from "../service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
 const SILENT_INTERVALS = 6;
 /** A normal admission is over by then. */
 const ADMISSION_MS = 5000;
+const CHECK_MS = 250;
 
 type Change =
   | "waiting"
@@ -34,7 +35,13 @@ export class ClusterLog {
 
   constructor(private readonly node: ReplicatedValue, private readonly log: (change: Change, text: string) => void) {}
 
-  /** Must be called periodically. */
+  /** Checks now, and then periodically until the node has finished. */
+  watchUntil(finished: Promise<unknown>): void {
+    this.check();
+    const checks = setInterval(() => this.check(), CHECK_MS);
+    finished.then(() => clearInterval(checks));
+  }
+
   check(): void {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
     const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
