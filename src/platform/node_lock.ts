@@ -38,5 +38,7 @@ function tryOpenLocked(path: string): number | null {
   closeSync(fd);
   if (status === 1 && stderr.length === 0) return null;
   if (osCode(error) !== "ENOENT") throw error ?? new Error(String(stderr).trim() || "the program flock has failed");
-  throw new Error("on Node.js, that takes the program flock, which is not in the PATH: install util-linux or BusyBox");
+  throw new Error(
+    "on Node.js, a lock requires the program flock, which is not in the PATH: install util-linux or BusyBox",
+  );
 }
