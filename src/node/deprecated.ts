@@ -10,8 +10,7 @@ import { RollbackDetector as RollbackDetectorPart } from "./membership/rollback_
 import { StateChecksums as StateChecksumsPart } from "./peers/state_checksums.ts";
 import { Upgrade as UpgradePart } from "./versions/upgrade.ts";
 import { Voter as VoterPart } from "./membership/voter.ts";
-import type { PartClasses } from "./part_classes.ts";
-import { Parts } from "./parts.ts";
+import { type PartClasses, Parts } from "./parts.ts";
 import type { NodeView } from "./node_view.ts";
 import { Identity } from "./membership/identity.ts";
 import { CopyDetector } from "./membership/copy_detector.ts";

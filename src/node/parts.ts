@@ -22,7 +22,6 @@ import { Succession } from "./membership/succession.ts";
 import { Voter } from "./membership/voter.ts";
 import type { ChainMessage, LeaseView, PeerMessage, Slice } from "../protocol/messages.ts";
 import { Outbox } from "./outbox.ts";
-import type { PartClasses } from "./part_classes.ts";
 import { Heartbeats } from "./peers/heartbeats.ts";
 import { Polls } from "./peers/polls.ts";
 import { QuorumCheck } from "./peers/quorum_check.ts";
@@ -42,6 +41,34 @@ import { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../paxos/instance.ts";
 import type { PaxosMessage } from "../paxos/messages.ts";
 import { ROOM, Room } from "./room/room.ts";
+
+const DEFAULT_CLASSES = {
+  Heartbeats,
+  QuorumCheck,
+  Polls,
+  StateChecksums,
+  ClusterTime,
+  Room,
+  Execution,
+  Upgrade,
+  MachineVersions,
+  Bootstrap,
+  Identity,
+  Succession,
+  Donor,
+  Transfer,
+  CopyDetector,
+  RollbackDetector,
+  MemberChanges,
+  Voter,
+};
+
+/**
+ * Replacements for the classes of parts, as in planted bugs and the model checker.
+ *
+ * @internal
+ */
+export type PartClasses = Partial<Readonly<typeof DEFAULT_CLASSES>>;
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
@@ -89,7 +116,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly sizes: Sizes = this.#node.options.sizes ?? DEFAULT_SIZES;
   readonly #leaseGuard = new LeaseGuard();
-  readonly #classes = this.partClasses();
+  readonly #classes = { ...DEFAULT_CLASSES, ...this.partClasses() };
   readonly #own: StorageIdentity = {
     storageId: randomId(this.#node.env),
     wasMember: false,
@@ -111,7 +138,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // Peers.
 
   /** Tracks each peer's version and configuration, and carries the fields of later parts. */
-  readonly heartbeats: Heartbeats = new (this.#classes.Heartbeats ?? Heartbeats)(this.#node, this.#own, {
+  readonly heartbeats: Heartbeats = new this.#classes.Heartbeats(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
       ...(this.rollbackDetector.asks(to) && { asks: true }),
@@ -129,16 +156,13 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     },
   });
   /** Tracks whether a majority is reachable. */
-  readonly quorumCheck: QuorumCheck = new (this.#classes.QuorumCheck ?? QuorumCheck)(this.#node, this.heartbeats);
+  readonly quorumCheck: QuorumCheck = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
   /** Asks peers for their position. */
-  readonly polls: Polls = new (this.#classes.Polls ?? Polls)(this.#node, this.#own, this.heartbeats, this.quorumCheck);
+  readonly polls: Polls = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
   /** Detects diverged replicas. */
-  readonly stateChecksums: StateChecksums = new (this.#classes.StateChecksums ?? StateChecksums)(
-    this.#node,
-    this.heartbeats,
-  );
+  readonly stateChecksums: StateChecksums = new this.#classes.StateChecksums(this.#node, this.heartbeats);
   /** Adds the cluster timestamp to proposed entries. */
-  readonly time: ClusterTime = new (this.#classes.ClusterTime ?? ClusterTime)(this.#node, this.heartbeats);
+  readonly time: ClusterTime = new this.#classes.ClusterTime(this.#node, this.heartbeats);
   /**
    * Picks the peer for each periodic sync request.
    *
@@ -146,7 +170,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
   /** @internal */
-  readonly [ROOM]: Room = new (this.#classes.Room ?? Room)(this.#node, this.heartbeats);
+  readonly [ROOM]: Room = new this.#classes.Room(this.#node, this.heartbeats);
 
   // The state machine's commands.
 
@@ -155,7 +179,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** @internal */
   readonly [DUE_TIMERS]: DueTimers = new DueTimers(this.#node, this.heartbeats, this.time, this[TIME_LIMIT]);
   /** @internal */
-  readonly [EXECUTION]: Execution = new (this.#classes.Execution ?? Execution)(
+  readonly [EXECUTION]: Execution = new this.#classes.Execution(
     this.#node,
     this[ROOM],
     this[DUE_TIMERS],
@@ -165,12 +189,9 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // Versions.
 
   /** Upgrades the protocol version. */
-  readonly upgrade: Upgrade = new (this.#classes.Upgrade ?? Upgrade)(this.#node, this.heartbeats);
+  readonly upgrade: Upgrade = new this.#classes.Upgrade(this.#node, this.heartbeats);
   /** Upgrades the state machine version. */
-  readonly machines: MachineVersions = new (this.#classes.MachineVersions ?? MachineVersions)(
-    this.#node,
-    this.heartbeats,
-  );
+  readonly machines: MachineVersions = new this.#classes.MachineVersions(this.#node, this.heartbeats);
 
   /**
    * Gives the store its first quota.
@@ -182,31 +203,31 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // Membership and catching up.
 
   /** Rejects peers from a separately bootstrapped cluster. */
-  readonly bootstrap: Bootstrap = new (this.#classes.Bootstrap ?? Bootstrap)(this.#node, this.#own, this.heartbeats);
+  readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
   /**
    * Chooses and checks the cluster ID.
    *
    * @internal
    */
-  readonly identity: Identity = new (this.#classes.Identity ?? Identity)(
+  readonly identity: Identity = new this.#classes.Identity(
     this.#node,
     this.#own,
     this.heartbeats,
     this.bootstrap,
-    new (this.#classes.Succession ?? Succession)(this.#node, this.#own, this.heartbeats),
+    new this.#classes.Succession(this.#node, this.#own, this.heartbeats),
   );
   /**
    * Sends the store to peers in slices.
    *
    * @internal
    */
-  readonly donor: Donor = new (this.#classes.Donor ?? Donor)(this.#node);
+  readonly donor: Donor = new this.#classes.Donor(this.#node);
   /**
    * Receives the store in slices.
    *
    * @internal
    */
-  readonly transfer: Transfer = new (this.#classes.Transfer ?? Transfer)(
+  readonly transfer: Transfer = new this.#classes.Transfer(
     this.#node,
     this.upgrade,
     this.machines,
@@ -218,13 +239,9 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    *
    * @internal
    */
-  readonly copies: CopyDetector = new (this.#classes.CopyDetector ?? CopyDetector)(
-    this.#node,
-    this.#own,
-    this.heartbeats,
-  );
+  readonly copies: CopyDetector = new this.#classes.CopyDetector(this.#node, this.#own, this.heartbeats);
   /** Detects a restart from an outdated state file. */
-  readonly rollbackDetector: RollbackDetector = new (this.#classes.RollbackDetector ?? RollbackDetector)(
+  readonly rollbackDetector: RollbackDetector = new this.#classes.RollbackDetector(
     this.#node,
     this.#own,
     this.heartbeats,
@@ -235,13 +252,9 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    *
    * @internal
    */
-  readonly memberChanges: MemberChanges = new (this.#classes.MemberChanges ?? MemberChanges)(
-    this.#node,
-    this.heartbeats,
-    this.polls,
-  );
+  readonly memberChanges: MemberChanges = new this.#classes.MemberChanges(this.#node, this.heartbeats, this.polls);
   /** Decides whether this node has a vote. */
-  readonly voter: Voter = new (this.#classes.Voter ?? Voter)(
+  readonly voter: Voter = new this.#classes.Voter(
     this.#node,
     this.#own,
     this.heartbeats,

@@ -9,7 +9,7 @@ import type { Constructor } from "../../strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
 import type { Subject } from "../subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
-import type { PartClasses } from "../../node/part_classes.ts";
+import type { PartClasses } from "../../node/parts.ts";
 import { withParts } from "../with_parts.ts";
 import type { ChainState } from "../../state/chain_state.ts";
 import { Members } from "../../state/members.ts";

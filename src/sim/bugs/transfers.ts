@@ -4,7 +4,7 @@ import { withV1Peers } from "./v1_peers.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../protocol/messages.ts";
 import type { NodeState } from "../../node/node_state.ts";
-import type { PartClasses } from "../../node/part_classes.ts";
+import type { PartClasses } from "../../node/parts.ts";
 import type { Input } from "../../node/ports.ts";
 import { Donor } from "../../node/transfer/donor.ts";
 import { Stage } from "../../node/transfer/stage.ts";
