@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { isNamed, osReason, ReportedError } from "../platform/errors.ts";
 import { compareKeys } from "../state/store/key_order.ts";
-import { cleanUp, writeAll } from "../storage/atomic_file.ts";
+import { cleanUp, readAt, writeAt } from "../storage/atomic_file.ts";
 
 type Keyed = readonly [key: string, ...fields: unknown[]];
 type Block = readonly [offset: number, bytes: number];
@@ -76,8 +76,7 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
   #append(json: unknown): Block {
     const file = this.#file ??= openUnnamedFile();
     const [offset, bytes] = [this.#fileBytes, Buffer.from(JSON.stringify(json))];
-    file.seekSync(offset, Deno.SeekMode.Start);
-    writeAll(file, bytes);
+    writeAt(file, offset, bytes);
     this.#fileBytes += bytes.length;
     return [offset, bytes.length];
   }
@@ -89,12 +88,7 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
   #read<Json>([offset, length]: Block): Json {
     const bytes = Buffer.allocUnsafe(length);
     return withAdvice(() => {
-      this.#file!.seekSync(offset, Deno.SeekMode.Start);
-      for (let filled = 0; filled < length;) {
-        const count = this.#file!.readSync(bytes.subarray(filled));
-        if (count === null) throw new Error("it was truncated");
-        filled += count;
-      }
+      if (readAt(this.#file!, offset, bytes).length < length) throw new Error("it was truncated");
       return JSON.parse(bytes.toString());
     });
   }

@@ -82,6 +82,20 @@ export function removeIfExists({ files }: Machine, path: string): void {
   step("remove", path, () => absentAsNull(() => files.removeSync(path)));
 }
 
+/** Opens a file. Throws a `StateError`. */
+export function openFile({ files }: Machine, path: string, mode: OpenMode): OpenedFile {
+  return step(mode.createNew ? "create" : "open", path, () => files.openSync(path, mode));
+}
+
+/** Uses a file and then closes it, like `using`, which Node.js 22 lacks. */
+export function closing<T>(file: OpenedFile, use: (file: OpenedFile) => T): T {
+  try {
+    return use(file);
+  } finally {
+    file.close();
+  }
+}
+
 export function temporaryPath(path: string): string {
   return `${path}.tmp`;
 }
@@ -93,19 +107,13 @@ export function temporaryPath(path: string): string {
 export function writeAtomically(machine: Machine, path: string, bytes: Uint8Array, chunkBytes?: number): void {
   const { files } = machine;
   const temporary = temporaryPath(path);
-  const file = step(
-    "create",
-    temporary,
-    () => files.openSync(temporary, { write: true, createNew: true, mode: 0o600 }),
-  );
+  const file = openFile(machine, temporary, { write: true, createNew: true, mode: 0o600 });
   try {
-    try {
+    closing(file, () => {
       step("write", temporary, () => writeAll(file, bytes, chunkBytes));
       inheritOwner(machine, temporary);
       step("sync", temporary, () => file.syncSync());
-    } finally {
-      file.close();
-    }
+    });
     step("replace", path, () => files.renameSync(temporary, path));
   } catch (error) {
     cleanUp(() => files.removeSync(temporary));
@@ -142,26 +150,14 @@ export async function writeInBackground(machine: Machine, path: string, encode: 
   await attempt("sync the directory", dirname(path), directory.sync()).finally(() => directory.close());
 }
 
-export function syncFile({ files }: Machine, path: string): void {
-  const file = step("open", path, () => files.openSync(path, { write: true }));
-  try {
-    step("sync", path, () => file.syncSync());
-  } finally {
-    file.close();
-  }
+export function syncFile(machine: Machine, path: string): void {
+  closing(openFile(machine, path, { write: true }), (file) => step("sync", path, () => file.syncSync()));
 }
 
 /** Makes directory entries durable. Windows has no directory fsync and relies on its journal. */
 export function syncDirectory({ files, os }: Machine, path: string): void {
   if (os === "windows") return;
-  step("sync the directory", path, () => {
-    const directory = files.openSync(path);
-    try {
-      directory.syncSync();
-    } finally {
-      directory.close();
-    }
-  });
+  step("sync the directory", path, () => closing(files.openSync(path), (directory) => directory.syncSync()));
 }
 
 /** Creates the directory (mode 0700) and its parents durably, if they are missing. */
@@ -191,11 +187,7 @@ export function inheritOwner({ files }: Machine, path: string): void {
 export function reading<T>({ files }: Machine, path: string, read: (file: OpenedFile) => T): T | null {
   return step("read", path, () => {
     const file = absentAsNull(() => files.openSync(path, { read: true }));
-    try {
-      return file && read(file);
-    } finally {
-      file?.close();
-    }
+    return file && closing(file, read);
   });
 }
 
@@ -205,6 +197,11 @@ export function readAt(file: OpenedFile, offset: number, buffer: Uint8Array): Ui
   let length = 0;
   for (let count; length < buffer.length && (count = file.readSync(buffer.subarray(length)));) length += count;
   return buffer.subarray(0, length);
+}
+
+export function writeAt(file: OpenedFile, offset: number, bytes: Uint8Array): void {
+  file.seekSync(offset, FROM_START);
+  writeAll(file, bytes);
 }
 
 export function writeAll(file: OpenedFile, bytes: Uint8Array, chunkBytes = Infinity): void {

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { osCode } from "../platform/errors.ts";
 import { join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";
-import { inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
+import { closing, inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
 import { sparePath } from "./spare_file.ts";
 
 /** The reserve is as large as the node's other files within these bounds, and takes at most this share of a small disk. */
@@ -73,14 +73,12 @@ export class OwnFiles {
     if (bytes + STEP_BYTES > wanted || freeBytes < wanted + STEP_BYTES) return;
     try {
       const file = this.machine.files.openSync(path, { write: true, create: true, mode: 0o600 });
-      try {
+      closing(file, () => {
         inheritOwner(this.machine, path);
         file.seekSync(0, FROM_END);
         // A file system that compresses would store zeros in no space.
         writeAll(file, randomBytes(STEP_BYTES));
-      } finally {
-        file.close();
-      }
+      });
     } catch {
       // The node works without a reserve, and the next call tries again.
     }

@@ -1,6 +1,5 @@
 import { COPIES } from "../node/state_copies.ts";
-import { FROM_START } from "../platform/file_system.ts";
-import { type Machine, step, writeAll } from "./atomic_file.ts";
+import { closing, type Machine, openFile, step, writeAt } from "./atomic_file.ts";
 
 /**
  * Finishes a save that has reached only one slot of its pair. Startup deletes the segments that this save has dropped, so damage to that
@@ -8,14 +7,9 @@ import { type Machine, step, writeAll } from "./atomic_file.ts";
  */
 export function mirrorSlot(machine: Machine, path: string, bytes: Uint8Array, slot: number): void {
   const slotBytes = bytes.length / COPIES;
-  const file = step("open", path, () => machine.files.openSync(path, { write: true }));
-  try {
-    step("write", path, () => {
-      file.seekSync((slot ^ 1) * slotBytes, FROM_START);
-      writeAll(file, bytes.subarray(slot * slotBytes, (slot + 1) * slotBytes));
-    });
+  const content = bytes.subarray(slot * slotBytes, (slot + 1) * slotBytes);
+  closing(openFile(machine, path, { write: true }), (file) => {
+    step("write", path, () => writeAt(file, (slot ^ 1) * slotBytes, content));
     step("sync", path, () => file.syncDataSync());
-  } finally {
-    file.close();
-  }
+  });
 }

@@ -1,8 +1,8 @@
 // Blank state files. Writing one takes tens of milliseconds, so a growing node prepares it in the background.
 import { COPIES } from "../node/state_copies.ts";
 import { dirname } from "../platform/paths.ts";
-import { FROM_START } from "../platform/file_system.ts";
-import { cleanUp, inheritOwner, type Machine, type OpenedFile, step, syncDirectory, writeAll } from "./atomic_file.ts";
+import type { OpenedFile } from "../platform/file_system.ts";
+import { cleanUp, closing, inheritOwner, type Machine, step, syncDirectory, writeAll, writeAt } from "./atomic_file.ts";
 
 /** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
 export const PAGE_BYTES = 4096;
@@ -49,17 +49,10 @@ export class SpareFile {
     const { machine, statePath } = this;
     const [file, path] = [this.#file!, sparePath(statePath)];
     this.#file = null;
-    try {
-      for (let slot = 0; slot < COPIES; slot++) {
-        step("write", path, () => {
-          file.seekSync(slot * this.slotBytes, FROM_START);
-          writeAll(file, start);
-        });
-      }
+    closing(file, () => {
+      for (let slot = 0; slot < COPIES; slot++) step("write", path, () => writeAt(file, slot * this.slotBytes, start));
       step("sync", path, () => file.syncSync());
-    } finally {
-      file.close();
-    }
+    });
     step("replace", statePath, () => machine.files.renameSync(path, statePath));
     syncDirectory(machine, dirname(statePath));
   }

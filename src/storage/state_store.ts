@@ -1,4 +1,3 @@
-import { FROM_START } from "../platform/file_system.ts";
 import {
   cleanUp,
   exists,
@@ -6,6 +5,7 @@ import {
   type Machine,
   makeDirectory,
   type OpenedFile,
+  openFile,
   readIfExists,
   reading,
   removeIfExists,
@@ -13,7 +13,7 @@ import {
   syncDirectory,
   syncFile,
   temporaryPath,
-  writeAll,
+  writeAt,
   writeAtomically,
 } from "./atomic_file.ts";
 import { StateError } from "../platform/errors.ts";
@@ -76,11 +76,7 @@ export class StateStore {
   static open(path: string, machine: Machine = REAL_HOST): StateStore {
     makeDirectory(machine, dirname(path));
     const lockPath = path.replace(/json$/, "lock");
-    const lock = step(
-      "open",
-      lockPath,
-      () => machine.files.openSync(lockPath, { write: true, create: true, mode: 0o600 }),
-    );
+    const lock = openFile(machine, lockPath, { write: true, create: true, mode: 0o600 });
     try {
       inheritOwner(machine, lockPath);
       if (!step("lock", lockPath, () => lock.tryLockSync(true))) {
@@ -260,7 +256,7 @@ export class StateStore {
     this.#file?.close();
     this.#file = null;
     create();
-    this.#file = step("open", path, () => machine.files.openSync(path, { write: true }));
+    this.#file = openFile(machine, path, { write: true });
     this.#content = content;
     this.#lastSave = 0;
     this.#scrubber = new SlotScrubber();
@@ -275,10 +271,7 @@ export class StateStore {
   }
 
   #write(offset: number, bytes: Uint8Array): void {
-    step("write", this.path, () => {
-      this.#file!.seekSync(offset, FROM_START);
-      writeAll(this.#file!, bytes);
-    });
+    step("write", this.path, () => writeAt(this.#file!, offset, bytes));
   }
 }
 
