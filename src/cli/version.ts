@@ -1,3 +1,4 @@
+import { ignoreErrors } from "../platform/errors.ts";
 import { COMMIT, VERSION } from "../version.ts";
 import { type Command, command, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 
@@ -20,11 +21,7 @@ export function currentCommit(): string | null {
   if (!COMMIT.startsWith("$")) return COMMIT;
   const cwd = new URL("../../", import.meta.url);
   if (Deno.build.standalone || cwd.protocol !== "file:") return null;
-  try {
-    const args = ["--git-dir=.git", "describe", "--always", "--dirty", "--exclude=*"];
-    const { success, stdout } = new Deno.Command("git", { args, cwd, stderr: "null" }).outputSync();
-    return success ? new TextDecoder().decode(stdout).trim() : null;
-  } catch {
-    return null;
-  }
+  const args = ["--git-dir=.git", "describe", "--always", "--dirty", "--exclude=*"];
+  const output = ignoreErrors(() => new Deno.Command("git", { args, cwd, stderr: "null" }).outputSync());
+  return output?.success ? new TextDecoder().decode(output.stdout).trim() : null;
 }

@@ -1,5 +1,6 @@
 // Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or re-created.
 import type { NodeAddress } from "../net/addresses.ts";
+import { ignoreErrors } from "../platform/errors.ts";
 import type { ClientResponse, StatusResult } from "../protocol/requests.ts";
 import { platform } from "../platform/platform.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
@@ -108,11 +109,8 @@ export class ClusterTracker {
     this.#hasDoubt = false;
     // The calls themselves report errors such as a missing permission.
     const isFound = await this.survey().catch(() => false);
-    try {
-      if (!isFound) this.options.nodes.configure(this.options.locate?.() ?? {});
-    } catch {
-      // The file may be half written. The next survey reads it again.
-    }
+    // The file may be half written. The next survey reads it again.
+    if (!isFound) ignoreErrors(() => this.options.nodes.configure(this.options.locate?.() ?? {}));
     this.#surveyedAtMs = performance.now();
     this.#isBusy = this.#isClosed;
     if (this.#hasDoubt || (!isFound && this.options.isWaiting())) this.doubt();

@@ -1,5 +1,6 @@
 // Parses the bodies and query parameters of requests.
 import { concat } from "../platform/bytes.ts";
+import { ignoreErrors } from "../platform/errors.ts";
 import { MAX_LEASE_MS, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import type { Shape } from "../wire/shapes.ts";
 import { type HttpResponse, text } from "./responses.ts";
@@ -111,9 +112,5 @@ export function ttlOf(query: URLSearchParams): number {
 
 /** Decodes the part of a path that names a key. */
 export function decodeKey(path: string): string | null {
-  try {
-    return path.includes("%") ? decodeURIComponent(path) : path;
-  } catch {
-    return null;
-  }
+  return path.includes("%") ? ignoreErrors(() => decodeURIComponent(path)) : path;
 }

@@ -63,6 +63,15 @@ export function isOutOfDescriptors(error: unknown, os: string = platform.os): bo
   return (os === "windows" ? /\(os error (4|10024)\)/ : /\(os error 2[34]\)/).test(String(error));
 }
 
+/** Returns the result of a call; `null` if it throws. */
+export function ignoreErrors<T>(run: () => T): T | null {
+  try {
+    return run();
+  } catch {
+    return null;
+  }
+}
+
 /** Wraps whatever was thrown, unless it is an `Error` already. */
 export function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error), { cause: error });

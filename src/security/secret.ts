@@ -1,6 +1,6 @@
 // Reads and writes the file that holds the cluster's shared secrets.
 import { toHex } from "../platform/bytes.ts";
-import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
+import { ConfigurationError, ignoreErrors, isNamed, osCode, osReason } from "../platform/errors.ts";
 import { type Platform, platform } from "../platform/platform.ts";
 import { quoted } from "../platform/shell.ts";
 
@@ -52,13 +52,10 @@ export function newSecret(): string {
 /** Describes usable secrets that are probably mistakes. Refusing or normalizing them would lock out a running cluster. */
 export function secretWarnings(path: string | undefined, files: SecretFiles = platform): string[] {
   if (path === undefined) return [];
-  try {
-    const problems = readSecrets(path, files).ring.flatMap((secret) => secret && problemOf(secret) || []);
-    return [...new Set(problems)].map((problem) => `a secret in ${path} ${problem}`);
-  } catch {
-    // Whoever loads the file reports why it is unusable.
-    return [];
-  }
+  // Whoever loads the file reports why it is unusable.
+  const ring = ignoreErrors(() => readSecrets(path, files).ring) ?? [];
+  const problems = ring.flatMap((secret) => secret && problemOf(secret) || []);
+  return [...new Set(problems)].map((problem) => `a secret in ${path} ${problem}`);
 }
 
 function problemOf(secret: Uint8Array): string | null {

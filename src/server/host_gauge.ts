@@ -3,6 +3,7 @@ import { totalmem } from "node:os";
 import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { DEFAULT_SIZES, type Sizes } from "../node/sizes.ts";
+import { ignoreErrors } from "../platform/errors.ts";
 import { dirname } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
@@ -152,9 +153,5 @@ function memoryLimit(): number | null {
 
 /** Asks the operating system, as far as the process's permissions allow without a prompt. */
 function ask<T>(kind: "statfs" | "systemMemoryInfo", read: () => T): T | null {
-  try {
-    return serverPlatform.mayAsk(kind) ? read() : null;
-  } catch {
-    return null;
-  }
+  return ignoreErrors(() => serverPlatform.mayAsk(kind) ? read() : null);
 }

@@ -1,5 +1,5 @@
 // Atomic file replacement: a crash at any point leaves either the old content or the new.
-import { isNamed, osCode, osReason, StateError } from "../platform/errors.ts";
+import { ignoreErrors, isNamed, osCode, osReason, StateError } from "../platform/errors.ts";
 import { type FileSystem, FROM_START, type OpenedFile, type OpenMode } from "../platform/file_system.ts";
 import { dirname } from "../platform/paths.ts";
 
@@ -44,13 +44,8 @@ export function explained(verb: string, path: string, error: unknown): unknown {
  * hide an earlier error, or report finished work as failed.
  */
 export function cleanUp(...steps: readonly (() => void)[]): void {
-  for (const run of steps) {
-    try {
-      run();
-    } catch {
-      // The system frees descriptors and locks at exit, and the next start removes temporary files.
-    }
-  }
+  // The system frees descriptors and locks at exit, and the next start removes temporary files.
+  for (const run of steps) ignoreErrors(run);
 }
 
 /** Returns whether the path exists. Throws a `StateError` if that cannot be determined. */
@@ -176,11 +171,8 @@ export function inheritOwner({ files }: Machine, path: string): void {
   if (files.chownSync === undefined) return;
   const [created, parent] = [path, dirname(path)].map((at) => files.statSync(at) as Deno.FileInfo);
   if (typeof parent?.uid !== "number" || parent.uid === created?.uid) return;
-  try {
-    files.chownSync(path, parent.uid, parent.gid);
-  } catch {
-    // Only root can chown, and only root needs to.
-  }
+  // Only root can chown, and only root needs to.
+  ignoreErrors(() => files.chownSync!(path, parent.uid!, parent.gid));
 }
 
 /** Opens a file for `read`, and returns its result; `null` if the file does not exist. Throws a `StateError`. */

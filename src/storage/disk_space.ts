@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { osCode } from "../platform/errors.ts";
+import { ignoreErrors, osCode } from "../platform/errors.ts";
 import { join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";
 import { closing, inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
@@ -85,10 +85,6 @@ export class OwnFiles {
   }
 
   #sizeOf(path: string): number {
-    try {
-      return (this.machine.files.statSync(path) as Deno.FileInfo).size;
-    } catch {
-      return 0;
-    }
+    return ignoreErrors(() => (this.machine.files.statSync(path) as Deno.FileInfo).size) ?? 0;
   }
 }

@@ -7,6 +7,7 @@ import type { Predecessor } from "../protocol/successor.ts";
 import { rulesOf } from "../state/rules.ts";
 import { ConfigurationError } from "../platform/errors.ts";
 import {
+  cleanUp,
   exists,
   type Machine,
   makeDirectory,
@@ -160,11 +161,8 @@ function writeUnfinished(store: SegmentStore, { generation, first }: LogState, s
       );
     }
   } catch (error) {
-    try {
-      store.keepOnly(UNFINISHED, []);
-    } catch {
-      // Report the first error. The next recovery removes the rest.
-    }
+    // Report the first error. The next recovery removes the rest.
+    cleanUp(() => store.keepOnly(UNFINISHED, []));
     throw error;
   }
 }

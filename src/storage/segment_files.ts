@@ -1,7 +1,7 @@
 // Reads, writes, checks and deletes the segment files of the change log.
 import type { Segment, SegmentFiles } from "../node/log/segment.ts";
 import { StateDamage } from "../node/node_state.ts";
-import { isNamed, isOutOfDescriptors, StateError } from "../platform/errors.ts";
+import { ignoreErrors, isNamed, isOutOfDescriptors, StateError } from "../platform/errors.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { FROM_END } from "../platform/file_system.ts";
 import {
@@ -118,11 +118,8 @@ export class SegmentStore implements SegmentFiles {
       if (!this.#paths.has(file)) step("remove", file, () => this.machine.files.removeSync(file));
     }
     if (names.length > 0) return;
-    try {
-      this.machine.files.removeSync(path);
-    } catch {
-      // It does not exist, or holds somebody else's files.
-    }
+    // It may not exist, or hold somebody else's files.
+    cleanUp(() => this.machine.files.removeSync(path));
   }
 
   /** Returns the segment directories of this node's other state files. */
@@ -137,11 +134,8 @@ export class SegmentStore implements SegmentFiles {
   /** Sets a descriptor aside, so that clients cannot keep segments from being written. Windows has no such limit. */
   reserveDescriptor(): void {
     const { files, os } = this.machine;
-    try {
-      if (os !== "windows") this.#reserve ??= files.openSync(dirname(this.statePath));
-    } catch {
-      // The next write tries again.
-    }
+    // After a failure, the next write tries again.
+    if (os !== "windows") this.#reserve ??= ignoreErrors(() => files.openSync(dirname(this.statePath)));
   }
 
   /**

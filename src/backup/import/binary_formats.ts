@@ -1,6 +1,7 @@
 // Recognizes the binary files that people try to import, in order to say what to do instead.
 import { Buffer } from "node:buffer";
 import { constants, gunzipSync } from "node:zlib";
+import { ignoreErrors } from "../../platform/errors.ts";
 
 /** Enough for the code tables of a gzip stream and its first bytes. */
 export const SIGNATURE_BYTES = 1024;
@@ -22,10 +23,7 @@ function snapshotOf(store: string, command: string): string {
 }
 
 function decompressed(start: Uint8Array): Buffer {
-  try {
-    return gunzipSync(start.subarray(0, SIGNATURE_BYTES), { finishFlush: constants.Z_SYNC_FLUSH });
-  } catch {
-    // gunzip will tell the user what is damaged.
-    return Buffer.alloc(0);
-  }
+  const options = { finishFlush: constants.Z_SYNC_FLUSH };
+  // gunzip will tell the user what is damaged.
+  return ignoreErrors(() => gunzipSync(start.subarray(0, SIGNATURE_BYTES), options)) ?? Buffer.alloc(0);
 }

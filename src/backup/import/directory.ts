@@ -1,6 +1,7 @@
 // Reads a directory: the path of each file is a key, and its bytes are the value.
 import { join } from "node:path";
 import { readBytes } from "../../config/text_file.ts";
+import { ignoreErrors } from "../../platform/errors.ts";
 import { MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import { explained } from "../input.ts";
 import type { OnProgress } from "../item.ts";
@@ -37,9 +38,5 @@ export function readDirectory(root: string, keys: Collector, onProgress?: OnProg
 
 /** Reading it as a file reports any error. */
 export function isDirectory(path: string): boolean {
-  try {
-    return Deno.statSync(path).isDirectory;
-  } catch {
-    return false;
-  }
+  return ignoreErrors(() => Deno.statSync(path).isDirectory) ?? false;
 }

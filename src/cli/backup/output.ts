@@ -1,6 +1,7 @@
 // Replaces a file so that a crash leaves either its old content or all of the new.
 import { Buffer } from "node:buffer";
 import { basename, isAbsolute } from "node:path";
+import { ignoreErrors } from "../../platform/errors.ts";
 import { dirname } from "../../platform/paths.ts";
 import { absentAsNull, syncDirectory } from "../../storage/atomic_file.ts";
 import { REAL_HOST } from "../../storage/state_store.ts";
@@ -68,11 +69,8 @@ export function keepFile(path: string): string {
 }
 
 function syncName(path: string): void {
-  try {
-    syncDirectory(REAL_HOST, dirname(path));
-  } catch {
-    // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
-  }
+  // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
+  ignoreErrors(() => syncDirectory(REAL_HOST, dirname(path)));
 }
 
 /** Whoever copies the file elsewhere must still be able to read it. A file that everybody could read was not set up for secrets. */

@@ -1,3 +1,4 @@
+import { ignoreErrors } from "../../platform/errors.ts";
 import { linesOf } from "../shared/lines.ts";
 import { Descendants, markerFor } from "../processes/descendants.ts";
 import { signalGroup } from "../processes/process_group.ts";
@@ -164,10 +165,7 @@ export class GuardedCommand {
   }
 
   #closeListener(): void {
-    try {
-      this.#listener.close();
-    } catch {
-      // Already closed.
-    }
+    // It may be closed already.
+    ignoreErrors(() => this.#listener.close());
   }
 }

@@ -2,7 +2,7 @@
 // attached nodes.
 import { PAGE_HEADERS as HEADERS } from "../../http/ui_route.ts";
 import { PAGE_FILES } from "../../lab/files.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
+import { ConfigurationError, ignoreErrors } from "../../platform/errors.ts";
 import { programName } from "../shared/self.ts";
 import { type LiveAccess, liveStream } from "./live.ts";
 import { loadPage, type PageFiles } from "./page.ts";
@@ -45,11 +45,9 @@ export async function serveLab(port: number, attached: readonly string[], access
 /** Opens the page in a browser, if there is one. The address has been printed anyway. */
 export function openBrowser(url: string): void {
   const program = { darwin: "open", windows: "explorer" }[Deno.build.os as string] ?? "xdg-open";
-  try {
-    new Deno.Command(program, { args: [url], stdin: "null", stdout: "null", stderr: "null" }).spawn().unref();
-  } catch {
-    // There is no such program, or no permission to run it.
-  }
+  const options = { args: [url], stdin: "null", stdout: "null", stderr: "null" } satisfies Deno.CommandOptions;
+  // There may be no such program, or no permission to run it.
+  ignoreErrors(() => new Deno.Command(program, options).spawn().unref());
 }
 
 /**
@@ -93,9 +91,6 @@ function discardAddressOverride(): void {
       throw new Error("this server must not listen");
     },
   };
-  try {
-    Deno.serve(options, () => new Response());
-  } catch {
-    // As intended.
-  }
+  // It throws, as intended.
+  ignoreErrors(() => Deno.serve(options, () => new Response()));
 }

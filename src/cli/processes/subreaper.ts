@@ -1,4 +1,5 @@
 // On Linux, a subreaper becomes the parent of its orphaned descendants, so that none of them can hide. See prctl(2).
+import { ignoreErrors } from "../../platform/errors.ts";
 import type { KnownProcesses } from "./lineage.ts";
 import { parseStat } from "./process_list.ts";
 
@@ -72,10 +73,6 @@ export class Subreaper {
 }
 
 function openLibc(): Libc | null {
-  try {
-    return Deno.build.os === "linux" ? Deno.dlopen("libc.so.6", FUNCTIONS).symbols : null;
-  } catch {
-    // The permission is missing, or the C library has another name.
-    return null;
-  }
+  // The permission may be missing, or the C library may have another name.
+  return Deno.build.os === "linux" ? ignoreErrors(() => Deno.dlopen("libc.so.6", FUNCTIONS).symbols) : null;
 }

@@ -1,6 +1,6 @@
 // Points users who bring habits from other key-value stores to the right command.
 import type { PaxosClient } from "../../client/client.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
+import { ConfigurationError, ignoreErrors } from "../../platform/errors.ts";
 import { escapeForTerminal } from "./escape.ts";
 import { asTyped, quoted } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
@@ -57,12 +57,9 @@ export function hintFile(value: string, terminal: Terminal): void {
 }
 
 export function isFile(path: string): boolean {
-  try {
-    // A hint is not worth a permission prompt.
-    return Deno.permissions.querySync({ name: "read", path }).state === "granted" && Deno.statSync(path).isFile;
-  } catch {
-    return false;
-  }
+  // A hint is not worth a permission prompt.
+  const mayRead = () => Deno.permissions.querySync({ name: "read", path }).state === "granted";
+  return ignoreErrors(() => mayRead() && Deno.statSync(path).isFile) ?? false;
 }
 
 /** Formats a parameter for a suggested command. Options must come before it. */

@@ -1,6 +1,7 @@
 // The fields of lines such as `KEY VALUE`. Text appears as it is, with its controls escaped. On a terminal, text that could then be
 // taken for something else appears as a JSON string. A pipe gets no quotes, because a script would take them for part of the text.
 import type { KvEntry } from "../../client/client.ts";
+import { ignoreErrors } from "../../platform/errors.ts";
 import { escapeForTerminal, escapeLine } from "./escape.ts";
 
 const DIGEST_DIGITS = 16;
@@ -58,10 +59,6 @@ function jsonString(text: string): string {
 
 /** The inverse of `jsonString`; `null` if that never returns this field. */
 function parseJsonString(field: string): string | null {
-  try {
-    const text: string = JSON.parse(field);
-    return jsonString(text) === field ? text : null;
-  } catch {
-    return null;
-  }
+  const text = ignoreErrors(() => JSON.parse(field));
+  return typeof text === "string" && jsonString(text) === field ? text : null;
 }

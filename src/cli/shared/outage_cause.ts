@@ -2,6 +2,7 @@
 import { PaxosClient } from "../../client/client.ts";
 import type { OutageCause } from "../../client/outages.ts";
 import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../config/configuration.ts";
+import { ignoreErrors } from "../../platform/errors.ts";
 
 const ASK_MS = 1000;
 /** Nodes of every version use this wording, and send no code of its own. */
@@ -62,10 +63,6 @@ async function nodesAnswering({ cluster, nodes, secretFile }: ClusterConfigurati
 
 function reload(configuration: ClusterConfiguration): ClusterConfiguration {
   if (fileOf(configuration) === undefined) return configuration;
-  try {
-    return loadConfiguration({ configFile: configuration.source });
-  } catch {
-    // The file may be half written.
-    return configuration;
-  }
+  // The file may be half written.
+  return ignoreErrors(() => loadConfiguration({ configFile: configuration.source })) ?? configuration;
 }

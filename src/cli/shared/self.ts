@@ -1,4 +1,5 @@
 // Command lines that start this program: for child processes, and for hints to the user.
+import { ignoreErrors } from "../../platform/errors.ts";
 import { fromFileUrl, join } from "../../platform/paths.ts";
 
 export { quoted } from "../../platform/shell.ts";
@@ -88,11 +89,7 @@ export function programName(): string {
 
 /** Returns whether the current directory is in the checkout. Tasks always run there, and may lack the permission to check. */
 function isInCheckout(): boolean {
-  try {
-    return join(Deno.cwd(), "/").startsWith(fromFileUrl(ROOT));
-  } catch {
-    return true;
-  }
+  return ignoreErrors(() => join(Deno.cwd(), "/").startsWith(fromFileUrl(ROOT))) ?? true;
 }
 
 /** Replaces `paxos` in suggested commands with `programName()`. */

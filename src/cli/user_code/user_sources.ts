@@ -1,6 +1,7 @@
 // Finds and quotes lines in a user's files.
 import { isAbsolute, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { ignoreErrors } from "../../platform/errors.ts";
 
 /** A line of a file. */
 export interface Place {
@@ -47,12 +48,9 @@ export function withPlaceFirst(warning: string, path: string): string | null {
 
 /** Returns the place in a `file:` URL; `null` if the URL is invalid. */
 export function placeAt(url: string, line: number): Place | null {
-  try {
-    // Stack traces show some URLs decoded, so these characters may stand for themselves.
-    return { file: fileURLToPath(url.replace(/%(?![0-9a-f]{2})|[#?]/gi, encodeURIComponent)), line };
-  } catch {
-    return null;
-  }
+  // Stack traces show some URLs decoded, so these characters may stand for themselves.
+  const escaped = url.replace(/%(?![0-9a-f]{2})|[#?]/gi, encodeURIComponent);
+  return ignoreErrors(() => ({ file: fileURLToPath(escaped), line }));
 }
 
 /** Returns the first matching line of the file, or of the files that it imports by relative paths. */
@@ -89,9 +87,5 @@ export function sourceLine({ file, line }: Place): string {
 
 /** Returns the lines of a file; none if it cannot be read. */
 export function linesOf(file: string): string[] {
-  try {
-    return Deno.readTextFileSync(file).split(/\r?\n/);
-  } catch {
-    return [];
-  }
+  return ignoreErrors(() => Deno.readTextFileSync(file).split(/\r?\n/)) ?? [];
 }

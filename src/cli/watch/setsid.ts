@@ -1,4 +1,5 @@
 // The leader of a process group cannot start a session: the system call fails, and the program `setsid` forks and returns at once.
+import { ignoreErrors } from "../../platform/errors.ts";
 import { startOf } from "../shared/child.ts";
 
 const MAX_SCRIPT_BYTES = 65_536;
@@ -48,9 +49,6 @@ function filesOf(command: readonly string[]): string[] {
 function findOnPath(names: readonly string[]): string[] {
   if (names.length === 0) return [];
   const args = ["-c", 'for name; do command -v "$name"; done', "sh", ...names];
-  try {
-    return new TextDecoder().decode(new Deno.Command("/bin/sh", { args }).outputSync().stdout).match(/.+/g) ?? [];
-  } catch {
-    return [];
-  }
+  const output = ignoreErrors(() => new Deno.Command("/bin/sh", { args }).outputSync());
+  return new TextDecoder().decode(output?.stdout).match(/.+/g) ?? [];
 }

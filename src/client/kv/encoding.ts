@@ -1,4 +1,5 @@
 // Converts values between bytes and their stored form: UTF-8 stays text, and anything else is base64.
+import { ignoreErrors } from "../../platform/errors.ts";
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
 import type { Row } from "../../state/store/steps.ts";
 import type { KvEntry } from "./types.ts";
@@ -21,11 +22,7 @@ export function encodeValue(value: string | Uint8Array): { readonly value: strin
 
 /** Returns `null` if the bytes are not UTF-8. */
 export function textOf(bytes: Uint8Array): string | null {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return null;
-  }
+  return ignoreErrors(() => strictDecoder.decode(bytes));
 }
 
 /** The entry's bytes have a buffer of their own, which the caller may keep or transfer. */

@@ -1,5 +1,6 @@
 // The heads of HTTP/1.1 messages (RFC 9112). Whatever two servers could frame differently is refused.
 import { Buffer } from "node:buffer";
+import { ignoreErrors } from "../../platform/errors.ts";
 import { RequestError } from "../requests.ts";
 
 const REQUEST_LINE = /^([\w!#$%&'*+.^`|~-]+) ([!-~\x80-\xff]+) HTTP\/1\.([01])\r?$/;
@@ -65,11 +66,7 @@ function trimmed(line: string, start: number): string {
 /** Clients such as curl send a path in UTF-8 without escapes. Returns `null` if it is not that. */
 export function decodeTarget(target: string): string | null {
   if (!/[\x80-\xff]/.test(target)) return target;
-  try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(target, "latin1"));
-  } catch {
-    return null;
-  }
+  return ignoreErrors(() => new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(target, "latin1")));
 }
 
 function lengthOf(headers: Fields): number | null {
