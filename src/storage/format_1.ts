@@ -1,6 +1,7 @@
 // Migrates state files of format 1, which predates release 0.1. They are directly in the state directory, because clusters had no names.
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
+import { ignoreErrors } from "../platform/errors.ts";
 import type { Entry, SessionTag } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import { encodeState, type NodeState, type Owner } from "../node/node_state.ts";
@@ -56,13 +57,12 @@ export function upgradeFormat1(
   // The old program holds the same lock while it runs.
   const store = StateStore.open(old, machine);
   try {
-    const text = textOf(step("read", old, () => machine.files.readFileSync(old)));
-    if (text === null) {
+    const content = parse(step("read", old, () => machine.files.readFileSync(old)));
+    if (content === null) {
       // A crash may have left the file converted but not yet moved. Leave other owners' files alone.
       const { cluster, node } = JSON.parse(store.load() ?? "{}");
       if (cluster !== owner.cluster || node !== owner.name) return null;
     } else {
-      const content: Format1 = JSON.parse(text);
       const configured = fresh.snapshot.members.members.map(({ name }) => name);
       if (content.uid !== owner.name || !content.nodes.every((name) => configured.includes(name))) {
         return `the state in ${old} is not used: it belongs to node ${content.uid} of ${content.nodes.join(", ")}, ` +
@@ -82,7 +82,7 @@ export function upgradeFormat1(
 
 /** Converts an intact format 1 file without a configuration, so its members have no addresses. Returns `null` for other content. */
 export function readFormat1(bytes: Uint8Array): { name: string; state: NodeState } | null {
-  const content: Format1 | null = JSON.parse(textOf(bytes) ?? "null");
+  const content = parse(bytes);
   if (content === null) return null;
   const members = new Members(new Map(content.nodes.map((name) => [name, ""]))).save();
   const snapshot = { members, sessions: [], watermark: -1, machine: [] };
@@ -91,24 +91,19 @@ export function readFormat1(bytes: Uint8Array): { name: string; state: NodeState
 
 /** Returns the lease window in the node's format 1 file; `null` if there is no intact one. */
 export function leaseWindowOfFormat1(stateDir: string, name: string): number | null {
-  try {
-    const content: Format1 | null = JSON.parse(
-      textOf(REAL_HOST.files.readFileSync(join(stateDir, `${name}.json`))) ?? "null",
-    );
-    return content?.uid === name ? content.lease_window_ms ?? 0 : null;
-  } catch {
-    return null;
-  }
+  const content = ignoreErrors(() => parse(REAL_HOST.files.readFileSync(join(stateDir, `${name}.json`))));
+  return content?.uid === name ? content.lease_window_ms ?? 0 : null;
 }
 
-/** Returns the JSON text of an intact format 1 file; otherwise `null`. */
-function textOf(bytes: Uint8Array): string | null {
-  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
+/** Returns the content of an intact format 1 file; otherwise `null`. */
+function parse(bytes: Uint8Array): Format1 | null {
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  const text = decoder.decode(bytes);
   const isIntact = (text: string) => {
     const [trailer, sum] = /,"checksum":"([0-9a-f]{8})"\}\n$/.exec(text) ?? [];
     return trailer !== undefined && checksum(text.slice(0, -trailer.length)) === sum;
   };
-  if (isIntact(text)) return text;
+  if (isIntact(text)) return JSON.parse(text);
   // A node that was killed left two slots, and the newest intact one wins. A truncated file has no slot boundary in its middle.
   const middle = bytes.length / 2;
   const boundary = new TextDecoder().decode(bytes.subarray(middle - 1, middle + 8));
@@ -118,14 +113,12 @@ function textOf(bytes: Uint8Array): string | null {
       new TextDecoder().decode(slot.subarray(0, 80)),
     ) ?? [];
     if (header === undefined) return [];
-    const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(
-      slot.subarray(header.length, header.length + Number(length)),
-    );
+    const text = decoder.decode(slot.subarray(header.length, header.length + Number(length)));
     return isIntact(text) ? [{ save: Number(save), text }] : [];
   });
   const [newest, other = newest] = slots.toSorted((a, b) => b.save - a.save);
   // A crash cannot leave non-consecutive saves, so a gap means corruption.
-  return newest === undefined || newest.save - other!.save > 1 ? null : newest.text;
+  return newest === undefined || newest.save - other!.save > 1 ? null : JSON.parse(newest.text);
 }
 
 function checksum(text: string): string {
