@@ -50,11 +50,7 @@ export function cleanUp(...steps: readonly (() => void)[]): void {
 
 /** Returns whether the path exists. Throws a `StateError` if that cannot be determined. */
 export function exists({ files }: Machine, path: string): boolean {
-  const found = () => {
-    files.statSync(path);
-    return true;
-  };
-  return step("access", path, () => absentAsNull(found)) ?? false;
+  return step("access", path, () => absentAsNull(() => files.statSync(path))) !== null;
 }
 
 /** Runs a call; returns `null` if the file does not exist. */

@@ -154,11 +154,8 @@ function writeUnfinished(store: SegmentStore, { generation, first }: LogState, s
     makeDirectory(store.machine, segmentDirectory(store.statePath, UNFINISHED));
     let number = first;
     for (const segment of segments) {
-      writeAtomically(
-        store.machine,
-        store.pathOf(UNFINISHED, segmentName(generation, number++)),
-        encodeSegment(segment),
-      );
+      const path = store.pathOf(UNFINISHED, segmentName(generation, number++));
+      writeAtomically(store.machine, path, encodeSegment(segment));
     }
   } catch (error) {
     // Report the first error. The next recovery removes the rest.
