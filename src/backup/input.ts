@@ -2,8 +2,8 @@
 import { Buffer } from "node:buffer";
 import { binaryProblem, SIGNATURE_BYTES } from "./import/binary_formats.ts";
 import { UndecodableText } from "./json_scanner.ts";
-import { encodingOf, lineOf } from "../config/text_file.ts";
-import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
+import { encodingOf, explained, lineOf } from "../config/text_file.ts";
+import { ConfigurationError } from "../platform/errors.ts";
 import type { OnProgress } from "./item.ts";
 
 const CHUNK_BYTES = 65_536;
@@ -29,16 +29,6 @@ export function fileInput(path: string, what: string, advice: string): Input {
 export function* chunksOf(read: (buffer: Uint8Array) => number | null): Generator<Uint8Array, undefined> {
   const buffer = new Uint8Array(CHUNK_BYTES);
   for (let count = read(buffer); count !== null; count = read(buffer)) yield buffer.slice(0, count);
-}
-
-/** Reports an error of the operating system as one of the input. */
-export function explained<T>(subject: string, advice: string, run: () => T): T {
-  try {
-    return run();
-  } catch (error) {
-    if (isNamed(error, "NotCapable")) throw error;
-    throw new ConfigurationError(`Cannot read ${subject}: ${osReason(error)}. ${advice}.`, { cause: error });
-  }
 }
 
 /** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */

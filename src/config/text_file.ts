@@ -7,11 +7,16 @@ export const MAX_FILE_BYTES = 4_000_000;
 
 /** Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`. */
 export function readText(path: string, what: string, advice: string, maxBytes: number = MAX_FILE_BYTES): string {
+  return explained(`${what} ${path}`, advice, () => decodeText(readBytes(path, maxBytes), path));
+}
+
+/** Reports an error of the operating system as one of the input. */
+export function explained<T>(subject: string, advice: string, run: () => T): T {
   try {
-    return decodeText(readBytes(path, maxBytes), path);
+    return run();
   } catch (error) {
     if (error instanceof ConfigurationError || isNamed(error, "NotCapable")) throw error;
-    throw new ConfigurationError(`Cannot read ${what} ${path}: ${osReason(error)}. ${advice}.`, { cause: error });
+    throw new ConfigurationError(`Cannot read ${subject}: ${osReason(error)}. ${advice}.`, { cause: error });
   }
 }
 

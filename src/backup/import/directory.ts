@@ -1,9 +1,8 @@
 // Reads a directory: the path of each file is a key, and its bytes are the value.
 import { join } from "node:path";
-import { readBytes } from "../../config/text_file.ts";
+import { explained, readBytes } from "../../config/text_file.ts";
 import { ignoreErrors } from "../../platform/errors.ts";
 import { MAX_UPDATE_BYTES } from "../../state/limits.ts";
-import { explained } from "../input.ts";
 import type { OnProgress } from "../item.ts";
 import type { Collector } from "./collector.ts";
 
