@@ -16,7 +16,7 @@ type Sent = (connection: Connection) => void;
 
 interface Link {
   connection: Connection | null;
-  waiting: { readonly fallback: () => void; readonly send: Sent }[];
+  readonly waiting: { readonly fallback: () => void; readonly send: Sent }[];
   isConnecting: boolean;
   /** When the last attempt failed; `null` if it did not. */
   failedAtMs: number | null;
@@ -104,9 +104,7 @@ export class Connections {
     const fail = () => {
       if (link.connection !== null) return;
       link.failedAtMs = performance.now();
-      const { waiting } = link;
-      link.waiting = [];
-      for (const { fallback } of waiting) fallback();
+      for (const { fallback } of link.waiting.splice(0)) fallback();
     };
     for (const address of addresses) {
       if (this.#isClosed) break;
@@ -142,8 +140,6 @@ export class Connections {
   #open(link: Link, connection: Connection): void {
     link.connection = connection;
     link.failedAtMs = null;
-    const { waiting } = link;
-    link.waiting = [];
-    for (const { send } of waiting) send(connection);
+    for (const { send } of link.waiting.splice(0)) send(connection);
   }
 }
