@@ -38,9 +38,6 @@ type Occurrence = Diagnostic & { readonly atMs: number };
 export class HealthMonitor {
   /** Whether the node shares its process with an application. */
   isEmbedded = false;
-  readonly #name: string;
-  readonly #clocks: Clocks;
-  readonly #warn: (text: string) => void;
   /** Keyed by kind and subject. */
   readonly #seen = new Map<string, Occurrence>();
   /** The latest reason for dropping each sender's messages, keyed by name or address. */
@@ -51,18 +48,19 @@ export class HealthMonitor {
   /** Time spent saving since the last clock check, which does not count as a process pause. */
   #savingMs = 0;
 
-  constructor(name: string, warn: (text: string) => void, clocks: Clocks = SYSTEM_CLOCKS) {
-    this.#name = name;
-    this.#clocks = clocks;
-    this.#warn = warn;
+  constructor(
+    private readonly name: string,
+    private readonly warn: (text: string) => void,
+    private readonly clocks: Clocks = SYSTEM_CLOCKS,
+  ) {
     this.#checkedAtMs = clocks.monotonicMs();
     this.#offsetMs = clocks.wallMs() - this.#checkedAtMs;
   }
 
   /** Detects clock jumps and process pauses. Must be called every `CHECK_INTERVAL_MS`. `causeOf` may blame a state machine's call. */
   checkClocks(causeOf?: (pausedMs: number) => string | null): void {
-    const nowMs = this.#clocks.monotonicMs();
-    const offsetMs = this.#clocks.wallMs() - nowMs;
+    const nowMs = this.clocks.monotonicMs();
+    const offsetMs = this.clocks.wallMs() - nowMs;
     const jumpMs = offsetMs - this.#offsetMs;
     const pausedMs = nowMs - this.#checkedAtMs - CHECK_INTERVAL_MS - this.#savingMs;
     this.#checkedAtMs = nowMs;
@@ -72,52 +70,52 @@ export class HealthMonitor {
       const direction = jumpMs > 0 ? "forward" : "back";
       this.#record(
         "clock_jump",
-        this.#name,
-        `the wall clock of node ${this.#name} jumped ${direction} by ${seconds(Math.abs(jumpMs))}`,
+        this.name,
+        `the wall clock of node ${this.name} jumped ${direction} by ${seconds(Math.abs(jumpMs))}`,
       );
     }
     const call = causeOf?.(pausedMs);
     if (pausedMs < PAUSE_MS) return;
     const suspect = this.isEmbedded ? ", or its application blocked the event loop" : "";
     const text = call
-      ? `node ${this.#name} spent ${seconds(pausedMs)} in ${call} of the state machine`
-      : `the process of node ${this.#name} was paused for ${seconds(pausedMs)}${suspect}`;
-    this.#record("stood_still", this.#name, text);
+      ? `node ${this.name} spent ${seconds(pausedMs)} in ${call} of the state machine`
+      : `the process of node ${this.name} was paused for ${seconds(pausedMs)}${suspect}`;
+    this.#record("stood_still", this.name, text);
   }
 
   saved(saveMs: number, isSlowerThanPeers = false): void {
     this.#savingMs += saveMs;
     if (saveMs < (isSlowerThanPeers ? SLOWER_THAN_PEERS_MS : SLOW_SAVE_MS)) return;
-    this.#record("slow_disk", this.#name, `the disk of node ${this.#name} is slow: a save took ${seconds(saveMs)}`);
+    this.#record("slow_disk", this.name, `the disk of node ${this.name} is slow: a save took ${seconds(saveMs)}`);
   }
 
   onAuthFailure(address: string, refusal: Refused): void {
     const { sender } = refusal;
     const who = sender === null ? "" : isClientName(sender) ? " of a client" : ` of node ${sender}`;
     const [kind, what] = describeAuthFailure(refusal);
-    const text = `datagrams${who} from ${address} ${what}, so node ${this.#name} drops them`;
+    const text = `datagrams${who} from ${address} ${what}, so node ${this.name} drops them`;
     this.#recordDrop(address, kind, null, text);
   }
 
   /** `error` is why the secret file is unusable, or `null` after a successful reload. */
   onSecretsReload(error: string | null): void {
-    if (error === null) return void this.#seen.delete(`other ${this.#name}`);
+    if (error === null) return void this.#seen.delete(`other ${this.name}`);
     this.#record(
       "other",
-      this.#name,
-      `node ${this.#name} keeps its previous secrets. ${error.replace(/\.$/, "")}`,
+      this.name,
+      `node ${this.name} keeps its previous secrets. ${error.replace(/\.$/, "")}`,
     );
   }
 
   /** Records that a peer's configuration differs. A possibly transient mismatch appears in the status but is not logged. */
   onMismatch(peer: string, mismatch: string, mayBeTransient = false): void {
-    const text = `node ${peer} ${mismatch}, so node ${this.#name} drops what it sends`;
+    const text = `node ${peer} ${mismatch}, so node ${this.name} drops what it sends`;
     this.#recordDrop(peer, "other_configuration", peer, text, mayBeTransient);
   }
 
   /** Only logs, because `status` recognizes a node of 0.1 by itself. */
   onOutdated(peer: string): void {
-    if (!this.#outdated.has(peer)) this.#warn(describeOutdated(peer));
+    if (!this.#outdated.has(peer)) this.warn(describeOutdated(peer));
     setBounded(this.#outdated, peer, true, MAX_RECORDS);
   }
 
@@ -126,7 +124,7 @@ export class HealthMonitor {
   }
 
   onLookupFailure(peer: string, why: string): void {
-    this.#record("other", peer, `node ${this.#name} cannot reach node ${peer} yet: ${why.replace(/\.$/, "")}`);
+    this.#record("other", peer, `node ${this.name} cannot reach node ${peer} yet: ${why.replace(/\.$/, "")}`);
   }
 
   /** Returns recent diagnostics. Anyone can send invalid messages, so drops are included only if they explain a silent peer. */
@@ -138,7 +136,7 @@ export class HealthMonitor {
         return dropped === undefined ? [] : [{ ...dropped, about: name }];
       }).slice(0, 1)
     );
-    const nowMs = this.#clocks.monotonicMs();
+    const nowMs = this.clocks.monotonicMs();
     return [...own, ...explaining].flatMap(({ kind, about, text, atMs }) => {
       const agoMs = nowMs - atMs;
       if (agoMs > (RETENTION_MS[kind] ?? 0)) return [];
@@ -147,17 +145,17 @@ export class HealthMonitor {
   }
 
   #recordDrop(sender: string, kind: DiagnosticKind, about: string | null, text: string, isQuiet = false): void {
-    setBounded(this.#dropped, sender, { kind, about, text, atMs: this.#clocks.monotonicMs() }, MAX_RECORDS);
+    setBounded(this.#dropped, sender, { kind, about, text, atMs: this.clocks.monotonicMs() }, MAX_RECORDS);
     if (!isQuiet) this.#record(kind, about, text);
   }
 
   #record(kind: DiagnosticKind, about: string | null, text: string): void {
     const key = `${kind} ${about}`;
-    const atMs = this.#clocks.monotonicMs();
+    const atMs = this.clocks.monotonicMs();
     const before = this.#seen.get(key);
     const isNew = before === undefined || atMs - before.atMs > (RETENTION_MS[kind] ?? 0);
     setBounded(this.#seen, key, { kind, about, text, atMs }, MAX_RECORDS);
-    if (isNew) this.#warn(text);
+    if (isNew) this.warn(text);
   }
 }
 

@@ -32,6 +32,8 @@ export interface InboundOptions extends TransportOptions {
   readonly log: NodeLog;
 }
 
+type FromPeer = Extract<Decoded, { kind: "peer" }>;
+
 /** How long to wait for a peer's first heartbeat before logging a mode mismatch. */
 const HEARTBEAT_GRACE_MS = 1000;
 
@@ -137,13 +139,8 @@ export class InboundFilter {
       case "requests": {
         if (verifiedName !== null && !isClientName(verifiedName)) break;
         if (decoded.requests.length > MAX_REQUESTS) {
-          this.#refuse(
-            undefined,
-            `a message has at most ${MAX_REQUESTS} requests`,
-            sender.cluster,
-            verifiedName,
-            origin,
-          );
+          const reason = `a message has at most ${MAX_REQUESTS} requests`;
+          this.#refuse(undefined, reason, sender.cluster, verifiedName, origin);
           drops.count("too many requests in one message");
           return [];
         }
@@ -172,19 +169,18 @@ export class InboundFilter {
   }
 
   /** A host of another cluster must not become the route to the peer of its name, unless it asks to join. It gets a direct reply, so that it reports the conflict. */
-  #recordRoute({ from: peer, message }: Extract<Decoded, { kind: "peer" }>, origin: Origin): void {
+  #recordRoute({ from: peer, message }: FromPeer, origin: Origin): void {
     const clusterId = this.options.clusterId?.();
     if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId || message.type === "join") {
       return this.transport.onPeerMessage(peer, origin);
     }
     if (message.type !== "sync" || message.instanceNumber === 0 || origin.connection !== null) return;
     const reply = this.options.foreignReply?.() ?? { type: "sync", instanceNumber: 0 };
-    const answer = encodePeerMessage({ ...reply, clusterId }, this.options.sender);
-    this.transport.toAddress(origin.from, peer, encodeText(answer));
+    this.#reply(origin.from, peer, { ...reply, clusterId });
   }
 
   /** Returns whether a peer in the other mode may just have restarted and not yet sent a heartbeat. */
-  #isInGracePeriod({ from: peer }: Extract<Decoded, { kind: "peer" }>): boolean {
+  #isInGracePeriod({ from: peer }: FromPeer): boolean {
     if (this.options.allowsMixedMode === undefined) return false;
     const nowMs = performance.now();
     const sinceMs = this.#unknownSinceMs.get(peer) ?? nowMs;
@@ -193,16 +189,13 @@ export class InboundFilter {
   }
 
   /** Reports a peer with a different cluster or mode. A joining peer gets a reply, so that it detects the mismatch too. */
-  #reportMismatch(
-    { from: peer, message }: Extract<Decoded, { kind: "peer" }>,
-    mismatch: string,
-    { from }: Origin,
-  ): void {
-    const { sender, monitor } = this.options;
-    monitor.onMismatch(peer, mismatch);
-    if (message.type !== "join") return;
-    const answer = encodePeerMessage({ type: "sync", instanceNumber: 0 }, sender);
-    this.transport.toAddress(from, peer, encodeText(answer));
+  #reportMismatch({ from: peer, message }: FromPeer, mismatch: string, { from }: Origin): void {
+    this.options.monitor.onMismatch(peer, mismatch);
+    if (message.type === "join") this.#reply(from, peer, { type: "sync", instanceNumber: 0 });
+  }
+
+  #reply(address: Deno.NetAddr, peer: string, message: PeerMessage): void {
+    this.transport.toAddress(address, peer, encodeText(encodePeerMessage(message, this.options.sender)));
   }
 
   #refuse(
