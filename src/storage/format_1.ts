@@ -1,6 +1,5 @@
 // Migrates state files of format 1, which predates release 0.1. They are directly in the state directory, because clusters had no names.
 import { Buffer } from "node:buffer";
-import * as zlib from "node:zlib";
 import { ignoreErrors } from "../platform/errors.ts";
 import type { Entry, SessionTag } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
@@ -11,6 +10,7 @@ import type { NamedValue } from "../state/values.ts";
 import type { ProposalId } from "../paxos/proposal_id.ts";
 import { exists, type Machine, makeDirectory, step, syncDirectory } from "./atomic_file.ts";
 import { dirname, join } from "../platform/paths.ts";
+import { checksumOf } from "./segment_format.ts";
 import { REAL_HOST, StateStore } from "./state_store.ts";
 
 /** Used to derive the storage IDs and session IDs that format 1 lacked, identically on every node. */
@@ -101,7 +101,7 @@ function parse(bytes: Uint8Array): Format1 | null {
   const text = decoder.decode(bytes);
   const isIntact = (text: string) => {
     const [trailer, sum] = /,"checksum":"([0-9a-f]{8})"\}\n$/.exec(text) ?? [];
-    return trailer !== undefined && checksum(text.slice(0, -trailer.length)) === sum;
+    return trailer !== undefined && checksumOf(Buffer.from(text.slice(0, -trailer.length), "utf16le")) === sum;
   };
   if (isIntact(text)) return JSON.parse(text);
   // A node that was killed left two slots, and the newest intact one wins. A truncated file has no slot boundary in its middle.
@@ -119,10 +119,6 @@ function parse(bytes: Uint8Array): Format1 | null {
   const [newest, other = newest] = slots.toSorted((a, b) => b.save - a.save);
   // A crash cannot leave non-consecutive saves, so a gap means corruption.
   return newest === undefined || newest.save - other!.save > 1 ? null : JSON.parse(newest.text);
-}
-
-function checksum(text: string): string {
-  return zlib.crc32(Buffer.from(text, "utf16le")).toString(16).padStart(8, "0");
 }
 
 function convert(old: Format1, fresh: Pick<NodeState, "memory" | "wasMember" | "snapshot">): NodeState {

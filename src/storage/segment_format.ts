@@ -64,6 +64,7 @@ function intactBody(file: Uint8Array): Uint8Array | null {
   return null;
 }
 
-function checksumOf(body: Uint8Array): string {
+/** Returns the CRC-32 as eight hexadecimal digits. */
+export function checksumOf(body: Uint8Array): string {
   return zlib.crc32(body).toString(16).padStart(8, "0");
 }
