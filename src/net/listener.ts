@@ -118,10 +118,8 @@ export class Listener {
       if (error instanceof ConfigurationError) return error;
       throw error;
     }
-    const { true: local = [], false: exposed = [] } = Object.groupBy(
-      addresses,
-      ({ hostname }) => `${isLoopback(hostname)}` as const,
-    );
+    const local = addresses.filter(({ hostname }) => isLoopback(hostname));
+    const exposed = addresses.filter(({ hostname }) => !isLoopback(hostname));
     // Prefer addresses that other hosts can reach.
     if (mayBeExposed) return [...exposed, ...local];
     if (local.length === 0) refuseExposed(name, addresses[0]);
