@@ -74,11 +74,9 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
 
 /** Each import map names itself. A checkout started without one uses the default; the JSR package needs none. */
 function importMap(): string[] {
-  try {
-    return [`--import-map=${import.meta.resolve("#import-map")}`];
-  } catch {
-    return ROOT.protocol === "file:" ? [`--import-map=${new URL("src/npm_import_map.json", ROOT)}`] : [];
-  }
+  const fallback = ROOT.protocol === "file:" ? new URL("src/npm_import_map.json", ROOT) : null;
+  const url = ignoreErrors(() => import.meta.resolve("#import-map")) ?? fallback;
+  return url === null ? [] : [`--import-map=${url}`];
 }
 
 /** Returns how to start the program here: `paxos` if it is installed, or `deno task paxos` in a checkout. */

@@ -1,5 +1,6 @@
 import { formatCommand } from "../../machine/calls.ts";
 import { DUE, type Versions } from "../../machine/versions.ts";
+import { ignoreErrors } from "../../platform/errors.ts";
 import { describeItems, type MachineView, machineView } from "../../sim/machine_view.ts";
 import type { Update } from "../../state/entry.ts";
 import { PROGRAM } from "../../state/keyed/program.ts";
@@ -194,11 +195,8 @@ export class ReplicaPair {
     const place = this.#count + 1;
     // The queries of a keyed machine get read-only collections.
     for (const key of this.#first.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
-      try {
-        this.#first.read(key, { instanceNumber: place, position: 0, now: 0 });
-      } catch {
-        // This query needs an argument.
-      }
+      // The query may need an argument.
+      ignoreErrors(() => this.#first.read(key, { instanceNumber: place, position: 0, now: 0 }));
       if (JSON.stringify(this.#first.save(NO_RESTORE)) === state) continue;
       const what = key === "" ? "read" : `the query ${key}`;
       return {
