@@ -50,6 +50,7 @@ export function osReason(error: unknown): string {
   const code = osCode(error);
   const message = error instanceof Error ? error.message : String(error);
   if (code === null) return message;
+  if (message.startsWith(`bind ${code} `)) return code;
   const ofNode = /^(?:\w+ )?E[A-Z]+: ([^,]+)/.exec(message)?.[1];
   return `${code}, ${ofNode ?? message.replace(/\.? \(os error \d+\).*$/s, "")}`;
 }

@@ -115,9 +115,11 @@ class NodeSocket implements DatagramSocket {
 
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {
     const { hostname, port } = to as Deno.NetAddr;
+    // An IPv6 socket reaches IPv4 hosts only by their mapped address.
+    const host = this.addr.hostname.includes(":") && !hostname.includes(":") ? `::ffff:${hostname}` : hostname;
     return new Promise((resolve, reject) => {
       if (this.#inbox.closeReason !== null) return reject(this.#inbox.closeReason);
-      this.#socket.send(bytes, port, hostname, (error, sent) => error ? reject(error) : resolve(sent));
+      this.#socket.send(bytes, port, host, (error, sent) => error ? reject(error) : resolve(sent));
     });
   }
 

@@ -1,13 +1,17 @@
 // The server's platform on Node.js. The CommonJS build uses this module in place of server_platform.ts.
 import { once } from "node:events";
-import { mkdtempSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
+import { devNull, tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { ignoreErrors, isOutOfDescriptors } from "./errors.ts";
 import { files } from "./node_files.ts";
 import { Inbox, streamOf } from "./node_platform.ts";
 import type { ByteStream, ServerPlatform, TcpListener } from "./runtime.ts";
+
+/** Node.js accepts at once, so connections wait here instead of in the kernel, and each takes a descriptor. */
+const MAX_WAITING = 128;
 
 export const serverPlatform: ServerPlatform = {
   runtime: "node",
@@ -16,14 +20,8 @@ export const serverPlatform: ServerPlatform = {
   makeTempDirSync: (prefix) => mkdtempSync(join(tmpdir(), prefix)),
   listenTcp,
   mayAsk: () => true,
-  residentBytes() {
-    try {
-      return process.memoryUsage.rss();
-    } catch {
-      // That reads a file, and the application may have used up the descriptors.
-      return 0;
-    }
-  },
+  // That reads a file, and the application may have used up the descriptors.
+  residentBytes: () => ignoreErrors(() => process.memoryUsage.rss()) ?? 0,
 };
 
 /** Node.js 22.2 has added CRC-32. Bun lacks the cipher of our messages. */
@@ -35,11 +33,13 @@ export function refusalOf({ bun, node = "0" }: Readonly<Record<string, string | 
 }
 
 function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener {
-  const inbox = new Inbox<ByteStream>();
+  const inbox = new Inbox<ByteStream | Error>();
   const server = createServer({ noDelay: true, keepAlive: true }, (socket) => {
-    // Node.js accepts at once, so the queue takes the place of the kernel's. A client that has left has no address.
-    if (inbox.queue.length >= backlog || socket.remoteAddress === undefined) socket.destroy();
-    else inbox.put(streamOf(socket, socket.remoteAddress, socket.remotePort!));
+    // A client that has already left has no address.
+    if (inbox.queue.length >= MAX_WAITING || socket.remoteAddress === undefined) return void socket.destroy();
+    const lack = lackOfDescriptors();
+    if (lack !== null) socket.destroy();
+    inbox.put(lack ?? streamOf(socket, socket.remoteAddress, socket.remotePort!));
   });
   // A failed accept costs only that connection.
   server.on("error", () => {});
@@ -47,11 +47,21 @@ function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "po
   server.listen({ host, port, backlog, exclusive: true });
   return {
     bound: () => once(server, "listening"),
-    accept: () => inbox.take(),
+    accept: () => inbox.take().then((next) => "input" in next ? next : Promise.reject(next)),
     close() {
       server.close();
       inbox.close();
-      for (const stream of inbox.queue.splice(0)) stream.close();
+      for (const waiting of inbox.queue.splice(0)) if ("input" in waiting) waiting.close();
     },
   };
+}
+
+/** Node.js drops connections silently when descriptors run out. The node must know, to free some for the application. */
+function lackOfDescriptors(): Error | null {
+  try {
+    closeSync(openSync(devNull, "r"));
+    return null;
+  } catch (error) {
+    return isOutOfDescriptors(error) ? error as Error : null;
+  }
 }
