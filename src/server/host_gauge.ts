@@ -1,7 +1,7 @@
 import { statfsSync } from "node:fs";
 import { totalmem } from "node:os";
 import process from "node:process";
-import { getHeapStatistics } from "node:v8";
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { DEFAULT_SIZES, type Sizes } from "../node/sizes.ts";
 import { ignoreErrors } from "../platform/errors.ts";
 import { dirname } from "../platform/paths.ts";
@@ -26,8 +26,10 @@ import { OwnFiles } from "../storage/disk_space.ts";
 import { segmentDirectory } from "../storage/segment_files.ts";
 import type { StateStore } from "../storage/state_store.ts";
 
-/** With `V8_FLAGS`, the heap limit includes 24 MiB of young generation, which holds no keys. The margins of `spareInHeap` cover only half. */
-const UNUSABLE_HEAP_BYTES = 12 * 2 ** 20;
+/** The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js 24 has eight times as much. */
+const MIN_YOUNG_BYTES = 24 * 2 ** 20;
+/** The margins of `spareInHeap` cover this much of it. */
+const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
 /** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
 const AMPLE_BYTES = 1_000_000_000;
 
@@ -55,6 +57,7 @@ export class HostGauge {
   /** The free space as the file system reports it. */
   #freeBytes = 0;
   #memoryBytes: number | null = memoryLimit();
+  #youngBytes = MIN_YOUNG_BYTES;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
   /** V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers run. */
   readonly #collections = new FinalizationRegistry<null>(() => {
@@ -94,6 +97,9 @@ export class HostGauge {
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
     const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
+    // V8 does not report that size. The new space is two thirds of it, and grows to its limit early when the store grows.
+    const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
+    this.#youngBytes = Math.max(this.#youngBytes, 1.5 * (newSpace?.space_size ?? 0));
     const memoryBytes = this.#memoryBytes;
     const otherBytes = Math.max(serverPlatform.residentBytes() - resident, 0);
     return {
@@ -103,7 +109,7 @@ export class HostGauge {
       freeDiskBytes: disk && this.#freeBytes,
       spare: {
         disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0, longestValue) : Infinity,
-        heap: heapBytes ? spareInHeap(heapBytes - UNUSABLE_HEAP_BYTES, sample, weight) : Infinity,
+        heap: heapBytes ? spareInHeap(heapBytes - this.#youngBytes + COVERED_YOUNG_BYTES, sample, weight) : Infinity,
         memory: memoryBytes ? spareInMemory(memoryBytes, otherBytes, sample, weight) : Infinity,
       },
     };

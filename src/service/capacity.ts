@@ -124,7 +124,7 @@ function describe(name: string, report: CapacityReport): Shortage {
   const [has, remedy] = resource === "disk"
     ? [`about ${limit} of disk space for its state${free}`, `free disk space on the host of ${name}`]
     : resource === "heap"
-    ? [`a heap limit of ${limit}`, `start ${name} with ${heapFlag} (on Node.js, in NODE_OPTIONS)`]
+    ? [`a heap limit of ${limit}`, `start ${name} with ${heapFlag} (on Node.js, the variable is NODE_OPTIONS)`]
     : [`${limit} of memory`, `give ${name} more memory`];
   const isNear = level === "warning";
   const what = resource === "disk" ? "disk space" : "memory";
@@ -141,7 +141,10 @@ function describe(name: string, report: CapacityReport): Shortage {
 
 const REMEDIES = new Map([
   ["disk", "free disk space"],
-  ["heap", "raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES (on Node.js, in NODE_OPTIONS)"],
+  [
+    "heap",
+    "raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES (on Node.js, the variable is NODE_OPTIONS)",
+  ],
 ]);
 
 function describeLacks(lacks: readonly Lack[], down: readonly string[] = []): { text: string; next: string } {
