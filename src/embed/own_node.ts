@@ -4,6 +4,7 @@ import type { LocalNode } from "../client/local_node.ts";
 import type { ClusterConfiguration } from "../config/configuration.ts";
 import { parseAddress } from "../net/addresses.ts";
 import { ConfigurationError } from "../platform/errors.ts";
+import type { NodeEvent } from "../server/log.ts";
 import type { Server } from "../server/server.ts";
 
 /** A node with a full disk never gets ready. After this time, its calls are left to report that. */
@@ -19,6 +20,19 @@ export function clientOf(server: Server, { cluster, nodes, secretFile }: Cluster
   const localNode = { name, hostname: server.hostname, isInTouch: () => health.isInTouch, connect };
   const addresses = { ...Object.fromEntries(nodes), [name]: parseAddress(voter.address)! };
   return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
+}
+
+/** Keeps the errors of the program's callback from the node, which they would stop half way. */
+export function guarded(log?: (event: NodeEvent) => unknown): (event: NodeEvent) => void {
+  let hasFailed = false;
+  return async (event) => {
+    try {
+      await log?.(event);
+    } catch (error) {
+      if (!hasFailed) console.error("The option log of runNode has failed. Further failures are not reported.", error);
+      hasFailed = true;
+    }
+  };
 }
 
 /** Waits until a node without peers votes and has upgraded its state machine. A restarted master waits out its lease. */

@@ -23,12 +23,13 @@ import { ConfigurationError } from "../platform/errors.ts";
 import type { NodeEvent } from "../server/log.ts";
 import { platform } from "../platform/platform.ts";
 import { Resources } from "../platform/resources.ts";
+import { absolutePath } from "../platform/runtime.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
 import { temporaryDirectory } from "../storage/temporary_directory.ts";
 import { ClusterLog } from "../server/cluster_log.ts";
 import { Server } from "../server/server.ts";
 import type { PaxosClient } from "../client/client.ts";
-import { clientOf, untilReady } from "./own_node.ts";
+import { clientOf, guarded, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/log.ts";
@@ -68,7 +69,7 @@ export interface RunOptions {
   readonly listen?: string;
   /** Whether to allow a non-loopback address without a secret. */
   readonly insecure?: boolean;
-  /** Called for each event of the node. */
+  /** Called for each event of the node. If it fails, the node goes on, and prints the first error. */
   readonly log?: (event: NodeEvent) => void;
 }
 
@@ -106,7 +107,8 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   if (serverPlatform.refusal !== null) throw new ConfigurationError(serverPlatform.refusal);
   // A name from an unset environment variable must not turn a real node into a temporary one.
   const isDefault = !("name" in options || "config" in options);
-  const { config = isDefault ? SINGLE_NODE : undefined, master = false, log = () => {} } = options;
+  const { config = isDefault ? SINGLE_NODE : undefined, master = false } = options;
+  const log = guarded(options.log);
   const configuration = typeof config === "object"
     ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsOneNode: true })
     : loadConfiguration({ configFile: config, env: forNode(platform.env), allowsOneNode: true });
@@ -134,12 +136,13 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   const event = (event: NodeEvent) => {
     if (event.kind === "retired") removal = event.text;
     // A copy evaluates what the event computes on demand.
-    options.log?.({ ...event });
+    if (options.log) log({ ...event });
   };
   const server = await Server.start({
     name,
     configuration,
-    stateDir,
+    // The application may change its working directory.
+    stateDir: await absolutePath(stateDir),
     isTemporary: isDefault && options.stateDir === undefined,
     isEmbedded: true,
     join: options.join ?? false,

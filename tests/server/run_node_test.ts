@@ -45,6 +45,20 @@ systemTest("an embedded node logs when it is ready, and when it loses the quorum
   Deno.removeSync(stateDir, { recursive: true });
 });
 
+systemTest("a log callback that throws or rejects is reported once, and the node goes on", async () => {
+  const { error } = console;
+  for (const log of [() => JSON.parse("{"), () => Promise.reject(new Error("closed"))]) {
+    let reports = 0;
+    console.error = () => reports++;
+    try {
+      const node = await runNode({ log });
+      assertEquals([(await node.client.propose("x")).outcome, await node.stop(), reports], ["chosen", null, 1]);
+    } finally {
+      console.error = error;
+    }
+  }
+});
+
 systemTest("endReason distinguishes a stopped, a removed and a failed node", async () => {
   const { config, stateDir } = cluster();
   const [a, b] = await Promise.all(["A", "B"].map((name) => runNode({ name, config, stateDir })));
