@@ -71,6 +71,7 @@ function buildClient(source: string, folder: string): void {
         `--output=${output}/${name}.js`,
       ];
       run(source, Deno.execPath(), "bundle", ...flags, `${path}.ts`);
+      if (format === "cjs") requireLazyImports(`${output}/${name}.js`);
     }
   }
   Deno.writeTextFileSync(`${source}/package/cjs/package.json`, '{ "type": "commonjs" }');
@@ -91,6 +92,12 @@ function buildClient(source: string, folder: string): void {
   Deno.writeTextFileSync(`${source}/package/package.json`, JSON.stringify(manifest, null, 2));
   Deno.copyFileSync(`${source}/src/release/client_readme.md`, `${source}/package/README.md`);
   run(`${source}/package`, "npm", "pack", "--silent", `--pack-destination=${folder}`);
+}
+
+/** Jest runs CommonJS without `import()`. */
+function requireLazyImports(path: string): void {
+  const text = Deno.readTextFileSync(path);
+  Deno.writeTextFileSync(path, text.replace(/\bimport\(("node:[\w/]+")\)/g, "Promise.resolve(require($1))"));
 }
 
 /** Replaces modules until the result is disposed. */
