@@ -234,6 +234,8 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
     "process.cjs",
     body.replace(/import (\w+) from (".*")/g, "const $1 = require($2)").replaceAll("await import(", "require("),
   );
+  // Jest has no `import()`.
+  await project.run("! grep 'import(\"' node_modules/@paxos/client/cjs/*.js");
   // The program must also end by itself.
   for (const file of ["process.mjs", "process.cjs"]) assertEquals(await project.run(`node ${file}`), "done");
 }, { needs });
@@ -284,4 +286,52 @@ systemTest("the others carry on while an application blocks its event loop, and 
   assertEquals(await project.run("curl localhost:8001/seats/7D"), "Bob");
   await until("A logs the block", () => output.some((line) => line.includes("application blocked the event loop")));
   assertMatch(await project.run("paxos doctor", 1), /what keeps the application or host of A busy/);
+}, { needs });
+
+/** Runs a program with a one-node cluster `node`, whose events are in `texts`, and returns what it prints. */
+async function withNode(command: string, body: string): Promise<string> {
+  await using project = await Project.create();
+  project.write(
+    "program.js",
+    `import { runNode } from "@paxos/client/server";
+    const texts = [];
+    const node = await runNode({ stateDir: "state", log: ({ text }) => text && texts.push(text) });
+    ${body}
+    await node.stop();`,
+  );
+  return await project.run(`${command} program.js`);
+}
+
+systemTest("a node finds its files after the application has changed the working directory", async () => {
+  // These values need new files.
+  const body = `process.chdir("node_modules");
+    for (const key of "abcdef") await node.client.kv.put(key, key.repeat(900_000));
+    console.log((await node.client.propose("x")).outcome, node.endReason);`;
+  assertEquals(await withNode("node", body), "chosen null");
+}, { needs });
+
+systemTest("a node refuses writes before the heap is full, also with the young generation of Node.js 24", async () => {
+  const body = `for (let count = 0, write = {}; !write.reason; count++) {
+      write = await node.client.kv.put(\`\${count}\`, \`\${count}\`.padEnd(100_000));
+      if (write.reason) console.log(write.reason);
+    }`;
+  assertMatch(await withNode("node --max-old-space-size=96 --max-semi-space-size=64", body), /is short of heap/);
+}, { needs });
+
+systemTest("clients that use up the descriptors are reported, and some are freed for the application", async () => {
+  const flood = `for (let i = 0; i < 150; i++) net.connect(process.argv[1], "127.0.0.1").on("error", () => {})`;
+  const body = `const [{ spawn }, fs] = ["child_process", "fs"].map(process.getBuiltinModule);
+    const clients = [1, 2].map(() => spawn("node", ["-e", ${JSON.stringify(flood)}, node.address.port]));
+    const isReported = () => texts.some((text) => text.includes("run out of open files"));
+    while (!isReported()) await new Promise((resolve) => setTimeout(resolve, 10));
+    console.log(fs.readFileSync("program.js").length > 0);
+    for (const client of clients) client.kill();`;
+  assertEquals(await withNode("ulimit -n 256; node", body), "true");
+}, { needs });
+
+systemTest("a node on an IPv6 socket reaches its IPv4 peer", async () => {
+  await using project = await Project.create();
+  project.edit("main.ts", "machine: Seats,", 'machine: Seats, listen: "[::ffff:7f00:1]", insecure: true,');
+  await project.startAll();
+  assertEquals(await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann'"), "booked");
 }, { needs });
