@@ -2,7 +2,6 @@
 import { existsSync } from "node:fs";
 import { resolve, toFileUrl } from "@std/path";
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import type { Program } from "../support/paxos_process.ts";
 import { checkOut } from "../support/releases.ts";
 import { median, printTable } from "./table.ts";
 
@@ -31,7 +30,7 @@ export async function programOf(version: string, stack: AsyncDisposableStack): P
 }
 
 /** Like `programOf`, but with the Deno and V8 flags that this version gives its own nodes. */
-export async function serverOf(version: string, stack: AsyncDisposableStack): Promise<Program> {
+export async function serverOf(version: string, stack: AsyncDisposableStack): Promise<readonly string[]> {
   const main = await programOf(version, stack);
   const self = ["src/cli/shared/self.ts", "src/cli/self.ts"].map((path) => new URL(path, main)).find(existsSync);
   if (self === undefined) {

@@ -4,8 +4,13 @@ import { selfCommand } from "../../src/cli/shared/self.ts";
 /** Number of output lines kept for error messages. */
 const TAIL_LINES = 20;
 
-/** The URL of a program that uses the checkout's import map, or the arguments that make Deno run any other. */
-export type Program = string | readonly string[];
+interface Command {
+  readonly command: string;
+  readonly args: readonly string[];
+}
+
+/** The URL of a program that uses the checkout's import map, the arguments that make Deno run any other, or any command. */
+export type Program = string | readonly string[] | Command;
 
 /** A running `paxos` command, or a test program that takes the same arguments. */
 export class PaxosProcess {
@@ -83,7 +88,8 @@ export class PaxosProcess {
   }
 }
 
-function programCommand(program: Program, args: readonly string[]): { command: string; args: readonly string[] } {
+function programCommand(program: Program, args: readonly string[]): Command {
+  if (typeof program === "object" && "command" in program) return { ...program, args: [...program.args, ...args] };
   if (typeof program !== "string") return { command: Deno.execPath(), args: [...program, ...args] };
   const map = import.meta.resolve("../../src/npm_import_map.json");
   const flags = ["run", "-A", "--quiet", "--no-check", "--unstable-net", `--import-map=${map}`];

@@ -3,6 +3,7 @@
 //   clients.ts CONFIGURATION JOBS NODE...
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
+import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type MachineClient, PaxosClient, type ProposeOutcome } from "@paxos/paxos/client";
 import { Ledger, type Totals } from "./ledger.ts";
@@ -21,7 +22,7 @@ const ABANDONED_SHARE = 0.02;
 const POISON_INTERVAL = 1000;
 const STALL_MS = 600_000;
 
-const [file, jobs, nodes] = [Deno.args[0]!, Number(Deno.args[1]), Deno.args.slice(2)];
+const [file, jobs, nodes] = [process.argv[2]!, Number(process.argv[3]), process.argv.slice(4)];
 const clients = await Promise.all(Array.from({ length: CLIENTS }, () => PaxosClient.fromConfig(file)));
 const queues = clients.map((client, i) => client.machine<typeof correct>(i % 2 === 0 ? PATIENT : IMPATIENT));
 const [client, observer] = [clients[0]!, queues[0]!];
@@ -136,4 +137,4 @@ console.log(`jobs: ${JSON.stringify(counts)}`);
 console.log(`commands with an unknown outcome: ${JSON.stringify(ledger.unknown)}`);
 console.log(`beside the queue: ${JSON.stringify(await neighbours.end())}`);
 for (const violation of violations) console.log(`violation: ${violation}`);
-Deno.exit(violations.length === 0 ? 0 : 1);
+process.exit(violations.length === 0 ? 0 : 1);

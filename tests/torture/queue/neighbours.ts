@@ -9,6 +9,8 @@ const TERM_MS = 500;
 const TIMEOUT_MS = 120_000;
 
 export class Neighbours {
+  readonly first: PaxosClient;
+  readonly second: PaxosClient;
   readonly #stop = new AbortController();
   readonly #loops: Promise<void>[];
   /** The revisions of the confirmed writes, by key. */
@@ -17,7 +19,9 @@ export class Neighbours {
   #terms = 0;
   #lastTerm = { fence: 0, signal: AbortSignal.abort() };
 
-  constructor(readonly first: PaxosClient, readonly second: PaxosClient) {
+  constructor(first: PaxosClient, second: PaxosClient) {
+    this.first = first;
+    this.second = second;
     this.#loops = [this.#write(), this.#watch(), this.#contend(first), this.#contend(second)];
   }
 

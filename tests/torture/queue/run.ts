@@ -1,10 +1,13 @@
 /**
  * Fills the guide's job queue on three real nodes, and then empties it:
  *
- *   deno task fault queue [--jobs 1000000] [--master] [--bug loses|repeats]
+ *   deno task fault queue [--jobs 1000000] [--master] [--node-js] [--bug loses|repeats]
  *
  * Nodes and clients run in a temporary project that links to the checkout. Under load, the leader, a follower and all nodes are
  * killed, a node is wiped, and the machine is upgraded one node at a time. Workers abandon some jobs, and finish others late.
+ *
+ * With `--node-js`, the project has only the npm package of the last commit. The clients run on Node.js, and so do the nodes, each
+ * embedded in a program.
  *
  * Fails if a job is lost or completed twice, if replicas differ, if a node exits by itself, or if the writes, the watch or the
  * election beside the queue go wrong. `--bug` upgrades to a faulty machine, so the run must fail.
@@ -16,6 +19,7 @@ import { join } from "../../../src/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess } from "../../support/paxos_process.ts";
 import { sleep, until } from "../../support/until.ts";
+import { requireNodeJs, versionOf } from "../node_js_project.ts";
 import { createProject, programIn } from "./project.ts";
 import { type Fault, FAULT_REQUEST } from "./schedule.ts";
 
@@ -27,7 +31,12 @@ function parseOptions() {
   try {
     const { values } = parseArgs({
       args: Deno.args,
-      options: { jobs: { type: "string", default: "1000000" }, master: { type: "boolean" }, bug: { type: "string" } },
+      options: {
+        jobs: { type: "string", default: "1000000" },
+        master: { type: "boolean" },
+        "node-js": { type: "boolean" },
+        bug: { type: "string" },
+      },
     });
     const jobs = Number(values.jobs);
     if (!(Number.isInteger(jobs) && jobs >= 10_000 && jobs <= 1_900_000)) {
@@ -42,6 +51,7 @@ function parseOptions() {
 }
 
 const options = parseOptions();
+const nodeJs = options["node-js"] ? requireNodeJs() : undefined;
 const startMs = performance.now();
 const log = (line: string) =>
   console.log(`${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s  ${line}`);
@@ -51,7 +61,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(sign
 let isOver = false;
 const upgraded = new Set<string>();
 const cluster: Cluster = await Cluster.create({
-  program: () => programIn(cluster.directory, "@paxos/paxos/cli"),
+  program: () => programIn(directory, nodeJs ? join(directory, "embedded_node.ts") : "@paxos/paxos/cli", nodeJs),
   serveArgs: ["--quiet", ...options.master ? ["--master"] : []],
   printed: (name, line) => /warning|error/i.test(line) && log(`  ${name}: ${line}`),
 });
@@ -106,10 +116,11 @@ function onClientLine(line: string): void {
 
 /** Returns what has gone wrong, if anything. */
 async function run(): Promise<string | null> {
-  await createProject(directory, options.bug ?? "correct");
+  await createProject(directory, options.bug ?? "correct", nodeJs);
+  if (nodeJs !== undefined) log(`nodes and clients run on ${versionOf(nodeJs)}`);
   await start(names);
   await cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota !== undefined);
-  const program = programIn(directory, join(directory, "clients.ts"));
+  const program = programIn(directory, join(directory, "clients.ts"), nodeJs);
   clients = new PaxosProcess([cluster.configFile, options.jobs, ...names], onClientLine, {}, program);
   return await clients.exited === 0 ? null : "see the clients' output above";
 }

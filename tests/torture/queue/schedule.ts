@@ -1,4 +1,6 @@
 // Spreads faults over a phase by its progress, so that each meets load whatever the speed of the host.
+import process from "node:process";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** The clients print this and a fault. They get a line on standard input when the cluster has recovered. */
@@ -12,11 +14,19 @@ export type Fault = typeof FAULTS_WHILE_FILLING[number] | typeof FAULTS_WHILE_EM
 const BATCH_SIZE = 100;
 const THROTTLE_MS = 200;
 
+/** Opened on first use, because the program that injects faults imports this module too. */
+let input: AsyncIterator<string> | undefined;
+
 export class Schedule {
+  readonly faults: readonly Fault[];
+  /** Runs from 0 to 1. */
+  readonly progress: () => number;
   #done = 0;
 
-  /** `progress` runs from 0 to 1. */
-  constructor(readonly faults: readonly Fault[], readonly progress: () => number) {}
+  constructor(faults: readonly Fault[], progress: () => number) {
+    this.faults = faults;
+    this.progress = progress;
+  }
 
   get isOver(): boolean {
     return this.#done === this.faults.length;
@@ -30,12 +40,11 @@ export class Schedule {
   }
 
   async run(afterEach: () => Promise<void>): Promise<void> {
+    input ??= createInterface(process.stdin)[Symbol.asyncIterator]();
     for (const fault of this.faults) {
       while (this.progress() < this.#startOf(this.#done)) await sleep(10);
       console.log(FAULT_REQUEST + fault);
-      if (await Deno.stdin.read(new Uint8Array(100)) === null) {
-        throw new Error("the program that injects faults has ended");
-      }
+      if ((await input.next()).done) throw new Error("the program that injects faults has ended");
       await afterEach();
       this.#done++;
     }

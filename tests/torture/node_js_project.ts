@@ -1,0 +1,32 @@
+// Runs test programs on Node.js, in a project outside the checkout that has only the installed package.
+import { basename, join } from "node:path";
+import { findNodeJs, installPackage, NODE_JS } from "../support/node_js.ts";
+
+export const EMBEDDED_NODE: string = import.meta.resolve("./embedded_node.ts");
+
+/** Returns the path of Node.js, or exits with code 2. */
+export function requireNodeJs(): string {
+  const path = findNodeJs();
+  if (path !== undefined) return path;
+  console.error(`error: this needs ${NODE_JS.name} or later, and the PATH has none. Add its directory to the PATH.`);
+  Deno.exit(2);
+}
+
+export function versionOf(nodeJs: string): string {
+  const { stdout } = new Deno.Command(nodeJs, { args: ["--print", "process.versions.node"] }).outputSync();
+  return `Node.js ${new TextDecoder().decode(stdout).trim()}`;
+}
+
+/**
+ * Installs the package of the last commit, and copies the modules at these URLs side by side. Node.js only strips types, so they
+ * must not have parameter properties.
+ */
+export function createNodeJsProject(directory: string, modules: readonly string[]): void {
+  installPackage(directory);
+  for (const module of modules) {
+    const text = Deno.readTextFileSync(new URL(module))
+      .replaceAll(/"@paxos\/paxos(\/client)?/g, '"@paxos/client')
+      .replaceAll(/from "\.[^"]*\//g, 'from "./');
+    Deno.writeTextFileSync(join(directory, basename(module)), text);
+  }
+}
