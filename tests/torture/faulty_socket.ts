@@ -17,22 +17,36 @@ export interface Faults {
 
 export const NO_FAULTS: Faults = { loss: 0, duplication: 0, delayMs: 0, cuts: [], saveMs: 0 };
 
+/** Calls `send` not at all, once or twice, and possibly later. Its failures count as loss. */
+export function sendWithFaults(faults: Faults, port: number, send: () => Promise<unknown>): void {
+  const { loss, duplication, delayMs, cuts } = faults;
+  if (cuts.includes(port) || Math.random() < loss) return;
+  const sendCopy = () => void send().catch(() => {});
+  for (let copies = Math.random() < duplication ? 2 : 1; copies > 0; copies--) {
+    if (delayMs === 0) sendCopy();
+    else setTimeout(sendCopy, Math.random() * delayMs);
+  }
+}
+
+/** A slow disk blocks the whole process before the step's messages are sent. */
+export function delaySave({ saveMs }: Faults): void {
+  if (saveMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, saveMs);
+}
+
 export class FaultySocket implements DatagramSocket {
   readonly addr: Deno.Addr;
+  readonly socket: DatagramSocket;
+  readonly faults: Faults;
 
   /** `faults` may change at any time. */
-  constructor(readonly socket: DatagramSocket, readonly faults: Faults) {
+  constructor(socket: DatagramSocket, faults: Faults) {
+    this.socket = socket;
+    this.faults = faults;
     this.addr = socket.addr;
   }
 
   send(bytes: Uint8Array, to: Deno.Addr): Promise<number> {
-    const { loss, duplication, delayMs, cuts } = this.faults;
-    if (cuts.includes((to as Deno.NetAddr).port) || Math.random() < loss) return Promise.resolve(bytes.length);
-    for (let copies = Math.random() < duplication ? 2 : 1; copies > 0; copies--) {
-      const send = () => void this.socket.send(bytes, to).catch(() => {});
-      if (delayMs === 0) send();
-      else setTimeout(send, Math.random() * delayMs);
-    }
+    sendWithFaults(this.faults, (to as Deno.NetAddr).port, () => this.socket.send(bytes, to));
     return Promise.resolve(bytes.length);
   }
 

@@ -7,7 +7,7 @@ import { eventFields, logLine } from "../../src/http/event_json.ts";
 import { platform } from "../../src/platform/platform.ts";
 import type { NodeLog } from "../../src/server/log.ts";
 import { Server } from "../../src/server/server.ts";
-import { type Faults, FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
+import { delaySave, type Faults, FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
 import { joinUplink } from "./slow_uplinks.ts";
 
 /** Pass this as the `program` option of a `Cluster`. */
@@ -31,8 +31,7 @@ function completeLog(name: string, original: NodeLog | undefined, controls: Cont
     event: (event) => {
       original?.event(event);
       if (event.kind !== "saved") return console.log(logLine(name, event.kind, eventFields(event)));
-      // A slow disk blocks the whole process before the step's messages are sent.
-      if (controls.saveMs > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, controls.saveMs);
+      delaySave(controls);
     },
   };
 }

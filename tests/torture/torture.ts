@@ -4,6 +4,7 @@
  * over HTTP), the native HTTP API and Consul's:
  *
  *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS] [--value-bytes N]
+ *                           [--secret] [--node-js]
  *
  * Each round uses two new keys. When its faults end, every client must read and write, and a final update must reach
  * all members. Then the client history must be linearizable, the nodes' logs must agree, and client outcomes must match
@@ -12,6 +13,9 @@
  * `--preload` first stores that many megabytes, and keeps rewriting them. In the end, every member must have them intact.
  *
  * `--rate` limits what each node sends to its peers, and needs root. With `--value-bytes`, some writes have up to that size.
+ *
+ * `--secret` encrypts the messages. With `--node-js`, each start of a node is either on Deno or on Node.js, where a program
+ * embeds it with the npm package of the last commit. Both must occur. Embedded nodes have no HTTP API, so no client uses HTTP.
  *
  * @module
  */
@@ -27,7 +31,9 @@ import { ChainChecker } from "./chain_checker.ts";
 import { httpClient, LARGE_BYTES, libraryClient } from "./clients.ts";
 import { CONSUL_API, NATIVE_API } from "./http_apis.ts";
 import { membersOf } from "./losses.ts";
+import { MixedRuntimes } from "./mixed_runtimes.ts";
 import { FAULTY_NODE } from "./node.ts";
+import { requireNodeJs, versionOf } from "./node_js_project.ts";
 import { Nemesis } from "./nemesis.ts";
 import { RECOVERY_MS, Round } from "./round.ts";
 import { limitUplinks, SHAPED_HOST } from "./slow_uplinks.ts";
@@ -48,6 +54,10 @@ export interface TortureOptions {
   readonly megabits?: number;
   /** The size of the largest values. */
   readonly valueBytes?: number;
+  /** Whether nodes and clients share a secret. */
+  readonly secret?: boolean;
+  /** The path of Node.js, if about half of the nodes' starts are to use it. */
+  readonly nodeJs?: string;
 }
 
 export interface TortureReport extends TortureOptions {
@@ -57,6 +67,8 @@ export interface TortureReport extends TortureOptions {
   /** How many instances were chosen. */
   readonly instances: number;
   readonly faults: Nemesis["counts"];
+  /** Only with `nodeJs`. */
+  readonly starts?: MixedRuntimes["starts"];
   readonly violations: readonly string[];
 }
 
@@ -73,18 +85,22 @@ export async function torture(
   progress: (line: string) => void = () => {},
 ): Promise<TortureReport> {
   const random = new Random(options.seed);
-  const { roundMs = ROUND_MS, megabits = 0, valueBytes = 0 } = options;
+  const { roundMs = ROUND_MS, megabits = 0, valueBytes = 0, secret = false } = options;
+  const runtimes = options.nodeJs === undefined ? null : new MixedRuntimes(options.nodeJs, options.seed);
+  const usesHttp = runtimes === null;
   const initialMembers = Array.from({ length: options.nodes }, (_, index) => String.fromCharCode(65 + index));
   const other = String.fromCharCode(65 + options.nodes);
   const names = [...initialMembers, other];
   const httpPorts = freePorts(names.length);
   let checker: ChainChecker | null = null;
-  await using cluster = await Cluster.create({
-    ...{ names: initialMembers, others: [other], program: FAULTY_NODE },
+  await using cluster: Cluster = await Cluster.create({
+    ...{ names: initialMembers, others: [other], secret },
+    program: (name) => runtimes?.next(name, cluster.directory) ?? FAULTY_NODE,
     ...megabits > 0 && { host: SHAPED_HOST },
     serveArgs: (name) => [
       ...megabits > 0 ? ["--insecure"] : [],
-      `--http=${httpPorts[names.indexOf(name)]}`,
+      ...usesHttp ? [`--http=${httpPorts[names.indexOf(name)]}`] : [],
+      ...usesHttp && secret ? ["--http-write"] : [],
       ...options.master ? ["--master"] : [],
     ],
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
@@ -92,6 +108,7 @@ export async function torture(
   });
   checker = new ChainChecker(initialMembers.map((name) => [name, writeAddress(cluster.nodes[name]!)]));
   if (megabits > 0) await limitUplinks(cluster.addresses, megabits);
+  runtimes?.install(cluster.directory);
   await cluster.start();
   await cluster.founded().catch((error) => checker!.violations.push(`the cluster failed to bootstrap: ${error}`));
   const ballast = new Ballast(options.preloadBytes ?? 0);
@@ -104,14 +121,14 @@ export async function torture(
   }
   // With a shared generator, the faults would depend on how many operations the clients complete.
   const nemesis = new Nemesis(cluster, names, new Random(options.seed, 1));
-  const { cluster: name, nodes } = cluster;
+  const { cluster: name, nodes, secretFile } = cluster;
   const portsByNode = new Map(names.map((name, index) => [name, httpPorts[index]!]));
-  const clients = HTTP_CLIENTS.map((api) => httpClient(api, portsByNode, random));
+  const clients = usesHttp ? HTTP_CLIENTS.map((api) => httpClient(api, portsByNode, random)) : [];
   for (let i = 0; i < LIBRARY_CLIENTS; i++) {
-    clients.push(libraryClient(await PaxosClient.open({ cluster: name, nodes }), random));
+    clients.push(libraryClient(await PaxosClient.open({ cluster: name, nodes, secretFile }), random));
   }
   // The second client lacks the first node's URL, so its requests for that node are forwarded.
-  for (const ports of [httpPorts, httpPorts.slice(1)]) {
+  for (const ports of usesHttp ? [httpPorts, httpPorts.slice(1)] : []) {
     const urls = ports.map((port) => `http://127.0.0.1:${port}`);
     clients.push(libraryClient(await PaxosClient.open({ urls }), random, "library over HTTP"));
   }
@@ -124,7 +141,8 @@ export async function torture(
     const isCovered = () =>
       (valueBytes <= LARGE_BYTES || counts.has("large write chosen")) &&
       clients.every(({ kind }) => counts.has(`${kind} read ok`) && counts.has(`${kind} write chosen`));
-    while (performance.now() < endMs + (isCovered() ? 0 : HANG_MS) && violations().length === 0) {
+    const isMixed = () => runtimes?.haveBothRun ?? true;
+    while (performance.now() < endMs + (isCovered() && isMixed() ? 0 : HANG_MS) && violations().length === 0) {
       const round = new Round(`round ${++rounds}`, cluster, checker, clients, random, valueBytes);
       const duringFaults = await round.run(async () => {
         let isOver = false;
@@ -143,6 +161,7 @@ export async function torture(
     if (violations().length === 0 && !isCovered()) {
       checker.violations.push("a kind of read or write never succeeded during faults: see the operations");
     }
+    if (violations().length === 0 && !isMixed()) checker.violations.push("all nodes have run on the same runtime");
     for (const member of ballast.keys > 0 && violations().length === 0 ? membersOf(cluster, nemesis.names) : []) {
       if (cluster.running.has(member)) checker.violations.push(...await ballast.check(cluster.client, member));
     }
@@ -155,6 +174,7 @@ export async function torture(
     operations: Object.fromEntries([...counts].sort()),
     instances: checker.next,
     faults: nemesis.counts,
+    ...runtimes && { starts: runtimes.starts },
     violations: violations(),
   };
 }
@@ -172,9 +192,15 @@ if (import.meta.main) {
     console.error("--rate and --value-bytes take positive numbers");
     Deno.exit(2);
   }
+  const [secret, isMixed] = [Deno.args.includes("--secret"), Deno.args.includes("--node-js")];
+  if (megabits > 0 && isMixed) {
+    console.error("--rate and --node-js exclude each other");
+    Deno.exit(2);
+  }
+  const nodeJs = isMixed ? requireNodeJs() : undefined;
   if (megabits > 0) await enterPrivateNetwork();
-  console.error(`torture for ${seconds} s, seed ${seed}`);
-  const options = { seconds, seed, nodes, master, preloadBytes, megabits, valueBytes };
+  console.error(`torture for ${seconds} s, seed ${seed}${nodeJs ? `, on Deno and ${versionOf(nodeJs)}` : ""}`);
+  const options = { seconds, seed, nodes, master, preloadBytes, megabits, valueBytes, secret, ...nodeJs && { nodeJs } };
   const report = await torture(options, (line) => console.error(line));
   console.log(JSON.stringify(report, null, 2));
   Deno.exit(report.violations.length === 0 ? 0 : 1);
