@@ -1,6 +1,6 @@
 import type { ChangeLog } from "../node/log/change_log.ts";
 import { decodeState, encodeState, type NodeState, type Owner, ownerOf, StateDamage } from "../node/node_state.ts";
-import { ConfigurationError, StateError } from "../platform/errors.ts";
+import { ConfigurationError, ignoreErrors, StateError } from "../platform/errors.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { absentAsNull } from "./atomic_file.ts";
 import { readFormat1 } from "./format_1.ts";
@@ -48,12 +48,8 @@ const SLOW_LOAD_BYTES = 10_000_000;
 
 /** Describes the store that a state file names, if loading it takes a while; otherwise, and for an unusable file, `null`. */
 export function largeStoreOf(path: string): string | null {
-  try {
-    const { keys = 0, bytes = 0 } = readState(path)?.state.snapshot.digest ?? {};
-    return bytes < SLOW_LOAD_BYTES ? null : `${keys} keys (${formatBytes(bytes)})`;
-  } catch {
-    return null;
-  }
+  const { keys = 0, bytes = 0 } = ignoreErrors(() => readState(path))?.state.snapshot.digest ?? {};
+  return bytes < SLOW_LOAD_BYTES ? null : `${keys} keys (${formatBytes(bytes)})`;
 }
 
 function wasRemoved({ wasMember, snapshot: { members } }: NodeState, name: string): boolean {

@@ -1,5 +1,6 @@
 // A file that names the timer which a node is running. A timer that ends the process, as by exhausting its memory, would otherwise do so
 // again after every restart, on every node.
+import { ignoreErrors } from "../platform/errors.ts";
 import { FROM_START, type OpenedFile } from "../platform/file_system.ts";
 import { serverPlatform } from "../platform/server_platform.ts";
 
@@ -9,17 +10,15 @@ const BYTES = 128;
 /** It is never synced, because it only has to outlive the process. A node works without it, so errors are ignored. */
 export class TimerMarker {
   readonly #path: string;
-  readonly #last = { key: "", crashes: 0 };
+  readonly #last: { readonly key: string; readonly crashes: number };
   #file: OpenedFile | undefined;
 
   constructor(statePath: string) {
     this.#path = statePath.replace(/(\.json)?$/, ".timer");
-    try {
-      const [crashes, key = ""] = new TextDecoder().decode(serverPlatform.files.readFileSync(this.#path)).split(" ");
-      this.#last = { key, crashes: Number(crashes) };
-    } catch {
-      // No timer has run here.
-    }
+    // The file is missing if no timer has run here.
+    const record = ignoreErrors(() => serverPlatform.files.readFileSync(this.#path)) ?? new Uint8Array();
+    const [crashes, key = ""] = new TextDecoder().decode(record).split(" ");
+    this.#last = { key, crashes: Number(crashes) };
   }
 
   /** Records the timer that is about to run, or none. Returns how many times in a row the process has ended in it. */
