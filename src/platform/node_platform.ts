@@ -29,7 +29,8 @@ export const platform: Platform = {
     signal.throwIfAborted();
     const socket = connect({ host, port, ...(!isIP(host) && { servername: host }), ...(ca && { ca }) }).setNoDelay();
     signal.addEventListener("abort", () => socket.destroy(signal.reason));
-    return await streamAfter("secureConnect", socket, host, port);
+    await once(socket, "secureConnect");
+    return streamOf(socket, host, port);
   },
   startTimer: startTimeout,
 };
@@ -40,11 +41,7 @@ async function connectWithNode(
 ): Promise<ByteStream> {
   const { connect } = await import("node:net");
   const socket = connect({ host: hostname, port, noDelay: true, keepAlive: true, ...(signal && { signal }) });
-  return await streamAfter("connect", socket, hostname, port);
-}
-
-async function streamAfter(event: string, socket: Socket, hostname: string, port: number): Promise<ByteStream> {
-  await once(socket, event);
+  await once(socket, "connect");
   return streamOf(socket, hostname, port);
 }
 

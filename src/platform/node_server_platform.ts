@@ -10,8 +10,8 @@ import { files } from "./node_files.ts";
 import { Inbox, streamOf } from "./node_platform.ts";
 import type { ByteStream, ServerPlatform, TcpListener } from "./runtime.ts";
 
-/** Node.js accepts at once, so connections wait here instead of in the kernel, and each takes a descriptor. */
-const MAX_WAITING = 128;
+/** Node.js accepts at once, so a waiting connection takes a descriptor. Only this many may wait once descriptors have run out. */
+const FEW_WAITING = 64;
 
 export const serverPlatform: ServerPlatform = {
   runtime: "node",
@@ -34,12 +34,21 @@ export function refusalOf({ bun, node = "0" }: Readonly<Record<string, string | 
 
 function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener {
   const inbox = new Inbox<ByteStream | Error>();
-  const server = createServer({ noDelay: true, keepAlive: true }, (socket) => {
+  let maxWaiting = backlog;
+  const keepOnly = (count: number): void => {
+    for (const waiting of inbox.queue.splice(count)) if ("input" in waiting) waiting.close();
+    maxWaiting = count;
+  };
+  const server = createServer({ noDelay: true, keepAlive: true, pauseOnConnect: true }, (socket) => {
+    if (inbox.queue.length === 0) maxWaiting = backlog;
     // A client that has already left has no address.
-    if (inbox.queue.length >= MAX_WAITING || socket.remoteAddress === undefined) return void socket.destroy();
+    if (inbox.queue.length >= maxWaiting || socket.remoteAddress === undefined) return void socket.destroy();
     const lack = lackOfDescriptors();
-    if (lack !== null) socket.destroy();
-    inbox.put(lack ?? streamOf(socket, socket.remoteAddress, socket.remotePort!));
+    if (lack === null) return inbox.put(streamOf(socket, socket.remoteAddress, socket.remotePort!));
+    socket.destroy();
+    // Connections that have shown no secret yet give way before those in use.
+    if (inbox.queue.length > FEW_WAITING) keepOnly(FEW_WAITING);
+    else inbox.put(lack);
   });
   // A failed accept costs only that connection.
   server.on("error", () => {});
@@ -51,7 +60,7 @@ function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "po
     close() {
       server.close();
       inbox.close();
-      for (const waiting of inbox.queue.splice(0)) if ("input" in waiting) waiting.close();
+      keepOnly(0);
     },
   };
 }

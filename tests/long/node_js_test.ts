@@ -335,3 +335,22 @@ systemTest("a node on an IPv6 socket reaches its IPv4 peer", async () => {
   await project.startAll();
   assertEquals(await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann'"), "booked");
 }, { needs });
+
+systemTest("a burst of connections waits until the node accepts them, and none is dropped meanwhile", async () => {
+  await using project = await Project.create();
+  await project.run("umask 077; openssl rand -hex 32 > paxos.secret");
+  project.edit("paxos.json", '"stateDir"', '"secretFile": "paxos.secret", "stateDir"');
+  await project.start("A");
+  const { host: hostname, port } = JSON.parse(Deno.readTextFileSync(`${project.directory}/paxos.json`)).nodes.A;
+  const connections: Deno.TcpConn[] = [];
+  const closed: number[] = [];
+  for (let index = 0; index < 500; index++) connections.push(await Deno.connect({ hostname, port }));
+  const reads = connections.map((one, index) =>
+    one.read(new Uint8Array(1)).catch(() => {}).then(() => closed.push(index))
+  );
+  // Silent connections are evicted in the order of their arrival. One that was dropped would come first.
+  await until("most are evicted", () => closed.length >= 400);
+  assertEquals(closed.slice(0, 200).filter((index) => index >= 400), []);
+  for (const connection of connections) connection.close();
+  await Promise.all(reads);
+}, { needs: [...needs, "openssl"] });
