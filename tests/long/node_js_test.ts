@@ -329,12 +329,16 @@ systemTest("clients that use up the descriptors are reported, and some are freed
   assertEquals(await withNode("ulimit -n 256; node", body), "true");
 }, { needs });
 
-systemTest("a node on an IPv6 socket reaches its IPv4 peer", async () => {
-  await using project = await Project.create();
-  project.edit("main.ts", "machine: Seats,", 'machine: Seats, listen: "[::ffff:7f00:1]", insecure: true,');
-  await project.startAll();
-  assertEquals(await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann'"), "booked");
-}, { needs });
+systemTest("nodes that listen on all IPv6 addresses reach their IPv4 peers", async () => {
+  const body = `const nodes = { A: { host: "127.0.0.1", port: 2001 }, B: { host: "127.0.0.1", port: 2002 } };
+    const options = { config: { cluster: "dual", nodes }, stateDir: "state", listen: "[::]", insecure: true };
+    const pair = await Promise.all(["A", "B"].map((name) => runNode({ name, ...options })));
+    console.log((await pair[0].client.propose("x", { timeoutMs: 30_000 })).outcome);
+    for (const one of pair) await one.stop();`;
+  // A private network keeps the wildcard address from the host's other interfaces.
+  const node = `unshare --net --map-root-user sh -c 'ip link set lo up && exec node "$0"'`;
+  assertEquals(await withNode(node, body), "chosen");
+}, { needs: [...needs, "unshare", "ip"] });
 
 systemTest("a burst of connections waits until the node accepts them, and none is dropped meanwhile", async () => {
   await using project = await Project.create();
@@ -348,9 +352,9 @@ systemTest("a burst of connections waits until the node accepts them, and none i
   const reads = connections.map((one, index) =>
     one.read(new Uint8Array(1)).catch(() => {}).then(() => closed.push(index))
   );
-  // Silent connections are evicted in the order of their arrival. One that was dropped would come first.
+  // Silent connections are evicted in the order of their arrival. One that was dropped would come much earlier.
   await until("most are evicted", () => closed.length >= 400);
-  assertEquals(closed.slice(0, 200).filter((index) => index >= 400), []);
+  assertEquals(closed.filter((index, place) => index > place + 64), []);
   for (const connection of connections) connection.close();
   await Promise.all(reads);
 }, { needs: [...needs, "openssl"] });
