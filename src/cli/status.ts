@@ -1,21 +1,12 @@
 import type { PaxosClient } from "../client/client.ts";
 import { statusToJson } from "../http/json.ts";
 import { formatProposalId } from "../paxos/proposal_id.ts";
-import { withClient } from "./shared/cluster.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
 import { colours, escapeForTerminal } from "./shared/escape.ts";
 import { textField } from "./shared/listing.ts";
 import { commandLine, type Finding, findingsOf, noticesOf } from "./diagnosis/findings.ts";
-import {
-  type Answer,
-  answersOf,
-  askNodes,
-  membersOf,
-  type NodeReport,
-  programOf,
-  STATUS_TIMEOUT,
-  statusTimeoutMs,
-} from "./diagnosis/reports.ts";
+import { type Answer, answersOf, askNodes, membersOf, type NodeReport, programOf } from "./diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "./diagnosis/summary.ts";
 import { usageSummary } from "./diagnosis/usage.ts";

@@ -64,17 +64,3 @@ function usageHint(kind: string, names: readonly string[]): string {
     ? `it has no ${kind}`
     : `use ["NAME", ARGUMENT] with one of these names: ${names.join(", ")}`;
 }
-
-/** Formats a command for display, as in `add {"item":"chair"}`. Other strings are returned unchanged. */
-export function formatCommand(value: string): string {
-  const json = value.startsWith("[") ? tryParse(value) : null;
-  const calls: readonly unknown[] = Array.isArray(json) && json.length > 0 && json.every(Array.isArray) ? json : [json];
-  const isCall = (call: unknown): call is readonly unknown[] =>
-    Array.isArray(call) && typeof call[0] === "string" && call.length <= 2;
-  if (!calls.every(isCall)) return value;
-  return calls.map(formatCall).join(", ");
-}
-
-function formatCall([name, ...argument]: readonly unknown[]): string {
-  return [name, ...argument.map((part) => JSON.stringify(part))].join(" ");
-}

@@ -32,3 +32,6 @@ export interface PositionMessage extends Position, Typed<"position"> {
   /** The number of the extension that the sender confirms. */
   readonly extended?: number;
 }
+
+/** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below 2 ** 40. */
+export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };

@@ -1,6 +1,7 @@
 // Describes an entry for people: with its conditions, and with the updates that had no effect. Unlike that of `describeEntry`, this
 // wording may change.
 import type { Entry, Update } from "./entry.ts";
+import { tryParse } from "./json.ts";
 import { quote } from "./refusals.ts";
 import { NO_ROOM, type UpdateResult } from "./sessions.ts";
 import type { Command } from "./state_machine.ts";
@@ -140,4 +141,18 @@ function describeStep(step: Step): string {
 
 function withConditions(text: string, conditions: readonly string[]): string {
   return conditions.length === 0 ? text : `${text} if ${conditions.join(" and ")}`;
+}
+
+/** Formats a command for display, as in `add {"item":"chair"}`. Other strings are returned unchanged. */
+export function formatCommand(value: string): string {
+  const json = value.startsWith("[") ? tryParse(value) : null;
+  const calls: readonly unknown[] = Array.isArray(json) && json.length > 0 && json.every(Array.isArray) ? json : [json];
+  const isCall = (call: unknown): call is readonly unknown[] =>
+    Array.isArray(call) && typeof call[0] === "string" && call.length <= 2;
+  if (!calls.every(isCall)) return value;
+  return calls.map(formatCall).join(", ");
+}
+
+function formatCall([name, ...argument]: readonly unknown[]): string {
+  return [name, ...argument.map((part) => JSON.stringify(part))].join(" ");
 }

@@ -6,7 +6,7 @@ import { credentialNotices } from "./credentials.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
 import { withDivergence } from "./divergence.ts";
 import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
-import { quoted } from "../shared/self.ts";
+import { quoted } from "../../platform/shell.ts";
 import { shortageFindingsOf } from "./usage.ts";
 
 export interface Finding {

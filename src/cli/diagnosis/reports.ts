@@ -3,16 +3,6 @@ import type { AuthFailure, PaxosClient, StatusResult } from "../../client/client
 import { REACH_MS } from "../../service/health.ts";
 import type { Member } from "../../state/members.ts";
 import type { VersionReport } from "../../protocol/requests.ts";
-import { timeoutMs } from "../shared/arguments.ts";
-
-export const STATUS_TIMEOUT = {
-  "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",
-} as const;
-
-/** A node waits `REACH_MS` for a silent peer, so with less time a live node would seem to be down too. */
-export function statusTimeoutMs(time: string = "1"): number {
-  return Math.max(timeoutMs(time), REACH_MS + 100);
-}
 
 /** The status of a node; `null` if it does not answer. */
 export interface NodeReport {

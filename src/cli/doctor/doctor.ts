@@ -7,7 +7,7 @@ import { sessionNotices } from "./sessions.ts";
 import { tcpFindings, tcpNotices } from "./tcp.ts";
 import { ignoreErrors } from "../../platform/errors.ts";
 import { statePath } from "../../storage/state_store.ts";
-import { withClient } from "../shared/cluster.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs, withClient } from "../shared/cluster.ts";
 import { splitOf } from "../diagnosis/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT, QUIET } from "../shared/command.ts";
@@ -20,7 +20,7 @@ import {
   recoverySteps,
   unresponsiveMembers,
 } from "../diagnosis/findings.ts";
-import { askNodes, membersOf, type NodeReport, STATUS_TIMEOUT, statusTimeoutMs } from "../diagnosis/reports.ts";
+import { askNodes, membersOf, type NodeReport } from "../diagnosis/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../diagnosis/summary.ts";

@@ -18,16 +18,23 @@ export const HAS_SOURCES: boolean = PAGE.startsWith("file:") && !Deno.build.stan
 /** The files that are not copies of those in `SOURCES`. */
 const GENERATED = ["lab.js", "excerpts.json"];
 
+/** The files that the lab shares with the page at /ui, by their paths from the root. */
+const SHARED: Readonly<Record<string, string>> = {
+  "styles/page.css": "src/lab/page/styles/page.css",
+  "icon.svg": "src/lab/page/icon.svg",
+};
+
 export interface PageFiles {
   /** Returns `undefined` if there is no such file. */
   get(name: string): Uint8Array<ArrayBuffer> | undefined;
 }
 
 export async function loadPage(): Promise<PageFiles> {
-  const folder = HAS_SOURCES ? SOURCES : PAGE;
+  const urlOf = (name: string): URL =>
+    new URL(HAS_SOURCES ? name in SHARED ? ROOT + SHARED[name] : SOURCES + name : PAGE + name);
   const names = [...PAGE_FILES.keys()].filter((name) => !HAS_SOURCES || !GENERATED.includes(name));
   const files = new Map(
-    await Promise.all(names.map(async (name) => [name, await load(new URL(name, folder))] as const)),
+    await Promise.all(names.map(async (name) => [name, await load(urlOf(name))] as const)),
   );
   if (!HAS_SOURCES) return files;
   files.set("lab.js", new TextEncoder().encode(`import "./${ENTRY}";`));

@@ -1,7 +1,6 @@
 // Finds and stops everything that a command has started. Wrappers such as `timeout` and `su` leave its process group.
 import { setTimeout as sleep } from "node:timers/promises";
 import { escapeForTerminal } from "../shared/escape.ts";
-import type { Terminal } from "../shared/terminal.ts";
 import { inOrphanedSessions, type KnownProcesses, Lineage } from "./lineage.ts";
 import { isForbidden, signalGroup, signalProcess } from "./process_group.ts";
 import { havingVariable, type ListedProcess, listProcesses } from "./process_list.ts";
@@ -31,7 +30,7 @@ export interface Origin {
 }
 
 export interface DescendantsOptions extends Origin {
-  readonly terminal: Pick<Terminal, "note">;
+  readonly terminal: { note(text: string): void };
   /** Whether the command ran under a lease that has ended. */
   readonly hasLostLease?: () => boolean;
   /** A process that is never paused, because it must finish the work if this one dies. */

@@ -10,6 +10,7 @@ import {
 import { ENVIRONMENT_SOURCE, textOf } from "../../config/environment.ts";
 import { UsageError } from "../../platform/errors.ts";
 import { platform } from "../../platform/platform.ts";
+import { REACH_MS } from "../../service/health.ts";
 import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../state/limits.ts";
 import { type Connection, nodeOf } from "./command.ts";
 import { timeoutMs } from "./arguments.ts";
@@ -149,4 +150,13 @@ export async function checkSmallStore(
   const found = await client.quota({ timeoutMs: Math.min(timeoutMs, QUOTA_WAIT_MS) });
   const isSmall = found.outcome === "value" ? found.quota === null : found.outcome === "refused" && found.unsupported;
   if (isSmall) throw new UsageError(problem);
+}
+
+export const STATUS_TIMEOUT = {
+  "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",
+} as const;
+
+/** A node waits `REACH_MS` for a silent peer, so with less time a live node would seem to be down too. */
+export function statusTimeoutMs(time: string = "1"): number {
+  return Math.max(timeoutMs(time), REACH_MS + 100);
 }

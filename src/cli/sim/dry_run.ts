@@ -1,5 +1,5 @@
 // Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
-import { formatCommand } from "../../machine/calls.ts";
+import { formatCommand } from "../../state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../sim/report/describe_messages.ts";
 import type { StateMachine } from "../../state/state_machine.ts";

@@ -1,4 +1,4 @@
-import { formatCommand } from "../../machine/calls.ts";
+import { formatCommand } from "../../state/entry_text.ts";
 import { DUE, type Versions } from "../../machine/versions.ts";
 import { ignoreErrors } from "../../platform/errors.ts";
 import { describeItems, type MachineView, machineView } from "../../sim/machine_view.ts";

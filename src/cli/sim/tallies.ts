@@ -1,4 +1,4 @@
-import { formatCommand } from "../../machine/calls.ts";
+import { formatCommand } from "../../state/entry_text.ts";
 
 /** Outcome counts for one command name. */
 export interface Tally {

@@ -2,7 +2,8 @@ import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic
 import type { PeerMessage, PositionRequestMessage } from "../../protocol/messages.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
-import { answersProbe, RELEASE_PROBE } from "./protocol_v1.ts";
+import { RELEASE_PROBE } from "../../protocol/positions.ts";
+import { answersProbe } from "./protocol_v1.ts";
 
 /** The number of requests to join after which a peer without a heartbeat is probed. The first five take 1.5 seconds. */
 const JOINS_BEFORE_PROBE = 6;

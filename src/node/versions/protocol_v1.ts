@@ -1,13 +1,11 @@
 // Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one they receive.
-import type { Hello, PeerMessage, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
+import type { Hello, PeerMessage, PositionMessage } from "../../protocol/messages.ts";
+import { RELEASE_PROBE } from "../../protocol/positions.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 
 /** Version 1 peers never answer a rollback check, so beside one it times out after this multiple of `foundingMs`. */
 export const ROLLBACK_CHECK_TIMEOUT = 5;
-
-/** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below 2 ** 40. */
-export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
 
 /** The key of a node's `V1Peers` in its `Heartbeats`. */
 export const V1_PEERS: unique symbol = Symbol("version 1 peers");

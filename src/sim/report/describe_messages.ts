@@ -1,10 +1,9 @@
 // Describes messages, and the entries and values in them, in words.
-import { RELEASE_PROBE } from "../../node/versions/protocol_v1.ts";
+import { RELEASE_PROBE } from "../../protocol/positions.ts";
 import type { Entry } from "../../state/entry.ts";
-import { describeKey, describeParts, describeUpdate } from "../../state/entry_text.ts";
+import { describeKey, describeParts, describeUpdate, formatCommand } from "../../state/entry_text.ts";
 import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "../../protocol/messages.ts";
 import type { ClientRequest, ClientResult } from "../../protocol/requests.ts";
-import { formatCommand } from "../../machine/calls.ts";
 import type { Command } from "../../state/state_machine.ts";
 import type { NamedValue } from "../../state/values.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/proposal_id.ts";
