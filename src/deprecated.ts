@@ -1,13 +1,20 @@
 // Former names of public types. Programs for 0.1 to 0.3 import them, so they stay.
-import type { BaseHooks } from "./chain/hooks.ts";
-import type { Bootstrap, Components, Heartbeats, QuorumCheck, RollbackDetector, Voter } from "./node/deprecated.ts";
-import type { Diagnostic, DiagnosticKind } from "./protocol/diagnostic.ts";
-import type { LeaseView, PeerProgress } from "./protocol/messages.ts";
-import type { NodeView } from "./node/node_view.ts";
-import type { PendingUpdates } from "./node/pending_updates.ts";
-import type { NodeOptions } from "./node/ports.ts";
-import type { StaleKeyClient } from "./protocol/requests.ts";
-import type { Entry } from "./state/entry.ts";
+import type { BaseHooks } from "./paxos/chain/hooks.ts";
+import type {
+  Bootstrap,
+  Components,
+  Heartbeats,
+  QuorumCheck,
+  RollbackDetector,
+  Voter,
+} from "./node/replica/deprecated.ts";
+import type { Diagnostic, DiagnosticKind } from "./node/protocol/diagnostic.ts";
+import type { LeaseView, PeerProgress } from "./node/protocol/messages.ts";
+import type { NodeView } from "./node/replica/node_view.ts";
+import type { PendingUpdates } from "./node/replica/pending_updates.ts";
+import type { NodeOptions } from "./node/replica/ports.ts";
+import type { StaleKeyClient } from "./node/protocol/requests.ts";
+import type { Entry } from "./node/state/entry.ts";
 
 /** @deprecated Use `Chain`. */
 export declare class Hooks extends BaseHooks<Entry> {

@@ -90,17 +90,17 @@
  *
  * @module
  */
-import { ReplicatedValue } from "./service/replicated_value.ts";
-import type { Constructor } from "./strategies/constructor.ts";
-import { type Followed, Following } from "./strategies/lease/following.ts";
-import { type Leasing, MasterLease } from "./strategies/lease/master_lease.ts";
-import { Resolution as resolution, type Resolving } from "./strategies/resolution.ts";
-import { Thrifty } from "./strategies/thrifty/thrifty.ts";
-import { LeadershipTransfer } from "./strategies/lease/leadership_transfer.ts";
-import { type Leading, StableLeader } from "./strategies/stable_leader.ts";
-import { Synchronization as synchronization } from "./strategies/synchronization.ts";
-import { SingleRoundTrip as singleRoundTrip } from "./strategies/single_round_trip.ts";
-import type { Chain } from "./node/chain.ts";
+import { ReplicatedValue } from "./node/service/replicated_value.ts";
+import type { Constructor } from "./paxos/strategies/constructor.ts";
+import { type Followed, Following } from "./node/strategies/lease/following.ts";
+import { type Leasing, MasterLease } from "./node/strategies/lease/master_lease.ts";
+import { Resolution as resolution, type Resolving } from "./paxos/strategies/resolution.ts";
+import { Thrifty } from "./node/strategies/thrifty/thrifty.ts";
+import { LeadershipTransfer } from "./node/strategies/lease/leadership_transfer.ts";
+import { type Leading, StableLeader } from "./node/strategies/stable_leader.ts";
+import { Synchronization as synchronization } from "./paxos/strategies/synchronization.ts";
+import { SingleRoundTrip as singleRoundTrip } from "./paxos/strategies/single_round_trip.ts";
+import type { Chain } from "./node/replica/chain.ts";
 
 // These three strategies work on any `BaseChain`. Their public types name `Chain`, which programs derive their own types from.
 
@@ -137,20 +137,20 @@ export class MasterNode extends MasterNodeBase {}
 
 export { Following, LeadershipTransfer, MasterLease, ReplicatedValue, StableLeader, Thrifty };
 export type { Leading };
-export { DistinguishedLearner } from "./strategies/distinguished_learner.ts";
-export { EffectLoop } from "./node/effect_loop.ts";
-export { describeEntry } from "./state/entry.ts";
-export { DEFAULT_SETTINGS } from "./node/ports.ts";
-export { Values } from "./state/values.ts";
+export { DistinguishedLearner } from "./node/strategies/distinguished_learner.ts";
+export { EffectLoop } from "./node/replica/effect_loop.ts";
+export { describeEntry } from "./node/state/entry.ts";
+export { DEFAULT_SETTINGS } from "./node/replica/ports.ts";
+export { Values } from "./node/state/values.ts";
 
 // The types that the classes above use. Every name here is permanent: see tests/promises/public_api.json.
 // The deprecated names are internal functions and constants, of which releases exported only the type.
 export type * from "./paxos/core.ts";
-export type { BaseChain, ReplicatedState } from "./chain/chain.ts";
-export type { BaseEffectLoop } from "./chain/effect_loop.ts";
-export type { BaseHooks } from "./chain/hooks.ts";
-export type { BaseMessage, BasePosition, BaseSnapshotMessage, InstanceMessage, Typed } from "./chain/messages.ts";
-export type { BaseOutbox } from "./chain/outbox.ts";
+export type { BaseChain, ReplicatedState } from "./paxos/chain/chain.ts";
+export type { BaseEffectLoop } from "./paxos/chain/effect_loop.ts";
+export type { BaseHooks } from "./paxos/chain/hooks.ts";
+export type { BaseMessage, BasePosition, BaseSnapshotMessage, InstanceMessage, Typed } from "./paxos/chain/messages.ts";
+export type { BaseOutbox } from "./paxos/chain/outbox.ts";
 export type {
   BaseEffect,
   BaseEnv,
@@ -160,8 +160,8 @@ export type {
   BaseSettings,
   BaseStore,
   DurableState,
-} from "./chain/ports.ts";
-export type { Questions } from "./chain/questions.ts";
+} from "./paxos/chain/ports.ts";
+export type { Questions } from "./paxos/chain/questions.ts";
 export type {
   Bootstrap,
   ClusterTime,
@@ -174,15 +174,15 @@ export type {
   StateChecksums,
   Upgrade,
   Voter,
-} from "./node/deprecated.ts";
+} from "./node/replica/deprecated.ts";
 export type { Chain };
-export type { ChainState, Snapshot } from "./state/chain_state.ts";
-export type { IdleSessions } from "./node/idle_sessions.ts";
-export type { DecidingNode, Decisions, /** @deprecated */ MAX_DECISIONS } from "./node/decisions.ts";
-export type { Decision, PromiseRecord } from "./protocol/decision.ts";
-export type { Steppable } from "./node/effect_loop.ts";
-export type { Entry, Holder, SessionTag, Update } from "./state/entry.ts";
-export type { LeaseGuard } from "./node/lease_guard.ts";
+export type { ChainState, Snapshot } from "./node/state/chain_state.ts";
+export type { IdleSessions } from "./node/replica/idle_sessions.ts";
+export type { DecidingNode, Decisions, /** @deprecated */ MAX_DECISIONS } from "./node/replica/decisions.ts";
+export type { Decision, PromiseRecord } from "./node/protocol/decision.ts";
+export type { Steppable } from "./node/replica/effect_loop.ts";
+export type { Entry, Holder, SessionTag, Update } from "./node/state/entry.ts";
+export type { LeaseGuard } from "./node/replica/lease_guard.ts";
 export type {
   Member,
   MemberChange,
@@ -190,7 +190,7 @@ export type {
   Members,
   /** @deprecated */ NO_SEAT,
   /** @deprecated */ OPEN_SEAT,
-} from "./state/members.ts";
+} from "./node/state/members.ts";
 export type {
   Applicant,
   ChainMessage,
@@ -207,7 +207,7 @@ export type {
   SnapshotMessage,
   StateChecksum,
   SyncMessage,
-} from "./protocol/messages.ts";
+} from "./node/protocol/messages.ts";
 export type {
   /** @deprecated */ decodeState,
   /** @deprecated */ encodeState,
@@ -216,11 +216,11 @@ export type {
   /** @deprecated */ sameState,
   /** @deprecated */ STATE_FORMAT,
   StateDamage,
-} from "./node/node_state.ts";
-export type { NodeView } from "./node/node_view.ts";
-export type { Parts } from "./node/parts.ts";
-export type { Outbox } from "./node/outbox.ts";
-export type { Poll } from "./node/peers/polls.ts";
+} from "./node/replica/node_state.ts";
+export type { NodeView } from "./node/replica/node_view.ts";
+export type { Parts } from "./node/replica/parts.ts";
+export type { Outbox } from "./node/replica/outbox.ts";
+export type { Poll } from "./node/replica/peers/polls.ts";
 export type {
   Announcement,
   ClientAddress,
@@ -232,7 +232,7 @@ export type {
   Outside,
   Settings,
   Store,
-} from "./node/ports.ts";
+} from "./node/replica/ports.ts";
 export type {
   Asker,
   /** @deprecated */ MAX_PROPOSALS,
@@ -240,10 +240,10 @@ export type {
   PendingUpdates,
   Proposal,
   /** @deprecated */ SHORT_QUEUE,
-} from "./node/pending_updates.ts";
-export type { RoundTrips } from "./node/peers/round_trips.ts";
+} from "./node/replica/pending_updates.ts";
+export type { RoundTrips } from "./node/replica/peers/round_trips.ts";
 
-export type { /** @deprecated */ isBehind } from "./node/membership/rollback_detector.ts";
+export type { /** @deprecated */ isBehind } from "./node/replica/membership/rollback_detector.ts";
 export type {
   AdvanceRequest,
   CapacityReport,
@@ -281,7 +281,7 @@ export type {
   ValueResult,
   VersionReport,
   WatchRequest,
-} from "./protocol/requests.ts";
+} from "./node/protocol/requests.ts";
 export type {
   CheckStep,
   DeleteStep,
@@ -298,10 +298,10 @@ export type {
   Step,
   StepFailure,
   Tombstone,
-} from "./state/store/steps.ts";
-export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./state/rules.ts";
-export type { VoterStatus } from "./node/membership/voter.ts";
-export type { /** @deprecated */ NO_SERVICE, Service } from "./node/service.ts";
+} from "./node/state/store/steps.ts";
+export type { /** @deprecated */ NEWEST_VERSION, Rules, /** @deprecated */ rulesOf } from "./node/state/rules.ts";
+export type { VoterStatus } from "./node/replica/membership/voter.ts";
+export type { /** @deprecated */ NO_SERVICE, Service } from "./node/replica/service.ts";
 export type {
   /** @deprecated */ MAX_SESSIONS,
   /** @deprecated */ NO_ROOM,
@@ -309,7 +309,7 @@ export type {
   SessionsState,
   SessionState,
   UpdateResult,
-} from "./state/sessions.ts";
+} from "./node/state/sessions.ts";
 export type {
   Applied,
   Command,
@@ -324,25 +324,25 @@ export type {
   /** @deprecated */ USUAL_MACHINE,
   VersionedMachine,
   VERSIONS,
-} from "./state/state_machine.ts";
-export type { Diagnostic, DiagnosticKind } from "./protocol/diagnostic.ts";
-export type { /** @deprecated */ CHECKSUM_INSTANCES } from "./node/peers/state_checksums.ts";
-export type { /** @deprecated */ ALL_VALUES } from "./state/limits.ts";
-export type { NamedValue } from "./state/values.ts";
-export type { ChainView } from "./service/chain_view.ts";
-export type { Clients, ServingNode } from "./service/clients.ts";
-export type { Health, /** @deprecated */ REACH_MS } from "./service/health.ts";
-export type { /** @deprecated */ MAX_POLLS, /** @deprecated */ MAX_READS, Reads } from "./service/reads.ts";
+} from "./node/state/state_machine.ts";
+export type { Diagnostic, DiagnosticKind } from "./node/protocol/diagnostic.ts";
+export type { /** @deprecated */ CHECKSUM_INSTANCES } from "./node/replica/peers/state_checksums.ts";
+export type { /** @deprecated */ ALL_VALUES } from "./node/state/limits.ts";
+export type { NamedValue } from "./node/state/values.ts";
+export type { ChainView } from "./node/service/chain_view.ts";
+export type { Clients, ServingNode } from "./node/service/clients.ts";
+export type { Health, /** @deprecated */ REACH_MS } from "./node/service/health.ts";
+export type { /** @deprecated */ MAX_POLLS, /** @deprecated */ MAX_READS, Reads } from "./node/service/reads.ts";
 export type {
   /** @deprecated */ MAX_RECENT,
   /** @deprecated */ MAX_RECENT_UNITS,
   /** @deprecated */ MAX_WATCHERS,
   Watchers,
-} from "./service/watchers.ts";
-export type { Writes } from "./service/writes.ts";
-export type { Constructor } from "./strategies/constructor.ts";
-export type { Followed } from "./strategies/lease/following.ts";
-export type { Lease, /** @deprecated */ LEASE_MARGIN, LeaseState } from "./strategies/lease/lease.ts";
-export type { Leasing } from "./strategies/lease/master_lease.ts";
-export type { Resolving } from "./strategies/resolution.ts";
+} from "./node/service/watchers.ts";
+export type { Writes } from "./node/service/writes.ts";
+export type { Constructor } from "./paxos/strategies/constructor.ts";
+export type { Followed } from "./node/strategies/lease/following.ts";
+export type { Lease, /** @deprecated */ LEASE_MARGIN, LeaseState } from "./node/strategies/lease/lease.ts";
+export type { Leasing } from "./node/strategies/lease/master_lease.ts";
+export type { Resolving } from "./paxos/strategies/resolution.ts";
 export type * from "./deprecated.ts";

@@ -19,13 +19,13 @@ const SLOWEST = [
   "tests/long/packages_test.ts",
   "tests/long/release_test.ts",
   "tests/long/lab_page_test.ts",
-  "tests/consul/vault_test.ts",
-  "tests/consul/patroni_test.ts",
+  "tests/server/consul/vault_test.ts",
+  "tests/server/consul/patroni_test.ts",
   "tests/long/documents_test.ts",
   "tests/long/standard_models_test.ts",
-  "tests/lab/page_test.ts",
-  "tests/exercises/goals_test.ts",
-  "tests/sim/storms_test.ts",
+  "tests/learn/lab/page_test.ts",
+  "tests/learn/exercises/goals_test.ts",
+  "tests/sim/storms/storms_test.ts",
   "tests/sim/bugs/bugs_test.ts",
   "tests/operator/operator_test.ts",
   "tests/project/commands_test.ts",
@@ -50,14 +50,16 @@ const files = testsIn("tests").sort()
   .filter((file) => part === null || partOf(file) === part)
   .filter((file) => isLong ? hasLongTests(file) : !isInLongFolder(file));
 if (files.length === 0) {
-  console.error(`error: no ${isLong ? "long" : "short"} tests in ${paths.join(", ")}. Give a path such as tests/node.`);
+  console.error(
+    `error: no ${isLong ? "long" : "short"} tests in ${paths.join(", ")}. Give a path such as tests/node.`,
+  );
   Deno.exit(2);
 }
 Deno.env.set("PAXOS_LONG", isLong ? "1" : "0");
 
 // Download the packages once, instead of in several processes at the same time.
 await new Deno.Command(Deno.execPath(), {
-  args: ["cache", "--quiet", "--no-config", IMPORT_MAP, "main.ts", "tests/lab/browser.ts"],
+  args: ["cache", "--quiet", "--no-config", IMPORT_MAP, "main.ts", "tests/learn/lab/browser.ts"],
 }).spawn().status;
 
 const reports: TestReport[] = [];

@@ -52,7 +52,7 @@ const INTERNAL: ReadonlyMap<string, Loader> = new Map([
   ["child-node", () => import("./child_node.ts").then(({ childNode }) => childNode)],
   ["bench-bound", () => import("./bench/baseline.ts").then(({ benchBaseline }) => benchBaseline)],
   ["elect-guard", () => import("./elect/guard.ts").then(({ electGuard }) => electGuard)],
-  ["kill-orphans", () => import("./processes/orphan_killer.ts").then(({ killOrphans }) => killOrphans)],
+  ["kill-orphans", () => import("./shared/orphan_killer.ts").then(({ killOrphans }) => killOrphans)],
 ]);
 
 export const COMMANDS: CommandRegistry = {

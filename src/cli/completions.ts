@@ -1,5 +1,5 @@
-import { loadConfiguration } from "../config/configuration.ts";
-import { UsageError } from "../platform/errors.ts";
+import { loadConfiguration } from "../system/config/configuration.ts";
+import { UsageError } from "../system/platform/errors.ts";
 import { type Command, command, type CommandRegistry, EXIT, select } from "./shared/command.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { optionsOf } from "./shared/arguments.ts";

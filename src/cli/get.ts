@@ -1,16 +1,16 @@
 import type { GetOutcome } from "../client/client.ts";
-import { ALL_VALUES } from "../state/limits.ts";
-import { UsageError } from "../platform/errors.ts";
+import { ALL_VALUES } from "../node/state/limits.ts";
+import { UsageError } from "../system/platform/errors.ts";
 import { timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
-import { counted } from "./shared/counted.ts";
+import { counted } from "../system/platform/counted.ts";
 import { hintKey, hintMachine, hintPrefix } from "./shared/hints.ts";
 import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
-import { fromJson } from "../state/json.ts";
+import { fromJson } from "../node/state/json.ts";
 
 /** How long `--all` may take to look for binary values. */
 const NOTE_MS = 1000;

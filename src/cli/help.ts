@@ -1,5 +1,5 @@
-import { UsageError } from "../platform/errors.ts";
-import { editDistance } from "../platform/spelling.ts";
+import { UsageError } from "../system/platform/errors.ts";
+import { editDistance } from "../system/platform/spelling.ts";
 import {
   type Command,
   command,

@@ -1,13 +1,13 @@
 import type { PaxosClient, ProposeOptions, ProposeOutcome } from "../client/client.ts";
-import { unansweredSizeError } from "../client/deprecated.ts";
+import { unansweredSizeError } from "../client/api/deprecated.ts";
 import { textOf } from "../client/kv/encoding.ts";
-import { outcomeToJson } from "../http/json.ts";
-import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../state/limits.ts";
-import { UsageError } from "../platform/errors.ts";
+import { outcomeToJson } from "../server/http/json.ts";
+import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../node/state/limits.ts";
+import { UsageError } from "../system/platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled, timeoutMs } from "./shared/arguments.ts";
 import { checkSmallStore, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
-import { escapeLine } from "./shared/escape.ts";
+import { escapeLine } from "../system/platform/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";

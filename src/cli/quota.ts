@@ -1,14 +1,14 @@
 import type { QuotaOutcome } from "../client/client.ts";
-import { formatBytes } from "../state/byte_sizes.ts";
+import { formatBytes } from "../node/state/byte_sizes.ts";
 import { parseQuota } from "./shared/byte_size.ts";
 import { callOf, TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
-import { counted } from "./shared/counted.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
+import { counted } from "../system/platform/counted.ts";
+import { escapeForTerminal } from "../system/platform/escape.ts";
 import { awaitWrite, failureText, reportFailedRead, WRITE_EXIT } from "./shared/requests.ts";
-import { answersOf, askNodes } from "./diagnosis/reports.ts";
+import { answersOf, askNodes } from "../client/diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
-import { shortages } from "./diagnosis/usage.ts";
+import { shortages } from "../client/diagnosis/usage.ts";
 
 const STATUS_MS = 600;
 

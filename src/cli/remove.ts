@@ -2,8 +2,8 @@ import type { PaxosClient } from "../client/client.ts";
 import { timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
-import { answersOf, askNodes, membersOf } from "./diagnosis/reports.ts";
+import { escapeForTerminal } from "../system/platform/escape.ts";
+import { answersOf, askNodes, membersOf } from "../client/diagnosis/reports.ts";
 import { failureText, WRITE_EXIT } from "./shared/requests.ts";
 
 const [POLL_MS, STATUS_TIMEOUT_MS] = [50, 500];

@@ -1,9 +1,9 @@
-import { ConfigurationError, UsageError } from "../platform/errors.ts";
+import { ConfigurationError, UsageError } from "../system/platform/errors.ts";
 import { inputOf } from "./backup/open_input.ts";
 import { Deletion } from "./backup/deletion.ts";
 import { parseStrip, selectItems } from "./backup/selection.ts";
 import { LOAD_EXIT_CODES, LOAD_OPTIONS, LoadCommand } from "./backup/load_command.ts";
-import { exportFormat, readAs } from "../backup/import/formats.ts";
+import { exportFormat, readAs } from "../client/backup/import/formats.ts";
 import { type Command, command } from "./shared/command.ts";
 
 export const restore: Command = command({

@@ -1,7 +1,7 @@
-import { isNamed, ReportedError, UsageError } from "../platform/errors.ts";
+import { isNamed, ReportedError, UsageError } from "../system/platform/errors.ts";
 import { beforeDashes, type Command, EXIT, select } from "./shared/command.ts";
 import { COMMANDS } from "./commands.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
+import { escapeForTerminal } from "../system/platform/escape.ts";
 import { asTyped } from "./shared/self.ts";
 import { flushNotes, systemTerminal, type Terminal } from "./shared/terminal.ts";
 import { SurplusArgument, UnknownOption } from "./shared/arguments.ts";

@@ -1,15 +1,23 @@
 import type { PaxosClient } from "../client/client.ts";
-import { statusToJson } from "../http/json.ts";
-import { formatProposalId } from "../paxos/proposal_id.ts";
-import { STATUS_TIMEOUT, statusTimeoutMs, withClient } from "./shared/cluster.ts";
+import { statusToJson } from "../server/http/json.ts";
+import { formatProposalId } from "../paxos/instance/proposal_id.ts";
+import { withClient } from "./shared/cluster.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs } from "./shared/status_timeout.ts";
 import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command.ts";
-import { colours, escapeForTerminal } from "./shared/escape.ts";
+import { colours, escapeForTerminal } from "../system/platform/escape.ts";
 import { textField } from "./shared/listing.ts";
-import { commandLine, type Finding, findingsOf, noticesOf } from "./diagnosis/findings.ts";
-import { type Answer, answersOf, askNodes, membersOf, type NodeReport, programOf } from "./diagnosis/reports.ts";
+import { commandLine, type Finding, findingsOf, noticesOf } from "../client/diagnosis/findings.ts";
+import {
+  type Answer,
+  answersOf,
+  askNodes,
+  membersOf,
+  type NodeReport,
+  programOf,
+} from "../client/diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
-import { adviceOf, missingConfiguration, summaryOf } from "./diagnosis/summary.ts";
-import { usageSummary } from "./diagnosis/usage.ts";
+import { adviceOf, missingConfiguration, summaryOf } from "../client/diagnosis/summary.ts";
+import { usageSummary } from "../client/diagnosis/usage.ts";
 
 export const status: Command = command({
   name: "status",

@@ -1,15 +1,15 @@
-import { exportFormat, readAs } from "../backup/import/formats.ts";
-import { type Backup, quotaFor } from "../backup/item.ts";
-import { firstOfMachine, headerProblem, machineOf } from "../backup/machine_header.ts";
-import { sizeOf } from "../backup/plan.ts";
-import { ConfigurationError } from "../platform/errors.ts";
-import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../state/limits.ts";
-import { REFUSALS } from "../state/refusals.ts";
+import { exportFormat, readAs } from "../client/backup/import/formats.ts";
+import { type Backup, quotaFor } from "../client/backup/item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "../client/backup/machine_header.ts";
+import { sizeOf } from "../client/backup/plan.ts";
+import { ConfigurationError } from "../system/platform/errors.ts";
+import { DEFAULT_QUOTA_BYTES, itemTooLarge, MAX_KEYS, MAX_QUOTA_BYTES } from "../node/state/limits.ts";
+import { REFUSALS } from "../node/state/refusals.ts";
 import { inputOf } from "./backup/open_input.ts";
 import { TaskProgress } from "./backup/task_progress.ts";
 import { type Command, command, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
-import { counted } from "./shared/counted.ts";
-import { escapeForTerminal } from "./shared/escape.ts";
+import { counted } from "../system/platform/counted.ts";
+import { escapeForTerminal } from "../system/platform/escape.ts";
 
 export const verify: Command = command({
   name: "verify",

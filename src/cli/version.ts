@@ -1,4 +1,4 @@
-import { ignoreErrors } from "../platform/errors.ts";
+import { ignoreErrors } from "../system/platform/errors.ts";
 import { COMMIT, VERSION } from "../version.ts";
 import { type Command, command, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 

@@ -3,34 +3,48 @@
  *
  * @module
  */
-import type { ClientResponse, ExplainedResult, StatusResult } from "../protocol/requests.ts";
-import type { NodeAddress } from "../net/addresses.ts";
-import { currentNodes, loadConfiguration } from "../config/configuration.ts";
-import { ConfigurationError, type ReportedError } from "../platform/errors.ts";
-import type { AuthFailure } from "../security/auth_failures.ts";
-import { judgeExplained, judgeValue, nodeTimeoutMs } from "./answers.ts";
-import { ComposedCalls } from "./composed.ts";
-import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./deprecated.ts";
-import type { Question } from "./exchange.ts";
-import type { Verdict } from "./failover.ts";
+import type { ClientResponse, ExplainedResult, StatusResult } from "../node/protocol/requests.ts";
+import type { NodeAddress } from "../system/net/addresses.ts";
+import { currentNodes, loadConfiguration } from "../system/config/configuration.ts";
+import { ConfigurationError, type ReportedError } from "../system/platform/errors.ts";
+import type { AuthFailure } from "../system/security/auth_failures.ts";
+import { judgeExplained, judgeValue, nodeTimeoutMs } from "./transport/answers.ts";
+import { ComposedCalls } from "./calls/composed.ts";
+import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./api/deprecated.ts";
+import type { Question } from "./transport/exchange.ts";
+import type { Verdict } from "./transport/failover.ts";
 import { changesJudge, type ChangesOptions, type ChangesOutcome } from "./kv/changes.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
-import type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
-import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored, type UrlOptions } from "./options.ts";
-import { OutageMonitor } from "./outages.ts";
-import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./outcomes.ts";
-import { WatchGapError, WatchRefusedError } from "./outcomes.ts";
-import { writeTimeoutMs } from "./large_writes.ts";
-import { readQuota, setQuota } from "./quota.ts";
-import { RollCall } from "./roll_call.ts";
-import { Router } from "./router.ts";
-import type { Member } from "../state/members.ts";
-import { watchEvents } from "./watching.ts";
-import { advanceInstance, proposeUpdate, removeMember } from "./writes.ts";
+import type {
+  CallOptions,
+  ClientOptions,
+  GetOptions,
+  ProposeOptions,
+  StatusOptions,
+  WatchOptions,
+} from "./api/options.ts";
+import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored, type UrlOptions } from "./api/options.ts";
+import { OutageMonitor } from "./calls/outages.ts";
+import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./api/outcomes.ts";
+import { WatchGapError, WatchRefusedError } from "./api/outcomes.ts";
+import { writeTimeoutMs } from "./transport/large_writes.ts";
+import { readQuota, setQuota } from "./calls/quota.ts";
+import { RollCall } from "./routing/roll_call.ts";
+import { Router } from "./routing/router.ts";
+import type { Member } from "../node/state/members.ts";
+import { watchEvents } from "./calls/watching.ts";
+import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
 
-export type { CommandOutcome, ComposedCalls, MachineClient, MachineType, QueryOutcome } from "./composed.ts";
-export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./deprecated.ts";
-export type { CallOptions, ClientOptions, GetOptions, ProposeOptions, StatusOptions, WatchOptions } from "./options.ts";
+export type { CommandOutcome, ComposedCalls, MachineClient, MachineType, QueryOutcome } from "./calls/composed.ts";
+export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./api/deprecated.ts";
+export type {
+  CallOptions,
+  ClientOptions,
+  GetOptions,
+  ProposeOptions,
+  StatusOptions,
+  WatchOptions,
+} from "./api/options.ts";
 export type { ExplainedResult, GetOutcome, NodeAddress, ProposeOutcome, RefusalCause, StatusResult, WatchEvent };
 export { type HeldLease, LeaseError, type LeaseOptions } from "./leases/lease.ts";
 export type { KvClient };
@@ -50,18 +64,18 @@ export type {
   SetStep,
   Step,
   StepFailure,
-} from "../state/store/steps.ts";
-export type { UpdateOptions } from "./options.ts";
-export type { QuotaOutcome, UpdateOutcome } from "./outcomes.ts";
-export type { ValueChange } from "./update.ts";
+} from "../node/state/store/steps.ts";
+export type { UpdateOptions } from "./api/options.ts";
+export type { QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
+export type { ValueChange } from "./calls/update.ts";
 export type { Answer, Arguments, Names } from "../machine/definition.ts";
 export type { AuthFailure, AuthFailure as Objection };
 export type { Straggler, Trouble, TroubleKind } from "../deprecated.ts";
-export type { PeerReport, SecretsReport, StaleKeyClient } from "../protocol/requests.ts";
-export type { Decision, PromiseRecord } from "../protocol/decision.ts";
-export type { Member } from "../state/members.ts";
-export type { Diagnostic, DiagnosticKind } from "../protocol/diagnostic.ts";
-export type { ProposalId } from "../paxos/proposal_id.ts";
+export type { PeerReport, SecretsReport, StaleKeyClient } from "../node/protocol/requests.ts";
+export type { Decision, PromiseRecord } from "../node/protocol/decision.ts";
+export type { Member } from "../node/state/members.ts";
+export type { Diagnostic, DiagnosticKind } from "../node/protocol/diagnostic.ts";
+export type { ProposalId } from "../paxos/instance/proposal_id.ts";
 export { ConfigurationError, type ReportedError, WatchGapError, WatchRefusedError };
 
 const KEY_HINT = " To use a key, pass { key }.";

@@ -1,11 +1,11 @@
 // Connects a program to the node that it runs.
 import { PaxosClient } from "../client/client.ts";
-import type { LocalNode } from "../client/local_node.ts";
-import type { ClusterConfiguration } from "../config/configuration.ts";
-import { parseAddress } from "../net/addresses.ts";
-import { ConfigurationError } from "../platform/errors.ts";
-import type { NodeEvent } from "../server/log.ts";
-import type { Server } from "../server/server.ts";
+import type { LocalNode } from "../client/api/local_node.ts";
+import type { ClusterConfiguration } from "../system/config/configuration.ts";
+import { parseAddress } from "../system/net/addresses.ts";
+import { ConfigurationError } from "../system/platform/errors.ts";
+import type { NodeEvent } from "../server/host/log.ts";
+import type { Server } from "../server/host/server.ts";
 
 /** A node with a full disk never gets ready. After this time, its calls are left to report that. */
 const READY_TIMEOUT_MS = 5000;

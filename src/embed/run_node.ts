@@ -14,26 +14,26 @@
  * @module
  */
 import { FollowingNode, MasterNode } from "../mod.ts";
-import type { Settings } from "../node/ports.ts";
-import type { StateMachine } from "../state/state_machine.ts";
-import { type NodeAddress, parseAddress } from "../net/addresses.ts";
-import { defaultStateDir, loadConfiguration, parseConfiguration } from "../config/configuration.ts";
-import { forNode } from "../config/environment.ts";
-import { ConfigurationError } from "../platform/errors.ts";
-import type { NodeEvent } from "../server/log.ts";
-import { platform } from "../platform/platform.ts";
-import { Resources } from "../platform/resources.ts";
-import { absolutePath } from "../platform/runtime.ts";
-import { serverPlatform } from "../platform/server_platform.ts";
-import { temporaryDirectory } from "../storage/temporary_directory.ts";
-import { ClusterLog } from "../server/cluster_log.ts";
-import { Server } from "../server/server.ts";
+import type { Settings } from "../node/replica/ports.ts";
+import type { StateMachine } from "../node/state/state_machine.ts";
+import { type NodeAddress, parseAddress } from "../system/net/addresses.ts";
+import { defaultStateDir, loadConfiguration, parseConfiguration } from "../system/config/configuration.ts";
+import { forNode } from "../system/config/environment.ts";
+import { ConfigurationError } from "../system/platform/errors.ts";
+import type { NodeEvent } from "../server/host/log.ts";
+import { platform } from "../system/platform/platform.ts";
+import { Resources } from "../system/platform/resources.ts";
+import { absolutePath } from "../system/platform/runtime.ts";
+import { serverPlatform } from "../system/platform/server_platform.ts";
+import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
+import { ClusterLog } from "../server/host/cluster_log.ts";
+import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { clientOf, guarded, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
-export type { Message, NodeEvent, NodeLog } from "../server/log.ts";
-export type { NodeAddress } from "../net/addresses.ts";
+export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
+export type { NodeAddress } from "../system/net/addresses.ts";
 
 /** The description of a cluster. It has the same keys as `paxos.json`. */
 export interface ClusterDescription extends Partial<Settings> {

@@ -1,6 +1,6 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
-import type { Command } from "../state/state_machine.ts";
-import { tryParse } from "../state/json.ts";
+import type { Command } from "../node/state/state_machine.ts";
+import { tryParse } from "../node/state/json.ts";
 
 export type Call = readonly [name: string, argument?: unknown];
 

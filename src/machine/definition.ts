@@ -1,5 +1,5 @@
 // The types that `defineMachine` infers from a definition.
-import type { StateMachine } from "../state/state_machine.ts";
+import type { StateMachine } from "../node/state/state_machine.ts";
 
 /** The name and the versions of a machine. */
 export interface Edition {

@@ -1,7 +1,13 @@
-import { MAX_RESULT_BYTES } from "../state/limits.ts";
-import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../state/state_machine.ts";
+import { MAX_RESULT_BYTES } from "../node/state/limits.ts";
+import {
+  type Applied,
+  type Command,
+  type CommandPlace,
+  PLACE,
+  type PlacedMachine,
+} from "../node/state/state_machine.ts";
 import { Handlers } from "./handlers.ts";
-import { fromJson } from "../state/json.ts";
+import { fromJson } from "../node/state/json.ts";
 
 function refuseTimers(): never {
   throw new Error("a machine with initial has no timers: move its state into collections");

@@ -1,5 +1,5 @@
-import { utf8Bytes } from "../state/limits.ts";
-import type { Command, CommandPlace } from "../state/state_machine.ts";
+import { utf8Bytes } from "../node/state/limits.ts";
+import type { Command, CommandPlace } from "../node/state/state_machine.ts";
 import { parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./keyed/definition.ts";

@@ -43,18 +43,18 @@
  *
  * @module
  */
-import { type CommandPlace, PLACE, type StateMachine } from "../state/state_machine.ts";
+import { type CommandPlace, PLACE, type StateMachine } from "../node/state/state_machine.ts";
 import type { Commands, Definition, Edition, MachineClass, Queries } from "./definition.ts";
 import { FunctionMachine, type Functions } from "./functions.ts";
 import type * as keyed from "./keyed/definition.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
 import { DUE, Versions } from "./versions.ts";
-import { fromJson } from "../state/json.ts";
+import { fromJson } from "../node/state/json.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
 export { type StandardSchema, withSchema } from "./schema.ts";
-export type { Applied, Command, StateMachine } from "../state/state_machine.ts";
+export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
 
 /** Gives a name and versions to a custom `StateMachine` class. */
 export interface ClassDefinition extends Edition {

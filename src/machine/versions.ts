@@ -1,5 +1,5 @@
-import type { Update } from "../state/entry.ts";
-import { DEFAULT_TIME_LIMIT_MS } from "../state/limits.ts";
+import type { Update } from "../node/state/entry.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../node/state/limits.ts";
 import {
   type Applied,
   type Command,
@@ -10,12 +10,12 @@ import {
   USUAL_MACHINE,
   type VersionedMachine,
   VERSIONS,
-} from "../state/state_machine.ts";
-import { PROGRAM, type Program, programOf } from "../state/keyed/program.ts";
+} from "../node/state/state_machine.ts";
+import { PROGRAM, type Program, programOf } from "../node/state/keyed/program.ts";
 import type { Edition, RunPolicy } from "./definition.ts";
 import { FunctionMachine } from "./functions.ts";
 import { KeyedMachine } from "./keyed/keyed_machine.ts";
-import { fromJson } from "../state/json.ts";
+import { fromJson } from "../node/state/json.ts";
 
 /** The method that returns the due timers of a machine without a cluster. */
 export const DUE: unique symbol = Symbol.for("paxos.due") as never;

@@ -64,11 +64,11 @@
  *
  * @module
  */
-export { compareProposalIds, formatProposalId, MAX_PROPOSAL_NUMBER, sameProposalId } from "./proposal_id.ts";
-export type { ProposalId } from "./proposal_id.ts";
-export type { AcceptedMessage, AcceptMessage, NackMessage, PrepareMessage, PromiseMessage } from "./messages.ts";
-export type { PaxosMessage, ProposalMessage } from "./messages.ts";
-export { Acceptor, type AcceptorState } from "./acceptor.ts";
-export { Proposer, type ProposerState } from "./proposer.ts";
-export { Learner, type LearnerState } from "./learner.ts";
-export { type Chosen, type InstanceState, PaxosInstance } from "./instance.ts";
+export { compareProposalIds, formatProposalId, MAX_PROPOSAL_NUMBER, sameProposalId } from "./instance/proposal_id.ts";
+export type { ProposalId } from "./instance/proposal_id.ts";
+export type { AcceptedMessage, AcceptMessage, NackMessage, PrepareMessage } from "./instance/messages.ts";
+export type { PaxosMessage, PromiseMessage, ProposalMessage } from "./instance/messages.ts";
+export { Acceptor, type AcceptorState } from "./instance/acceptor.ts";
+export { Proposer, type ProposerState } from "./instance/proposer.ts";
+export { Learner, type LearnerState } from "./instance/learner.ts";
+export { type Chosen, type InstanceState, PaxosInstance } from "./instance/instance.ts";

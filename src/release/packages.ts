@@ -1,5 +1,5 @@
 // `deno task package`: builds two packages for npm from the last commit, the program and the client.
-import { fromFileUrl } from "../platform/paths.ts";
+import { fromFileUrl } from "../system/platform/paths.ts";
 import { VERSION } from "../version.ts";
 
 const ROOT = fromFileUrl(new URL("../../", import.meta.url));
@@ -27,15 +27,15 @@ const ENTRIES = { client: "src/client/client", machine: "src/machine/machine", s
 
 /** These modules select an implementation with top-level await, which CommonJS does not have. */
 const FOR_COMMONJS = {
-  "src/platform/platform.ts": 'export * from "./node_platform.ts";',
-  "src/platform/server_platform.ts": 'export * from "./node_server_platform.ts";',
-  "src/platform/paths.ts": 'export * from "node:path";',
+  "src/system/platform/platform.ts": 'export * from "./node_platform.ts";',
+  "src/system/platform/server_platform.ts": 'export * from "./node_server_platform.ts";',
+  "src/system/platform/paths.ts": 'export * from "node:path";',
 };
 
 /** The server takes the public classes from the client's bundle, so that `instanceof` recognizes its errors. */
 const FOR_SERVER = {
   "src/client/client.ts": 'export { PaxosClient } from "./client.js";',
-  "src/platform/errors.ts":
+  "src/system/platform/errors.ts":
     'export * from "./errors.ts.original.ts"; export { ConfigurationError } from "./client.js";',
 };
 

@@ -89,11 +89,11 @@
  *
  * @module
  */
-export { Search } from "./search.ts";
-export type { Genes, /** @deprecated */ runStorm, Storm, StormResult, Subject } from "./storm.ts";
+export { Search } from "./storms/search.ts";
+export type { Genes, /** @deprecated */ runStorm, Storm, StormResult, Subject } from "./storms/storm.ts";
 export type { ExtraFault } from "./faults/extra_faults.ts";
 export type { Program } from "./world/protocol_v1.ts";
-export type { Clocks } from "../node/clock.ts";
+export type { Clocks } from "../node/replica/clock.ts";
 export type { Twin } from "./world/twin.ts";
 export type { World } from "./world/world.ts";
 export type {
@@ -151,4 +151,4 @@ export type { Style } from "./report/diagram.ts";
 export { traceStorm, type TraceTitle } from "./report/trace.ts";
 export { type Bug, nodeWith, type Roles, type Slip } from "./bugs/bug.ts";
 export { findBug } from "./bugs/index.ts";
-export type { Decoded, Sender } from "../wire/datagram.ts";
+export type { Decoded, Sender } from "../node/wire/datagram.ts";

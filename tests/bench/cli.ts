@@ -6,7 +6,7 @@
 // It installs this checkout with npm into a temporary folder, unless `--paxos` names an installed program.
 import { parseArgs } from "node:util";
 import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
-import { startConsul } from "../consul/programs.ts";
+import { startConsul } from "../server/consul/programs.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { hasProgram } from "./systems.ts";
 import { median, printTable, withRatio } from "./table.ts";

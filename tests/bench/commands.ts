@@ -5,8 +5,8 @@
 //
 // `--write` puts the tables into the documents. `--profile` prints where the nodes spend their time, which slows them down.
 import { parseArgs } from "node:util";
-import { fromFileUrl } from "../../src/platform/paths.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
+import { fromFileUrl } from "../../src/system/platform/paths.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
 import { assertEquals } from "../assert.ts";
 import { enterPrivateNetwork } from "../network/shaping.ts";
 import { until } from "../support/until.ts";

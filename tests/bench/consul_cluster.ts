@@ -1,6 +1,6 @@
 // Three Consul servers on free local ports, with default settings and their data under TMPDIR.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { ask, Programs, until } from "../consul/programs.ts";
+import { ask, Programs, until } from "../server/consul/programs.ts";
 
 const NAMES = ["a", "b", "c"];
 const LIFETIME_MS = 24 * 3_600_000;

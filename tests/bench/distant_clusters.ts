@@ -1,7 +1,7 @@
 // paxos and etcd with one node on each of several hosts, behind one interface. The last host is this process, which asks
 // from there who leads. Clusters can share the hosts. Their processes end with the hosts.
 import { PaxosClient } from "../../src/client/client.ts";
-import { newSecret } from "../../src/security/secret.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
 import type { HostProcess, Hosts } from "../network/hosts.ts";
 import { until } from "../support/until.ts";
 import { HttpConnection, type HttpRequest } from "../torture/http_connection.ts";

@@ -1,6 +1,6 @@
 // A three-member etcd cluster on free local ports.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { join } from "../../src/platform/paths.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { until } from "../support/until.ts";
 
 const NAMES = ["a", "b", "c"];

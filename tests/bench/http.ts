@@ -10,7 +10,7 @@
 // into the documents. `--against` needs no Consul.
 import { parseArgs } from "node:util";
 import { fromFileUrl } from "@std/path";
-import { all } from "../consul/programs.ts";
+import { all } from "../server/consul/programs.ts";
 import type { Program } from "../support/paxos_process.ts";
 import { startConsulCluster } from "./consul_cluster.ts";
 import { writeSpeedSummary } from "./readme.ts";

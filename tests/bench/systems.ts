@@ -1,7 +1,7 @@
 // Starts the paxos cluster that a benchmark measures: three local processes with their files in TMPDIR.
 import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { join } from "../../src/platform/paths.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { succeeds } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { Program } from "../support/paxos_process.ts";

@@ -1,5 +1,5 @@
 import { duration, integerInRange, parseCommandLine } from "../../src/cli/shared/arguments.ts";
-import { UsageError } from "../../src/platform/errors.ts";
+import { UsageError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 
 const PROPOSE = {

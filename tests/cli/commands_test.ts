@@ -1,6 +1,6 @@
 // Output and exit codes of the commands, against in-process nodes.
 import { programName } from "../../src/cli/shared/self.ts";
-import { join } from "../../src/platform/paths.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

@@ -4,7 +4,7 @@ import { commandHelp } from "../../src/cli/help.ts";
 import { adviceFor } from "../../src/cli/option_advice.ts";
 import { optionsOf, parseCommandLine, spellingsOf } from "../../src/cli/shared/arguments.ts";
 import { type Command, loadSubcommands, select, VERBS } from "../../src/cli/shared/command.ts";
-import { UsageError } from "../../src/platform/errors.ts";
+import { UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";

@@ -1,7 +1,7 @@
 import { tcpFindings } from "../../src/cli/doctor/tcp.ts";
 import type { StatusOptions, StatusResult } from "../../src/client/client.ts";
-import { platform } from "../../src/platform/platform.ts";
-import { TCP_RESULT_MS, TcpCheck } from "../../src/server/tcp_check.ts";
+import { platform } from "../../src/system/platform/platform.ts";
+import { TCP_RESULT_MS, TcpCheck } from "../../src/server/host/tcp_check.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { Scheduler } from "../support/scheduler.ts";
 

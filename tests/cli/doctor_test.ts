@@ -1,9 +1,9 @@
 // Reproduces the faults that `paxos doctor` diagnoses, with real processes, sockets and files.
-import type { Finding } from "../../src/cli/diagnosis/findings.ts";
+import type { Finding } from "../../src/client/diagnosis/findings.ts";
 import { programName } from "../../src/cli/shared/self.ts";
-import { openSocket } from "../../src/net/datagram_socket.ts";
-import { join } from "../../src/platform/paths.ts";
-import { newSecret } from "../../src/security/secret.ts";
+import { openSocket } from "../../src/system/net/datagram_socket.ts";
+import { join } from "../../src/system/platform/paths.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";

@@ -1,7 +1,7 @@
 // The dry run of `paxos sim --node` finds common state machine bugs and shrinks them to a few commands.
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
-import type { Command, StateMachine } from "../../src/state/state_machine.ts";
+import type { Command, StateMachine } from "../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import Counter from "../support/counter.ts";
 

@@ -1,8 +1,8 @@
 // Real processes that have only variables for a configuration.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import { newSecret } from "../../src/security/secret.ts";
-import { temporaryDirectory } from "../../src/storage/temporary_directory.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";

@@ -1,6 +1,6 @@
 // What a teacher's script relies on.
 import { withinCpuTime } from "../../src/cli/exercise/verdict.ts";
-import { CORRECT } from "../exercises/lazy_answers.ts";
+import { CORRECT } from "../learn/exercises/lazy_answers.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Folder } from "./exercise_folder.ts";

@@ -1,4 +1,4 @@
-import { CORRECT, edited } from "../exercises/lazy_answers.ts";
+import { CORRECT, edited } from "../learn/exercises/lazy_answers.ts";
 import { paxos } from "./fake_terminal.ts";
 
 export const NAMES = Object.keys(CORRECT) as (keyof typeof CORRECT)[];

@@ -1,8 +1,8 @@
 // The folder of answers as a project.
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import { EXERCISES } from "../../src/exercises/catalog.ts";
+import { EXERCISES } from "../../src/learn/exercises/catalog.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { CORRECT } from "../exercises/lazy_answers.ts";
+import { CORRECT } from "../learn/exercises/lazy_answers.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Folder } from "./exercise_folder.ts";
 import { paxos } from "./fake_terminal.ts";

@@ -1,11 +1,11 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { loadAnswer } from "../../src/cli/exercise/files.ts";
 import { gradeSafely } from "../../src/cli/exercise/verdict.ts";
-import { EXERCISES } from "../../src/exercises/catalog.ts";
-import { decodeRunOrStory } from "../../src/lab/link.ts";
-import { ConfigurationError } from "../../src/platform/errors.ts";
+import { EXERCISES } from "../../src/learn/exercises/catalog.ts";
+import { decodeRunOrStory } from "../../src/learn/lab/link.ts";
+import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
-import { CORRECT, edited } from "../exercises/lazy_answers.ts";
+import { CORRECT, edited } from "../learn/exercises/lazy_answers.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";
 import { Folder, NAMES } from "./exercise_folder.ts";

@@ -1,9 +1,9 @@
 // Stopping the command of a watch, with real processes.
-import { signalProcess } from "../../src/cli/processes/process_group.ts";
+import { signalProcess } from "../../src/system/processes/process_group.ts";
 import { type HandlerOptions, runHandler } from "../../src/cli/watch/handler.ts";
 import type { Scope } from "../../src/cli/watch/scope.ts";
-import { listFromProc } from "../../src/cli/processes/process_list.ts";
-import { quoted } from "../../src/platform/shell.ts";
+import { listFromProc } from "../../src/system/processes/process_list.ts";
+import { quoted } from "../../src/system/platform/shell.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { SCRIPT, systemTest } from "../permissions.ts";
 import { ESCAPES, isRunning, Step, untilKilled } from "./steps.ts";

@@ -1,5 +1,5 @@
 import { readSingleToken } from "../../src/cli/token/single_token.ts";
-import { ConfigurationError } from "../../src/platform/errors.ts";
+import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";

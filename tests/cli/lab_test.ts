@@ -1,6 +1,6 @@
 import { parseAttach } from "../../src/cli/lab/live.ts";
 import { answer } from "../../src/cli/lab/serving.ts";
-import { UsageError } from "../../src/platform/errors.ts";
+import { UsageError } from "../../src/system/platform/errors.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { paxos } from "./fake_terminal.ts";
 import { systemTest } from "../permissions.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { startWithTokens } from "../http/token_cluster.ts";
+import { startWithTokens } from "../server/http/token_cluster.ts";
 import { systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 

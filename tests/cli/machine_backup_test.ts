@@ -1,7 +1,7 @@
 import { collection, defineMachine, type StateMachine } from "@paxos/paxos/machine";
-import { MachineRestore } from "../../src/backup/machine_restore.ts";
-import { planWrites } from "../../src/backup/plan.ts";
-import { Health } from "../../src/http/health.ts";
+import { MachineRestore } from "../../src/client/backup/machine_restore.ts";
+import { planWrites } from "../../src/client/backup/plan.ts";
+import { Health } from "../../src/server/http/health.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

@@ -1,5 +1,5 @@
 // How `sim` and `serve` report mistakes in a `--node` file.
-import { isOurFault } from "../../src/cli/user_code/user_file.ts";
+import { isOurFault } from "../../src/server/user_code/user_file.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -73,7 +73,7 @@ longTest("sim --node names the line of an async hook's error in a later storm, w
   });
 });
 
-const STARTER = new URL("../../src/lab/page/my_strategy.ts", import.meta.url);
+const STARTER = new URL("../../src/learn/lab/page/my_strategy.ts", import.meta.url);
 
 longTest("the starter's story counts the nodes of its diagram, and names the lost message", async () => {
   await withFiles({ "m.ts": Deno.readTextFileSync(STARTER) }, async (dir) => {
@@ -201,5 +201,8 @@ systemTest("serve warns of a NaN delay with its line, and carries on", async () 
 Deno.test("an uncaught error from the client library is the state machine's, and one from the node is not", () => {
   const from = (file: string) =>
     Object.assign(new Error("x"), { stack: `Error: x\n    at f (${import.meta.resolve(`../../src/${file}`)}:1:1)` });
-  assertEquals(["client/client.ts", "node/chain.ts"].map((file) => isOurFault(from(file), "/m.ts")), [false, true]);
+  assertEquals(["client/client.ts", "node/replica/chain.ts"].map((file) => isOurFault(from(file), "/m.ts")), [
+    false,
+    true,
+  ]);
 });

@@ -1,7 +1,7 @@
 // Which outages end a long-running command. outages_test.ts runs the commands themselves.
 import { outageCause } from "../../src/cli/shared/outage_cause.ts";
 import type { GetOptions, PaxosClient } from "../../src/client/client.ts";
-import { loadConfiguration } from "../../src/config/configuration.ts";
+import { loadConfiguration } from "../../src/system/config/configuration.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 

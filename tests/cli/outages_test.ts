@@ -4,7 +4,7 @@ import { watch as kvWatch } from "../../src/cli/kv/watch.ts";
 import { withClient } from "../../src/cli/shared/cluster.ts";
 import type { Command } from "../../src/cli/shared/command.ts";
 import { watch } from "../../src/cli/watch/watch.ts";
-import { ReportedError, UsageError } from "../../src/platform/errors.ts";
+import { ReportedError, UsageError } from "../../src/system/platform/errors.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { CLUSTER, Site } from "../operator/site.ts";
 import { longTest, systemTest } from "../permissions.ts";

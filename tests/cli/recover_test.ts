@@ -1,6 +1,6 @@
 // Disaster recovery and refused removals, through the command line.
 import type { PaxosClient } from "../../src/client/client.ts";
-import { readState } from "../../src/storage/saved_state.ts";
+import { readState } from "../../src/system/storage/saved_state.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

@@ -1,10 +1,10 @@
 // What nodes and commands say and keep after an operator's mistake.
 import { cpSync, existsSync, rmSync } from "node:fs";
 import type { PaxosClient } from "../../src/client/client.ts";
-import { volatileFileSystemOf } from "../../src/server/host_gauge.ts";
-import { keepState } from "../../src/storage/kept_state.ts";
-import { readState } from "../../src/storage/saved_state.ts";
-import { REAL_HOST } from "../../src/storage/state_store.ts";
+import { volatileFileSystemOf } from "../../src/server/host/host_gauge.ts";
+import { keepState } from "../../src/system/storage/kept_state.ts";
+import { readState } from "../../src/system/storage/saved_state.ts";
+import { REAL_HOST } from "../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

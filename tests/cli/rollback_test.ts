@@ -1,6 +1,6 @@
-import { Loader } from "../../src/backup/load.ts";
+import { Loader } from "../../src/client/backup/load.ts";
 import { writeFile } from "../../src/cli/backup/output.ts";
-import { planWrites } from "../../src/backup/plan.ts";
+import { planWrites } from "../../src/client/backup/plan.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { ELECTION_FLAGS, HolderWrites } from "../../src/client/leases/holder_writes.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";

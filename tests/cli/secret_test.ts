@@ -1,11 +1,11 @@
 // Secret rotation and its failure modes, with real nodes that each have their own secret file.
-import type { Finding } from "../../src/cli/diagnosis/findings.ts";
+import type { Finding } from "../../src/client/diagnosis/findings.ts";
 import { fingerprintsOf } from "../../src/cli/secret/steps.ts";
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
-import { platform } from "../../src/platform/platform.ts";
-import { MessageSecurity } from "../../src/security/message_security.ts";
-import { newSecret, readSecrets } from "../../src/security/secret.ts";
+import { platform } from "../../src/system/platform/platform.ts";
+import { MessageSecurity } from "../../src/system/security/message_security.ts";
+import { newSecret, readSecrets } from "../../src/system/security/secret.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

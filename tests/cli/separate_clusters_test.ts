@@ -1,15 +1,15 @@
 // What `status` and `doctor` advise when one configuration has two clusters, a clone or a removed member.
-import { ClusterLog } from "../../src/server/cluster_log.ts";
-import { COMPARE_CLUSTERS } from "../../src/cli/diagnosis/clusters.ts";
-import { findingsOf } from "../../src/cli/diagnosis/findings.ts";
-import type { NodeReport } from "../../src/cli/diagnosis/reports.ts";
-import { adviceOf, summaryOf } from "../../src/cli/diagnosis/summary.ts";
-import { parseConfiguration } from "../../src/config/configuration.ts";
+import { ClusterLog } from "../../src/server/host/cluster_log.ts";
+import { COMPARE_CLUSTERS } from "../../src/client/diagnosis/clusters.ts";
+import { findingsOf } from "../../src/client/diagnosis/findings.ts";
+import type { NodeReport } from "../../src/client/diagnosis/reports.ts";
+import { adviceOf, summaryOf } from "../../src/client/diagnosis/summary.ts";
+import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { FollowingNode } from "../../src/mod.ts";
-import { Succession } from "../../src/node/membership/succession.ts";
-import { decodeState, encodeState } from "../../src/node/node_state.ts";
-import { withParts } from "../../src/sim/with_parts.ts";
-import { recoveredState } from "../../src/storage/recovery.ts";
+import { Succession } from "../../src/node/replica/membership/succession.ts";
+import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
+import { withParts } from "../../src/sim/world/with_parts.ts";
+import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

@@ -1,4 +1,4 @@
-import { credentialNotices } from "../../src/cli/diagnosis/credentials.ts";
+import { credentialNotices } from "../../src/client/diagnosis/credentials.ts";
 import { Credentials } from "../../src/cli/serve/credentials.ts";
 import { assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

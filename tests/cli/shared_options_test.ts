@@ -1,5 +1,5 @@
 // The options that many commands share do their job in each of them.
-import { askNodes, programOf } from "../../src/cli/diagnosis/reports.ts";
+import { askNodes, programOf } from "../../src/client/diagnosis/reports.ts";
 import { FollowingNode, type NodeOptions } from "../../src/mod.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";

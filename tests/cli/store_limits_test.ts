@@ -1,16 +1,16 @@
 // Commands at the edges of a store: the largest value, unprintable keys, and clusters without a quota.
-import { copyStore, InconsistentCopy } from "../../src/backup/store_copy.ts";
+import { copyStore, InconsistentCopy } from "../../src/client/backup/store_copy.ts";
 import { checkSmallStore } from "../../src/cli/shared/cluster.ts";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
-import { UsageError } from "../../src/platform/errors.ts";
-import { MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
-import { revisionAt } from "../../src/state/store/steps.ts";
+import { UsageError } from "../../src/system/platform/errors.ts";
+import { MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
+import { revisionAt } from "../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertRejects } from "../assert.ts";
 import { VirtualNetwork, withSessions } from "../client/virtual.ts";
 import { longTest } from "../permissions.ts";
 import { startStore } from "../support/store.ts";
-import { RESPONSES } from "../wire/samples.ts";
+import { RESPONSES } from "../node/wire/samples.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
 longTest("the commands continue, resume and restore whatever a store holds", async (t) => {

@@ -1,7 +1,7 @@
 import { encodeTokens, hashOf, parseTokens, TOKEN_NAME } from "../../src/cli/token/token_file.ts";
 import { Credentials } from "../../src/cli/serve/credentials.ts";
-import { ConfigurationError } from "../../src/platform/errors.ts";
-import { MIN_RELOAD_INTERVAL_MS } from "../../src/security/polled_file.ts";
+import { ConfigurationError } from "../../src/system/platform/errors.ts";
+import { MIN_RELOAD_INTERVAL_MS } from "../../src/system/security/polled_file.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";

@@ -1,7 +1,7 @@
 // `paxos watch` with a command, and with a closed output pipe.
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { PaxosClient, type WatchOptions } from "../../src/client/client.ts";
-import { join } from "../../src/platform/paths.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { assertEquals } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";

@@ -1,5 +1,5 @@
 // The client's deprecated call signatures.
-import type { ClientResult } from "../../src/protocol/requests.ts";
+import type { ClientResult } from "../../src/node/protocol/requests.ts";
 import { assertEquals, assertRejects } from "../assert.ts";
 import { CHOSEN, silent, value, VirtualNetwork, withSessions } from "./virtual.ts";
 

@@ -1,7 +1,7 @@
 // A scripted node backed by the real `Values`, for client calls that make several requests.
-import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
-import type { Command } from "../../src/state/state_machine.ts";
-import { Values } from "../../src/state/values.ts";
+import type { ClientRequest, ClientResult } from "../../src/node/protocol/requests.ts";
+import type { Command } from "../../src/node/state/state_machine.ts";
+import { Values } from "../../src/node/state/values.ts";
 import { type Script, withSessions } from "./virtual.ts";
 
 export class FakeStore {

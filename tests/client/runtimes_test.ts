@@ -1,8 +1,8 @@
 // Runs the bundled client on each installed runtime.
-import { newSecret } from "../../src/security/secret.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import { HttpCluster } from "../http/service.ts";
+import { HttpCluster } from "../server/http/service.ts";
 import { Servers } from "../support/servers.ts";
 
 const PROGRAM = `

@@ -1,7 +1,7 @@
 // Scripted nodes for client tests, in virtual time.
 import { PaxosClient } from "../../src/client/client.ts";
-import type { ClientRequest, ClientResult } from "../../src/protocol/requests.ts";
-import { decodeDatagram, encodeResponses } from "../../src/wire/datagram.ts";
+import type { ClientRequest, ClientResult } from "../../src/node/protocol/requests.ts";
+import { decodeDatagram, encodeResponses } from "../../src/node/wire/datagram.ts";
 import { VirtualRuntime } from "../support/virtual_runtime.ts";
 
 /** A fake node: returns the response to a request, or `null` to drop it. */

@@ -1,4 +1,4 @@
-import { decodeEncryptedHeader } from "../../src/security/encrypted.ts";
+import { decodeEncryptedHeader } from "../../src/system/security/encrypted.ts";
 import { Random } from "../../src/machine/random.ts";
 import {
   type Decoded,
@@ -6,8 +6,8 @@ import {
   encodePeerMessage,
   encodeRequests,
   encodeResponses,
-} from "../../src/wire/datagram.ts";
-import { withoutLaterKeys } from "../../src/wire/protocol_v1.ts";
+} from "../../src/node/wire/datagram.ts";
+import { withoutLaterKeys } from "../../src/node/wire/protocol_v1.ts";
 import { exampleDatagrams, Mutator } from "./mutation.ts";
 
 export interface CodecReport {

@@ -1,13 +1,13 @@
 // Fuzzes the HTTP server with damaged requests and frames. It must neither crash nor keep a claim on any pool.
-import { admit } from "../../src/http/admission.ts";
-import { HttpResponse, withBody } from "../../src/http/responses.ts";
-import type { Exchange } from "../../src/http/server/exchange.ts";
-import { createShares } from "../../src/http/shares.ts";
+import { admit } from "../../src/server/http/admission.ts";
+import { HttpResponse, withBody } from "../../src/server/http/responses.ts";
+import type { Exchange } from "../../src/server/http/connections/exchange.ts";
+import { createShares } from "../../src/server/http/shares.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
-import * as h2 from "../http/frames.ts";
-import { serveInMemory } from "../http/memory_connection.ts";
-import { echo, openPort, type Transport, TRANSPORTS, untilDisconnected } from "../http/port.ts";
+import * as h2 from "../server/http/frames.ts";
+import { serveInMemory } from "../server/http/memory_connection.ts";
+import { echo, openPort, type Transport, TRANSPORTS, untilDisconnected } from "../server/http/port.ts";
 import { longTest, scaledTest, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 

@@ -1,9 +1,9 @@
 import type { StatusResult } from "../../src/client/client.ts";
-import { compareProposalIds } from "../../src/paxos/proposal_id.ts";
-import { writeAddress } from "../../src/net/addresses.ts";
-import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
+import { compareProposalIds } from "../../src/paxos/instance/proposal_id.ts";
+import { writeAddress } from "../../src/system/net/addresses.ts";
+import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
 import { Random } from "../../src/machine/random.ts";
-import { StateStore } from "../../src/storage/state_store.ts";
+import { StateStore } from "../../src/system/storage/state_store.ts";
 import { blocksOf, read } from "../support/documents.ts";
 import { Cluster } from "../support/cluster.ts";
 import { FAULTY_NODE } from "../torture/node.ts";

@@ -25,7 +25,7 @@ const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"
 
 /** Returns the datagrams of the example conversation, which cover every type, addressed to `cluster`; `isOld` strips its ID and quota. */
 export function exampleDatagrams(cluster = "test", isOld = false): Uint8Array[] {
-  const { text: current } = read("tests/wire/conversation.txt");
+  const { text: current } = read("tests/node/wire/conversation.txt");
   const text = isOld
     ? current.replace(/,"(clusterId":"\w+"|version":\d+(?=,"clusterId)|quota":\d+|digest":\{.*?\})/g, "")
     : current;

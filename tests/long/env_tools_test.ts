@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { Programs } from "../consul/programs.ts";
+import { Programs } from "../server/consul/programs.ts";
 import { succeeds, systemTest } from "../permissions.ts";
 import { randomEnvFile, readEnv } from "../support/env_files.ts";
 

@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assertEquals } from "../assert.ts";
-import { browserTest, closeBrowser } from "../lab/browser.ts";
-import { go } from "../lab/learner.ts";
+import { browserTest, closeBrowser } from "../learn/lab/browser.ts";
+import { go } from "../learn/lab/learner.ts";
 import { Cluster } from "../support/cluster.ts";
 
 Deno.test.afterAll(closeBrowser);

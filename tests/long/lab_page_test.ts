@@ -1,11 +1,11 @@
 /// <reference lib="dom" />
 // Plays every lesson and puzzle in the browser at phone, laptop and projector size.
-import { CHALLENGES } from "../../src/lab/lessons/challenges.ts";
-import { LESSONS } from "../../src/lab/lessons/index.ts";
-import { puzzleHash } from "../../src/lab/page/places.ts";
-import { PUZZLES } from "../../src/lab/puzzles/puzzles.ts";
+import { CHALLENGES } from "../../src/learn/lab/lessons/challenges.ts";
+import { LESSONS } from "../../src/learn/lab/lessons/index.ts";
+import { puzzleHash } from "../../src/learn/lab/page/places.ts";
+import { PUZZLES } from "../../src/learn/lab/puzzles/puzzles.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { browserTest, closeBrowser } from "../lab/browser.ts";
+import { browserTest, closeBrowser } from "../learn/lab/browser.ts";
 import {
   finishLesson,
   go,
@@ -17,7 +17,7 @@ import {
   solvePuzzle,
   switchRuleOn,
   tap,
-} from "../lab/learner.ts";
+} from "../learn/lab/learner.ts";
 
 Deno.test.afterAll(closeBrowser);
 

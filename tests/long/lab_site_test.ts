@@ -1,9 +1,9 @@
 // Builds the lab as a teacher does. tests/release/smoke.sh does so with the real packages and the executable.
 import { cpSync, existsSync } from "node:fs";
 import { ROOT } from "../../src/cli/lab/page.ts";
-import { fromFileUrl } from "../../src/platform/paths.ts";
+import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { chromiumTest, closeBrowser, newContext } from "../lab/browser.ts";
+import { chromiumTest, closeBrowser, newContext } from "../learn/lab/browser.ts";
 import { longTest } from "../permissions.ts";
 
 Deno.test.afterAll(closeBrowser);

@@ -2,7 +2,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { Random } from "../../src/machine/random.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { Programs } from "../consul/programs.ts";
+import { Programs } from "../server/consul/programs.ts";
 import { systemTest } from "../permissions.ts";
 import { PROPERTIES, randomProperties, readFile } from "../support/imported_files.ts";
 

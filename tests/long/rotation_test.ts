@@ -2,7 +2,7 @@
 import { writeSecrets } from "../../src/cli/secret/secret.ts";
 import { fingerprintsOf, secretsAfter } from "../../src/cli/secret/steps.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import { readSecrets } from "../../src/security/secret.ts";
+import { readSecrets } from "../../src/system/security/secret.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -1,7 +1,7 @@
 // Explores every standard model completely, and compares the counts with testing.md.
-import { explore, type Report } from "../../src/check/explore.ts";
-import { modelOf, type Plan } from "../../src/check/model.ts";
-import { STANDARD } from "../../src/check/models.ts";
+import { explore, type Report } from "../../src/sim/model_checker/explore.ts";
+import { modelOf, type Plan } from "../../src/sim/model_checker/model.ts";
+import { STANDARD } from "../../src/sim/model_checker/models.ts";
 import { assertEquals } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";

@@ -1,7 +1,7 @@
 import { longTest } from "../permissions.ts";
-import { KEYED_SUBJECTS } from "../sim/keyed_subjects.ts";
-import { assertStormsPass } from "../sim/storms.ts";
-import { SUBJECTS } from "../sim/subjects.ts";
+import { KEYED_SUBJECTS } from "../sim/storms/keyed_subjects.ts";
+import { assertStormsPass } from "../sim/storms/storms.ts";
+import { SUBJECTS } from "../sim/storms/subjects.ts";
 import { firstSoakSeed } from "../support/soak_seeds.ts";
 
 for (const [name, subject] of Object.entries(SUBJECTS)) {

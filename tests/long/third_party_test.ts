@@ -1,7 +1,7 @@
 // Tests the documented configurations for nginx, HAProxy, Prometheus and shells against the real programs.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { HttpCluster } from "../http/service.ts";
+import { HttpCluster } from "../server/http/service.ts";
 import { paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";

@@ -1,10 +1,10 @@
 // The page at /ui with odd data, failures, a proxy and other sites.
 import { assert, assertEquals, assertRejects } from "../assert.ts";
-import { TestTokens } from "../http/access.ts";
-import { chromiumTest, closeBrowser } from "../lab/browser.ts";
+import { TestTokens } from "../server/http/access.ts";
+import { chromiumTest, closeBrowser } from "../learn/lab/browser.ts";
 import Counter from "../support/counter.ts";
 import { sleep } from "../support/until.ts";
-import { FAILED_JOB, visit } from "../ui/visit.ts";
+import { FAILED_JOB, visit } from "../server/ui/visit.ts";
 
 Deno.test.afterAll(closeBrowser);
 

@@ -9,7 +9,7 @@ import {
   setTime,
 } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
-import { compareKeys } from "../../src/state/store/key_order.ts";
+import { compareKeys } from "../../src/node/state/store/key_order.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import Jobs from "./examples/jobs.ts";
 import Queue from "./examples/queue.ts";

@@ -1,6 +1,6 @@
-import { judgeProposed, judgeValue } from "../../src/client/answers.ts";
-import { ComposedCalls } from "../../src/client/composed.ts";
-import type { GetOutcome, ProposeOutcome } from "../../src/client/outcomes.ts";
+import { judgeProposed, judgeValue } from "../../src/client/transport/answers.ts";
+import { ComposedCalls } from "../../src/client/calls/composed.ts";
+import type { GetOutcome, ProposeOutcome } from "../../src/client/api/outcomes.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";

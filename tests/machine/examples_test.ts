@@ -3,7 +3,7 @@ import { fromFileUrl } from "@std/path";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { loadSubject } from "../../src/cli/sim/job.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
-import { Search } from "../../src/sim/search.ts";
+import { Search } from "../../src/sim/storms/search.ts";
 import { longTest } from "../permissions.ts";
 import Flags from "./examples/flags.ts";
 import Jobs from "./examples/jobs.ts";

@@ -1,8 +1,8 @@
 // Keyed machines beside the store, on virtual time.
 import { collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
-import type { ProposedResult } from "../../src/protocol/requests.ts";
-import type { Update } from "../../src/state/entry.ts";
-import type { Step } from "../../src/state/store/steps.ts";
+import type { ProposedResult } from "../../src/node/protocol/requests.ts";
+import type { Update } from "../../src/node/state/entry.ts";
+import type { Step } from "../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";

@@ -1,11 +1,11 @@
 // The proposer runs a command, and the replicas apply its output.
 import { collection, defineMachine } from "../../src/machine/machine.ts";
-import { decodeState, encodeState } from "../../src/node/node_state.ts";
-import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/state/limits.ts";
+import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
+import { jsonBytes, MAX_STREAM_UNITS, MAX_UPDATE_BYTES } from "../../src/node/state/limits.ts";
 import { Bandwidth } from "../../src/sim/world/bandwidth.ts";
-import { speculate } from "../../src/state/speculation.ts";
+import { speculate } from "../../src/node/state/speculation.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
-import { recoveredState } from "../../src/storage/recovery.ts";
+import { recoveredState } from "../../src/system/storage/recovery.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 

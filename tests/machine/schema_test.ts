@@ -1,6 +1,6 @@
 import { KeyedMachine } from "../../src/machine/keyed/keyed_machine.ts";
 import { collection, defineMachine, setTime, type StandardSchema, withSchema } from "../../src/machine/machine.ts";
-import { refusalOf } from "../../src/state/machine_errors.ts";
+import { refusalOf } from "../../src/node/state/machine_errors.ts";
 import { assertEquals, assertMatch, assertNotEquals, assertThrows } from "../assert.ts";
 
 function schema<Input, Output = Input>(validate: (value: unknown) => unknown): StandardSchema<Input, Output> {

@@ -1,10 +1,10 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
-import { EXECUTION } from "../../src/node/commands/execution.ts";
-import { HOLDS } from "../../src/node/pending_updates.ts";
-import { TIME_LIMIT } from "../../src/node/commands/time_limit.ts";
-import { runWithin } from "../../src/platform/run_within.ts";
-import type { Update } from "../../src/state/entry.ts";
-import { SortedMap } from "../../src/state/store/sorted_map.ts";
+import { EXECUTION } from "../../src/node/replica/commands/execution.ts";
+import { HOLDS } from "../../src/node/replica/pending_updates.ts";
+import { TIME_LIMIT } from "../../src/node/replica/commands/time_limit.ts";
+import { runWithin } from "../../src/system/platform/run_within.ts";
+import type { Update } from "../../src/node/state/entry.ts";
+import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 

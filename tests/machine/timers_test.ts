@@ -1,6 +1,6 @@
 import { dryRun, failureLines } from "../../src/cli/sim/dry_run.ts";
 import { collection, defineMachine, setTime, type Timers } from "../../src/machine/machine.ts";
-import { clientRequest } from "../../src/wire/client_shapes.ts";
+import { clientRequest } from "../../src/node/wire/client_shapes.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import Seats from "./examples/seats.ts";
 import { MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";

@@ -1,19 +1,19 @@
 // Rolling upgrades of state machines, and nodes with mismatched machines.
-import { summaryOf } from "../../src/cli/diagnosis/summary.ts";
+import { summaryOf } from "../../src/client/diagnosis/summary.ts";
 import { dryRun } from "../../src/cli/sim/dry_run.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { PlainNode } from "../../src/mod.ts";
-import { MachineVersions } from "../../src/node/versions/machine_versions.ts";
-import type { Input, Outside } from "../../src/node/ports.ts";
-import { CHECKSUM_INSTANCES } from "../../src/node/peers/state_checksums.ts";
+import { MachineVersions } from "../../src/node/replica/versions/machine_versions.ts";
+import type { Input, Outside } from "../../src/node/replica/ports.ts";
+import { CHECKSUM_INSTANCES } from "../../src/node/replica/peers/state_checksums.ts";
 import { Host, type HostOptions } from "../../src/sim/world/host.ts";
-import { Search } from "../../src/sim/search.ts";
-import type { StateMachine } from "../../src/state/state_machine.ts";
+import { Search } from "../../src/sim/storms/search.ts";
+import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import Counter from "../support/counter.ts";
 import { type Answers, VirtualCluster } from "../support/virtual_cluster.ts";
-import { withParts } from "../../src/sim/with_parts.ts";
+import { withParts } from "../../src/sim/world/with_parts.ts";
 
 const First = defineMachine({
   name: "score",

@@ -1,6 +1,6 @@
 // Nodes that start before their host's network is ready.
 import { assertEquals, assertMatch } from "../assert.ts";
-import { until } from "../consul/programs.ts";
+import { until } from "../server/consul/programs.ts";
 import { longTest } from "../permissions.ts";
 import { Hosts, NAMESPACES } from "./hosts.ts";
 import { MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";

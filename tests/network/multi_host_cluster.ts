@@ -1,5 +1,5 @@
 // Three nodes with a secret on separate hosts, and a fourth host for clients.
-import { newSecret } from "../../src/security/secret.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
 import { assertMatch } from "../assert.ts";
 import { until } from "../support/until.ts";
 import type { HostProcess, Hosts } from "./hosts.ts";

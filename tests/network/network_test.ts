@@ -1,6 +1,6 @@
 // A cluster on separate hosts, under realistic network faults.
 import { longTest } from "../permissions.ts";
-import type { Finding } from "../../src/cli/diagnosis/findings.ts";
+import type { Finding } from "../../src/client/diagnosis/findings.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { Hosts, NAMESPACES } from "./hosts.ts";

@@ -1,5 +1,5 @@
 // Runs the commands of the guide "A secured cluster". The scripts in server_host set up the hosts.
-import { fromFileUrl } from "../../src/platform/paths.ts";
+import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { expectedOutput } from "../support/doc_steps.ts";

@@ -1,6 +1,6 @@
 // Nodes on separate hosts, each of which sends to the others at a limited rate. This process is their client, and is not limited.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
-import { newSecret } from "../../src/security/secret.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
 import { until } from "../support/until.ts";
 import { type HostProcess, Hosts } from "./hosts.ts";
 import { shapingCommands } from "./shaping.ts";

@@ -1,5 +1,5 @@
 // Measures an operation on a `ShapedCluster`, and what it does to small writes.
-import { DEFAULT_TIMEOUT_MS } from "../../src/client/options.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../src/client/api/options.ts";
 import { sleep } from "../support/until.ts";
 import type { ShapedCluster } from "./shaped_cluster.ts";
 

@@ -1,6 +1,6 @@
 // Real nodes on disks and heaps that are too small for their quota.
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
-import { until } from "../consul/programs.ts";
+import { until } from "../server/consul/programs.ts";
 import { longTest, succeeds } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
 import { PaxosProcess } from "../support/paxos_process.ts";

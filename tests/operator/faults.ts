@@ -1,16 +1,16 @@
 // Faults that the product once had. Each replaces a method for one run, and the operator must find it.
 import { PaxosClient } from "../../src/client/client.ts";
-import { ClusterTracker } from "../../src/client/cluster_tracker.ts";
-import { NodeList } from "../../src/client/node_list.ts";
-import { CopyDetector } from "../../src/node/membership/copy_detector.ts";
-import { Identity } from "../../src/node/membership/identity.ts";
-import { MemberChanges } from "../../src/node/membership/member_changes.ts";
-import type { MemberChange } from "../../src/state/members.ts";
-import { RollbackDetector } from "../../src/node/membership/rollback_detector.ts";
-import type { Hello } from "../../src/protocol/messages.ts";
-import { Lease } from "../../src/strategies/lease/lease.ts";
+import { ClusterTracker } from "../../src/client/routing/cluster_tracker.ts";
+import { NodeList } from "../../src/client/routing/node_list.ts";
+import { CopyDetector } from "../../src/node/replica/membership/copy_detector.ts";
+import { Identity } from "../../src/node/replica/membership/identity.ts";
+import { MemberChanges } from "../../src/node/replica/membership/member_changes.ts";
+import type { MemberChange } from "../../src/node/state/members.ts";
+import { RollbackDetector } from "../../src/node/replica/membership/rollback_detector.ts";
+import type { Hello } from "../../src/node/protocol/messages.ts";
+import { Lease } from "../../src/node/strategies/lease/lease.ts";
 import type { Action } from "./mistakes.ts";
-import type { Chain } from "../../src/node/chain.ts";
+import type { Chain } from "../../src/node/replica/chain.ts";
 
 export interface PlantedFault {
   /** The action that reveals it. */

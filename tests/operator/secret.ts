@@ -1,7 +1,7 @@
 // The shared secret of a site, in a file that exists only in memory.
-import { platform } from "../../src/platform/platform.ts";
-import { MessageSecurity } from "../../src/security/message_security.ts";
-import { SecretFile } from "../../src/security/secret_file.ts";
+import { platform } from "../../src/system/platform/platform.ts";
+import { MessageSecurity } from "../../src/system/security/message_security.ts";
+import { SecretFile } from "../../src/system/security/secret_file.ts";
 import type { Scheduler } from "../support/scheduler.ts";
 
 const CONTENT = new TextEncoder().encode("5d0c7e41b9a3f6820e1d4c7ab58f39264a7be013c9d5f8e6\n");

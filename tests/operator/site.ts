@@ -1,13 +1,13 @@
 // What an operator has: hosts that run the real server, their volumes, one configuration file, and a network.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
-import { parseConfiguration } from "../../src/config/configuration.ts";
+import { parseConfiguration } from "../../src/system/config/configuration.ts";
 import { Random } from "../../src/machine/random.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
-import type { NodeAddress } from "../../src/net/addresses.ts";
-import type { Settings } from "../../src/node/ports.ts";
-import type { NodeEvent } from "../../src/server/log.ts";
-import { Server } from "../../src/server/server.ts";
-import type { StateMachine } from "../../src/state/state_machine.ts";
+import type { NodeAddress } from "../../src/system/net/addresses.ts";
+import type { Settings } from "../../src/node/replica/ports.ts";
+import type { NodeEvent } from "../../src/server/host/log.ts";
+import { Server } from "../../src/server/host/server.ts";
+import type { StateMachine } from "../../src/node/state/state_machine.ts";
 import { Network } from "../support/network.ts";
 import { type Process, Scheduler } from "../support/scheduler.ts";
 import { installSecret } from "./secret.ts";

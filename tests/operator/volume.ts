@@ -1,4 +1,4 @@
-import type { FileSystem, OpenedFile, OpenMode } from "../../src/storage/atomic_file.ts";
+import type { FileSystem, OpenedFile, OpenMode } from "../../src/system/storage/atomic_file.ts";
 
 /** An in-memory volume that can be copied. Unlike `FakeDisk` it keeps no history, which makes saves cheap. */
 export class Volume implements FileSystem {

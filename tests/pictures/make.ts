@@ -4,10 +4,10 @@
 import type { Page } from "playwright-core";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
-import { Search } from "../../src/sim/search.ts";
+import { Search } from "../../src/sim/storms/search.ts";
 import { shrink } from "../../src/sim/shrink/shrink.ts";
-import { closeBrowser, withLab } from "../lab/browser.ts";
-import { go, removePauses, settle, solvePuzzle, tap } from "../lab/learner.ts";
+import { closeBrowser, withLab } from "../learn/lab/browser.ts";
+import { go, removePauses, settle, solvePuzzle, tap } from "../learn/lab/learner.ts";
 import { drawOutcomes, runScenarios } from "./outcomes.ts";
 import { drawProposal, recordProposal } from "./proposal.ts";
 import { drawSpaceTime } from "./space_time.ts";
@@ -88,7 +88,7 @@ export const DRAWINGS: Readonly<Record<string, () => string>> = {
 if (import.meta.main) {
   Deno.mkdirSync(FOLDER, { recursive: true });
   for (const [name, draw] of Object.entries(DRAWINGS)) Deno.writeTextFileSync(new URL(name, FOLDER), draw());
-  await screenshotLab(FOLDER, new URL("../../src/lab/page/", import.meta.url));
+  await screenshotLab(FOLDER, new URL("../../src/learn/lab/page/", import.meta.url));
   await screenshotUi(new URL("ui.png", FOLDER));
   await closeBrowser();
   for (const { name } of [...Deno.readDirSync(FOLDER)].sort((a, b) => a.name.localeCompare(b.name))) {

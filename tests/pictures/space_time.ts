@@ -1,7 +1,7 @@
 // Draws a run as a space-time diagram: time runs down, with a lane per node and an arrow per datagram.
 import { arrowOf, describeEvents, type DrawnEvent, lanesOf } from "../../src/sim/report/diagram.ts";
 import type { Schedule } from "../../src/sim/shrink/schedule.ts";
-import type { Subject } from "../../src/sim/subject.ts";
+import type { Subject } from "../../src/sim/storms/subject.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
 
 const [LANE, ROW, TOP, LEFT, TEXT] = [110, 34, 56, 70, 6.8];

@@ -1,6 +1,6 @@
 // A screenshot of the page at /ui, on a real cluster with sample keys.
 import { sleep } from "../support/until.ts";
-import { FAILED_JOB, visit } from "../ui/visit.ts";
+import { FAILED_JOB, visit } from "../server/ui/visit.ts";
 
 /** Long enough for the charts to have a line. */
 const LOAD_MS = 60_000;

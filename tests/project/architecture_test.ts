@@ -1,10 +1,11 @@
-// Checks architecture.md against the source.
+// Checks architecture.md and the reading list against the source.
+import { readdirSync } from "node:fs";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read, sectionOf } from "../support/documents.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
 import { Servers } from "../support/servers.ts";
-import { layerOf } from "./layers.ts";
+import { GROUPS } from "./layers.ts";
 
 const page = () => read("src/docs/internals/architecture.md");
 
@@ -35,39 +36,27 @@ systemTest("a proposal calls the methods that architecture.md lists, in that ord
   }
 });
 
-systemTest("the reading order lists every layer after the layers that it imports", () => {
-  const layers = [...sectionOf(page(), "Layers").matchAll(/^\| \[([\w.]+)\]\(\.\.\/\.\.\/\1/gm)].map(([, name]) =>
+systemTest("architecture.md lists every folder of src, in the order that imports follow", () => {
+  const listed = [...sectionOf(page(), "Layers").matchAll(/^\| \[([\w.]+)\]\(\.\.\/\.\.\/\1/gm)].map(([, name]) =>
     name!
   );
-  const source = [...Deno.readDirSync(new URL("../../src/", import.meta.url))];
-  const folders = source.filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
-  assertEquals([...layers, "docs"].sort(), [...folders, "mod.ts"].sort());
-  for (const [index, layer] of layers.entries()) {
-    const above = new Set([...layers.slice(0, index + 1), "version.ts", "deprecated.ts"]);
-    for (const path of filesOf(`src/${layer}`)) {
-      for (const { text } of importsOf(tokensOf(read(path).text)).filter(({ text }) => text.startsWith("."))) {
-        const imported = layerOf(new URL(text, `file:///${path}`).pathname.slice(1));
-        assert(above.has(imported), `${path} imports ${text}`);
-      }
-    }
-  }
+  const folders = [...Deno.readDirSync(new URL("../../src/", import.meta.url))].filter(({ isDirectory }) =>
+    isDirectory
+  );
+  assertEquals([...listed, "docs"].sort(), [...folders.map(({ name }) => name), "mod.ts"].sort());
+  assertEquals(listed.filter((name) => GROUPS.includes(name)), GROUPS.filter((name) => listed.includes(name)));
 });
 
-function filesOf(path: string): string[] {
-  if (path.endsWith(".ts")) return [path];
-  const inside = [...Deno.readDirSync(new URL(`../../${path}/`, import.meta.url))];
-  return inside.flatMap(({ name, isDirectory }) => {
-    return isDirectory || name.endsWith(".ts") ? filesOf(`${path}/${name}`) : [];
-  });
-}
-
-systemTest("each file of the reading list, and the example at its end, imports only files listed before it", () => {
-  const rows = sectionOf(page(), "Multi-Paxos in 1,500 lines").matchAll(/^\| \[([\w/.]+)\]/gm);
-  const listed = [...[...rows].map(([, path]) => `/src/${path}`), "/src/example.ts"];
-  assert(listed.includes("/src/chain/chain.ts") && listed.includes("/src/strategies/resolution.ts"));
+systemTest("the reading list has every file of src/paxos, and each imports only files listed before it", () => {
+  const rows = read("src/paxos/README.md").text.split("\n## ")[0]!.matchAll(/^\| \[([\w/.]+)\]/gm);
+  const listed = [...rows].map(([, path]) => path!);
+  const files = readdirSync(new URL("../../src/paxos/", import.meta.url), { recursive: true, encoding: "utf8" });
+  // core.ts only exports the others.
+  assertEquals([...listed, "core.ts"].sort(), files.filter((path) => path.endsWith(".ts")).sort());
   for (const [index, path] of listed.entries()) {
-    for (const { text } of importsOf(tokensOf(read(path.slice(1)).text))) {
-      assert(listed.slice(0, index).includes(new URL(text, `file://${path}`).pathname), `${path} imports ${text}`);
+    for (const { text } of importsOf(tokensOf(read(`src/paxos/${path}`).text))) {
+      const imported = new URL(text, `file:///src/paxos/${path}`).pathname.replace("/src/paxos/", "");
+      assert(listed.slice(0, index).includes(imported), `${path} imports ${text}`);
     }
   }
 });

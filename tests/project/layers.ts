@@ -4,102 +4,108 @@ import { importsOf, type Token, tokensOf } from "../support/source.ts";
 /** File contents by path from the repository root. */
 export type Files = ReadonlyMap<string, string>;
 
-/** The node and the layers whose types appear in its interface. */
-const NODE = ["chain", "state", "protocol", "node"];
-const CONSENSUS = ["paxos", ...NODE, "service", "strategies", "mod.ts", "wire", "flow"];
-/** The layers that use the operating system and that servers and clients share. */
-const SYSTEM = ["platform", "net", "security", "config"];
+/** The folders of `src`, each of which imports only from those before it. `mod.ts` composes the shipped nodes. */
+export const GROUPS: readonly string[] = [
+  ...["version.ts", "paxos", "node", "deprecated.ts", "mod.ts", "machine", "system", "client", "server", "embed"],
+  ...["sim", "learn", "cli", "release", "main.ts"],
+];
 
-/** What each layer may import besides itself. */
+const [INSTANCE, CHAIN, STRATEGIES] = ["paxos/instance", "paxos/chain", "paxos/strategies"];
+const [STATE, PROTOCOL, REPLICA, WIRE] = ["node/state", "node/protocol", "node/replica", "node/wire"];
+const [PLATFORM, NET, SECURITY, CONFIG] = ["system/platform", "system/net", "system/security", "system/config"];
+const [STORAGE, JOBS, HOST, HTTP] = ["system/storage", "client/jobs", "server/host", "server/http"];
+
+/** The node and the layers whose types appear in its interface. */
+const NODE = [CHAIN, STATE, PROTOCOL, REPLICA];
+const COMPOSED = [INSTANCE, STRATEGIES, ...NODE, "node/service", "node/strategies"];
+const CONSENSUS = [...COMPOSED, "mod.ts", WIRE, "node/flow"];
+/** The layers that use the operating system and that servers and clients share. */
+const SYSTEM = [PLATFORM, NET, SECURITY, CONFIG];
+
+/** What each layer may import besides itself. A file belongs to the innermost folder that is listed here. */
 const LAYERS: Readonly<Record<string, readonly string[]>> = {
-  paxos: [],
-  chain: ["paxos"],
+  [INSTANCE]: [],
+  "paxos/core.ts": [INSTANCE],
+  [CHAIN]: [INSTANCE],
+  [STRATEGIES]: [INSTANCE, CHAIN],
+  "paxos/example.ts": [CHAIN, STRATEGIES],
   // For `invariant`.
-  state: ["chain"],
-  protocol: ["paxos", "chain", "state"],
-  node: ["paxos", "chain", "state", "protocol"],
-  service: ["paxos", ...NODE],
-  strategies: ["paxos", ...NODE],
+  [STATE]: [CHAIN],
+  [PROTOCOL]: [INSTANCE, CHAIN, STATE],
+  [REPLICA]: [INSTANCE, CHAIN, STATE, PROTOCOL],
+  "node/service": [INSTANCE, ...NODE],
+  "node/strategies": [INSTANCE, STRATEGIES, ...NODE],
+  [WIRE]: [INSTANCE, STATE, PROTOCOL],
+  "node/flow": [...NODE, WIRE],
   "deprecated.ts": NODE,
-  "mod.ts": ["paxos", ...NODE, "service", "strategies", "deprecated.ts"],
-  wire: ["paxos", "state", "protocol"],
-  flow: [...NODE, "wire"],
-  machine: NODE,
-  platform: NODE,
-  net: ["platform"],
-  security: [...NODE, "wire", "platform"],
-  config: [...NODE, "platform", "net"],
-  storage: ["paxos", ...NODE, "platform"],
-  server: [...CONSENSUS, ...SYSTEM, "storage", "version.ts"],
-  client: ["paxos", "state", "protocol", "wire", "machine", "deprecated.ts", ...SYSTEM],
-  embed: ["state", "node", "mod.ts", ...SYSTEM, "storage", "server", "client"],
-  jobs: ["client"],
-  backup: [...NODE, "wire", "platform", "config", "storage", "client", "jobs"],
-  http: ["paxos", "state", "protocol", "node", "service", "wire", ...SYSTEM, "server", "client", "jobs", "version.ts"],
-  consul: ["state", "protocol", "wire", "net", "security", "client", "http", "version.ts"],
-  sim: [...CONSENSUS, "machine"],
+  "mod.ts": [...COMPOSED, "paxos/core.ts", "deprecated.ts"],
+  "machine": NODE,
+  [PLATFORM]: NODE,
+  [NET]: [PLATFORM],
+  [SECURITY]: [...NODE, WIRE, PLATFORM],
+  [CONFIG]: [...NODE, PLATFORM, NET],
+  [STORAGE]: [INSTANCE, ...NODE, PLATFORM],
+  "system/processes": [PLATFORM],
+  "client": [INSTANCE, STATE, PROTOCOL, WIRE, "machine", "deprecated.ts", ...SYSTEM],
+  [JOBS]: [PLATFORM, "client"],
+  "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
+  "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
+  [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
+  "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, HOST],
+  [HTTP]: [INSTANCE, STATE, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
+  "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
+  "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
+  "server/ui": [STATE, JOBS],
+  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, "client"],
+  "sim": [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
-  check: [...CONSENSUS, "machine", "sim"],
+  "sim/model_checker": [...CONSENSUS, "machine", "sim"],
   // The exercises extend the standalone chain. They borrow the simulator's random numbers and event queue.
-  exercises: ["paxos", "chain", "strategies", "machine", "sim"],
-  lab: [...CONSENSUS, "machine", "sim", "check", "exercises"],
-  ui: ["state", "jobs", "lab"],
-  "example.ts": ["paxos", "chain", "strategies"],
+  "learn/exercises": [INSTANCE, CHAIN, STRATEGIES, "node/strategies", "machine", "sim"],
+  "learn/lab": [...CONSENSUS, "machine", "server/ui", "sim", "sim/model_checker", "learn/exercises"],
   "version.ts": [],
-  cli: [
-    ...CONSENSUS,
-    ...SYSTEM,
-    "storage",
-    "server",
-    "client",
-    "jobs",
-    "backup",
-    "http",
-    "consul",
-    "sim",
-    "machine",
-    "check",
-    "exercises",
-    "lab",
-    "version.ts",
+  "cli": [
+    ...[...CONSENSUS, "machine", ...SYSTEM, STORAGE, "system/processes"],
+    ...["client", JOBS, "client/backup", "client/diagnosis"],
+    ...[HOST, "server/user_code", HTTP, "server/consul", "server/logs"],
+    ...["sim", "sim/model_checker", "learn/exercises", "learn/lab", "version.ts"],
   ],
   "main.ts": ["cli"],
   // Build scripts, which are not shipped.
-  release: ["platform", "cli", "lab", "version.ts"],
+  "release": [PLATFORM, "cli", "learn/lab", "version.ts"],
 };
 
 /** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
-  "paxos",
-  "chain",
-  "state",
-  "protocol",
-  "node",
-  "service",
-  "strategies",
-  "mod.ts",
-  "wire",
-  "flow",
-  "sim",
-  "machine",
-  "check",
-  "exercises",
+  ...CONSENSUS,
+  ...["paxos/core.ts", "machine", "sim", "sim/model_checker", "learn/exercises"],
+];
+/** The layers that may import `node:` modules. */
+const USES_NODE_MODULES = [
+  ...SYSTEM,
+  STORAGE,
+  "system/processes",
+  "client/backup",
+  HOST,
+  "server/user_code",
+  "server/logs",
+  "cli",
 ];
 
 /** Each package is imported by one typed wrapper, because the npm copy of the standard library has no types. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  "src/backup/import/yaml_parser.ts": ["@std/yaml/parse"],
+  "src/client/backup/import/yaml_parser.ts": ["@std/yaml/parse"],
   "src/cli/shared/arguments.ts": ["@std/cli/parse-args"],
-  "src/config/json_document.ts": ["@std/jsonc/parse"],
+  "src/system/config/json_document.ts": ["@std/jsonc/parse"],
   // The starter files are copied into a user's project.
-  "src/exercises/starters/1_acceptor.ts": ["@paxos/paxos/core"],
-  "src/exercises/starters/2_resolution.ts": ["@paxos/paxos"],
-  "src/exercises/starters/3_synchronization.ts": ["@paxos/paxos"],
-  "src/exercises/starters/4_skipping.ts": ["@paxos/paxos", "@paxos/paxos/core"],
-  "src/exercises/starters/5_lease.ts": ["@paxos/paxos"],
-  "src/exercises/starters/6_counting.ts": ["@paxos/paxos/core"],
-  "src/lab/page/my_strategy.ts": ["@paxos/paxos"],
-  "src/platform/paths.ts": [
+  "src/learn/exercises/starters/1_acceptor.ts": ["@paxos/paxos/core"],
+  "src/learn/exercises/starters/2_resolution.ts": ["@paxos/paxos"],
+  "src/learn/exercises/starters/3_synchronization.ts": ["@paxos/paxos"],
+  "src/learn/exercises/starters/4_skipping.ts": ["@paxos/paxos", "@paxos/paxos/core"],
+  "src/learn/exercises/starters/5_lease.ts": ["@paxos/paxos"],
+  "src/learn/exercises/starters/6_counting.ts": ["@paxos/paxos/core"],
+  "src/learn/lab/page/my_strategy.ts": ["@paxos/paxos"],
+  "src/system/platform/paths.ts": [
     "@std/path/posix/dirname",
     "@std/path/posix/from-file-url",
     "@std/path/posix/is-absolute",
@@ -111,20 +117,24 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
 /** A longer file may have more than one job. */
 const LONG_FILE_LINES = 300;
 
-/** The only files in `src/service` that may import Chain. The others use ChainView. */
-const CHAIN_IMPORTERS: readonly string[] = ["src/service/chain_view.ts", "src/service/replicated_value.ts"];
-/** The only part of `src/http` that handles sockets, and so may import `node:` modules. */
-const HTTP_SERVER = "src/http/server/";
-/** The only file in `src/http` that may import the node, or more of the server than its events and counters. */
-const NODE_VIEW = "src/http/node_view.ts";
-const NODE_INTERNALS = /^src\/(node|service|server(?!\/(log|messenger)\.ts))\//;
-/** Keeps src/paxos short enough to read first. Comments and blank lines do not count. */
+/** The only files in `src/node/service` that may import Chain. The others use ChainView. */
+const CHAIN_IMPORTERS: readonly string[] = ["src/node/service/chain_view.ts", "src/node/service/replicated_value.ts"];
+/** The only part of `src/server/http` that handles sockets, and so may import `node:` modules. */
+const HTTP_SERVER = "src/server/http/connections/";
+/** The only file in `src/server/http` that may import the node, or more of the server than its events and counters. */
+const NODE_VIEW = "src/server/http/node_view.ts";
+const NODE_INTERNALS = /^src\/(node\/(replica|service)|server\/host(?!\/(log|messenger)\.ts))\//;
+/** Keeps src/paxos/instance short enough to read first. Comments and blank lines do not count. */
 const MAX_CORE_LINES = 250;
 
 /** The entry points of the npm package. What they import must also run on Node.js. */
 const PORTABLE_ENTRIES = ["src/client/client.ts", "src/machine/machine.ts", "src/embed/run_node.ts"];
 /** The files that call Deno for the others. */
-const DENO_PLATFORM = ["src/platform/platform.ts", "src/platform/server_platform.ts", "src/platform/deno_streams.ts"];
+const DENO_PLATFORM = [
+  "src/system/platform/platform.ts",
+  "src/system/platform/server_platform.ts",
+  "src/system/platform/deno_streams.ts",
+];
 /** The members of `Deno` that exist only as types. */
 const DENO_TYPES = ["Addr", "NetAddr", "DatagramConn", "FileInfo", "OpenOptions", "FsFile", "SeekMode"];
 /** Features that Deno has and Node.js 22 lacks. */
@@ -135,9 +145,17 @@ const HAS_FALLBACK = "src/client/kv/encoding.ts";
 /** An embedded node leaves signals, uncaught errors, globals and the exit to the application. */
 const PROCESS_CONTROL = /^(exit|exitCode|abort|kill|on|once|addListener|prependListener|chdir|umask)$/;
 
-/** `src/paxos/learner.ts` is in layer `paxos`, `src/mod.ts` in `mod.ts`. */
+/** `src/paxos/instance/learner.ts` is in layer `paxos/instance`, `src/cli/kv/put.ts` in `cli`. */
 export function layerOf(path: string): string {
-  return path.replace(/^src\//, "").split("/")[0]!;
+  const [group, part] = path.replace(/^src\//, "").split("/");
+  return `${group}/${part}` in LAYERS ? `${group}/${part}` : group!;
+}
+
+/** Returns the layers that may import from a later group, or from a later layer of their own. */
+export function misordered(): string[] {
+  const layers = Object.keys(LAYERS);
+  const rank = (layer: string) => GROUPS.indexOf(layer.split("/")[0]!) * layers.length + layers.indexOf(layer);
+  return layers.filter((layer) => rank(layer) < 0 || LAYERS[layer]!.some((imported) => rank(imported) >= rank(layer)));
 }
 
 /** Returns every rule violation, as `path:line: message`. */
@@ -159,10 +177,10 @@ export function violations(files: Files): string[] {
     }
   }
   found.push(...cycles(files), ...unportable(files));
-  const core = [...files].filter(([path]) => layerOf(path) === "paxos");
+  const core = [...files].filter(([path]) => [INSTANCE, "paxos/core.ts"].includes(layerOf(path)));
   const coreLines = core.reduce((sum, [, source]) => sum + new Set(tokensOf(source).map(({ line }) => line)).size, 0);
   if (coreLines > MAX_CORE_LINES) {
-    found.push(`src/paxos: it has ${coreLines} lines of code; the limit is ${MAX_CORE_LINES}`);
+    found.push(`src/paxos/instance: it has ${coreLines} lines of code; the limit is ${MAX_CORE_LINES}`);
   }
   if (anyUses.length > 1) {
     found.push(...anyUses.map((place) => `${place}: one of ${anyUses.length} uses of any; only one is allowed`));
@@ -232,7 +250,7 @@ function targetsOf(path: string, source: string): string[] {
 
 function checkImport(path: string, specifier: string): string | null {
   if (specifier.startsWith("node:")) {
-    return [...SYSTEM, "storage", "server", "backup", "cli"].includes(layerOf(path)) || path.startsWith(HTTP_SERVER)
+    return USES_NODE_MODULES.includes(layerOf(path)) || path.startsWith(HTTP_SERVER)
       ? null
       : `it imports ${specifier}, which only the system layers and the command line may use`;
   }
@@ -241,10 +259,10 @@ function checkImport(path: string, specifier: string): string | null {
   }
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
   const [from, to] = [layerOf(path), layerOf(target)];
-  if (from === "service" && target === "src/node/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
+  if (from === "node/service" && target === "src/node/replica/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
     return "it imports the whole chain: use ChainView";
   }
-  if (from === "http" && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";
+  if (from === HTTP && NODE_INTERNALS.test(target) && path !== NODE_VIEW) return "it imports the node: use NodeView";
   if (from === to || LAYERS[from]?.includes(to)) return null;
   return `${from} must not import ${to} (${specifier})`;
 }
@@ -256,13 +274,14 @@ function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: 
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";
     if (text === "globalThis") return "globalThis in a pure layer";
   }
-  if (layer === "lab" && text === "Deno") return "Deno in the lab, which runs in a browser";
-  if (path.startsWith("src/lab/model/")) {
+  if (layer === "learn/lab" && text === "Deno") return "Deno in the lab, which runs in a browser";
+  if (path.startsWith("src/learn/lab/model/")) {
     if (["Date", "document", "window"].includes(text)) return `${text} in the lab's model`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") {
       return "Math.random in the lab's model";
     }
   }
-  const isBugSwitch = /bug/i.test(text) && /^[\w$#]+$/.test(text) && !["sim", "check", "lab", "cli"].includes(layer);
+  const isBugSwitch = /bug/i.test(text) && /^[\w$#]+$/.test(text) &&
+    !["sim", "sim/model_checker", "learn/lab", "cli"].includes(layer);
   return isBugSwitch ? `${text}: planted bugs belong in src/sim/bugs, as subclasses` : null;
 }

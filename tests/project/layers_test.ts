@@ -1,12 +1,18 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { importsOf, tokensOf } from "../support/source.ts";
-import { type Files, layerOf, PURE, violations, warnings } from "./layers.ts";
+import { type Files, layerOf, misordered, PURE, violations, warnings } from "./layers.ts";
 
 /** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
 const ONE_JOB = [
-  ...["mod.ts", "client/client.ts", "node/parts.ts", "node/membership/voter.ts", "state/chain_state.ts"],
-  ...["sim/liveness.ts", "sim/storm.ts", "sim/world/host.ts", "sim/world/world.ts"],
+  ...[
+    "mod.ts",
+    "client/client.ts",
+    "node/replica/parts.ts",
+    "node/replica/membership/voter.ts",
+    "node/state/chain_state.ts",
+  ],
+  ...["sim/storms/liveness.ts", "sim/storms/storm.ts", "sim/world/host.ts", "sim/world/world.ts"],
 ];
 
 const ROOT = new URL("../../", import.meta.url);
@@ -36,47 +42,63 @@ systemTest(
   },
 );
 
+Deno.test("no layer may import from a later one", () => {
+  assertEquals(misordered(), []);
+});
+
 Deno.test("the layer check reports import cycles, including type-only ones", () => {
   const files = new Map([
-    ["src/node/a.ts", 'import type { B } from "./b.ts";'],
-    ["src/node/b.ts", 'import { x } from "./outside.ts"; export type * from "./c.ts";'],
-    ["src/node/c.ts", 'import { a } from "./a.ts";'],
-    ["src/node/outside.ts", 'import { d } from "./d.ts";'],
-    ["src/node/d.ts", ""],
-    ["src/node/itself.ts", 'import "./itself.ts";'],
-    ["src/node/above.ts", 'import "./a.ts";'],
+    ["src/node/replica/a.ts", 'import type { B } from "./b.ts";'],
+    ["src/node/replica/b.ts", 'import { x } from "./outside.ts"; export type * from "./c.ts";'],
+    ["src/node/replica/c.ts", 'import { a } from "./a.ts";'],
+    ["src/node/replica/outside.ts", 'import { d } from "./d.ts";'],
+    ["src/node/replica/d.ts", ""],
+    ["src/node/replica/itself.ts", 'import "./itself.ts";'],
+    ["src/node/replica/above.ts", 'import "./a.ts";'],
   ]);
   assertEquals(violations(files), [
-    "src/node/a.ts:1: import cycle: src/node/a.ts > src/node/b.ts > src/node/c.ts > src/node/a.ts",
-    "src/node/b.ts:1: import cycle: src/node/b.ts > src/node/c.ts > src/node/a.ts > src/node/b.ts",
-    "src/node/c.ts:1: import cycle: src/node/c.ts > src/node/a.ts > src/node/b.ts > src/node/c.ts",
-    "src/node/itself.ts:1: import cycle: src/node/itself.ts > src/node/itself.ts",
+    "src/node/replica/a.ts:1: import cycle: src/node/replica/a.ts > src/node/replica/b.ts > src/node/replica/c.ts > src/node/replica/a.ts",
+    "src/node/replica/b.ts:1: import cycle: src/node/replica/b.ts > src/node/replica/c.ts > src/node/replica/a.ts > src/node/replica/b.ts",
+    "src/node/replica/c.ts:1: import cycle: src/node/replica/c.ts > src/node/replica/a.ts > src/node/replica/b.ts > src/node/replica/c.ts",
+    "src/node/replica/itself.ts:1: import cycle: src/node/replica/itself.ts > src/node/replica/itself.ts",
   ]);
 });
 
 Deno.test("the layer check rejects imports from forbidden layers", () => {
   const wrong: [string, string, string][] = [
-    ["src/paxos/a.ts", 'import { x } from "../node/b.ts";', "paxos must not import node"],
-    ["src/paxos/a.ts", '\nexport * from "../wire/b.ts";', "paxos must not import wire"],
-    ["src/node/a.ts", 'import type { x } from "../mod.ts";', "node must not import mod.ts"],
-    ["src/node/a.ts", 'const x = await import("../strategies/b.ts");', "node must not import strategies"],
-    ["src/strategies/a.ts", 'import "../wire/b.ts";', "strategies must not import wire"],
-    ["src/strategies/a.ts", 'import "../service/b.ts";', "strategies must not import service"],
-    ["src/service/a.ts", 'import type { Chain } from "../node/chain.ts";', "it imports the whole chain: use ChainView"],
-    ["src/http/a.ts", 'import "../service/replicated_value.ts";', "it imports the node: use NodeView"],
-    ["src/http/a.ts", 'import "../server/server.ts";', "it imports the node: use NodeView"],
-    ["src/http/a.ts", 'import "../mod.ts";', "http must not import mod.ts"],
-    ["src/consul/a.ts", 'import "../service/health.ts";', "consul must not import service"],
-    ["src/mod.ts", 'import { x } from "./server/b.ts";', "mod.ts must not import server"],
-    ["src/wire/a.ts", "import { x } from '../server/b.ts';", "wire must not import server"],
-    ["src/sim/bugs/a.ts", 'import { x } from "../../server/b.ts";', "sim must not import server"],
-    ["src/server/a.ts", 'import { x } from "../client/b.ts";', "server must not import client"],
-    ["src/server/a.ts", 'import { x } from "../sim/b.ts";', "server must not import sim"],
-    ["src/client/a.ts", 'import { x } from "../server/b.ts";', "client must not import server"],
+    [
+      "src/paxos/instance/a.ts",
+      'import { x } from "../../node/replica/b.ts";',
+      "paxos/instance must not import node/replica",
+    ],
+    ["src/paxos/instance/a.ts", '\nexport * from "../../node/wire/b.ts";', "paxos/instance must not import node/wire"],
+    ["src/node/replica/a.ts", 'import type { x } from "../../mod.ts";', "node/replica must not import mod.ts"],
+    [
+      "src/node/replica/a.ts",
+      'const x = await import("../strategies/b.ts");',
+      "node/replica must not import node/strategies",
+    ],
+    ["src/node/strategies/a.ts", 'import "../wire/b.ts";', "node/strategies must not import node/wire"],
+    ["src/node/strategies/a.ts", 'import "../service/b.ts";', "node/strategies must not import node/service"],
+    [
+      "src/node/service/a.ts",
+      'import type { Chain } from "../replica/chain.ts";',
+      "it imports the whole chain: use ChainView",
+    ],
+    ["src/server/http/a.ts", 'import "../../node/service/replicated_value.ts";', "it imports the node: use NodeView"],
+    ["src/server/http/a.ts", 'import "../host/server.ts";', "it imports the node: use NodeView"],
+    ["src/server/http/a.ts", 'import "../../mod.ts";', "server/http must not import mod.ts"],
+    ["src/server/consul/a.ts", 'import "../../node/service/health.ts";', "server/consul must not import node/service"],
+    ["src/mod.ts", 'import { x } from "./server/host/b.ts";', "mod.ts must not import server/host"],
+    ["src/node/wire/a.ts", "import { x } from '../../server/host/b.ts';", "node/wire must not import server/host"],
+    ["src/sim/bugs/a.ts", 'import { x } from "../../server/host/b.ts";', "sim must not import server/host"],
+    ["src/server/host/a.ts", 'import { x } from "../../client/b.ts";', "server/host must not import client"],
+    ["src/server/host/a.ts", 'import { x } from "../../sim/b.ts";', "server/host must not import sim"],
+    ["src/client/a.ts", 'import { x } from "../server/host/b.ts";', "client must not import server/host"],
     ["src/client/a.ts", 'import { x } from "../cli/b.ts";', "client must not import cli"],
-    ["src/paxos/a.ts", 'import { x } from "../../tests/b.ts";', "paxos must not import tests"],
-    ["main.ts", 'import { x } from "./src/server/b.ts";', "main.ts must not import server"],
-    ["src/server/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
+    ["src/paxos/instance/a.ts", 'import { x } from "../../../tests/b.ts";', "paxos/instance must not import tests"],
+    ["main.ts", 'import { x } from "./src/server/host/b.ts";', "main.ts must not import server/host"],
+    ["src/server/host/a.ts", 'import * as std from "@std/path/posix";', "it imports @std/path/posix"],
     ["src/sim/a.ts", 'import dns from "node:dns";', "it imports node:dns"],
     ["src/new/a.ts", "", "unknown layer new"],
   ];
@@ -89,10 +111,10 @@ Deno.test("the layer check rejects imports from forbidden layers", () => {
 
 Deno.test("the layer check accepts imports from allowed layers", () => {
   const right: [string, string][] = [
-    ["src/paxos/a.ts", 'import { x } from "./b.ts";'],
-    ["src/strategies/a.ts", 'import { x } from "../node/b.ts";'],
+    ["src/paxos/instance/a.ts", 'import { x } from "./b.ts";'],
+    ["src/node/strategies/a.ts", 'import { x } from "../replica/b.ts";'],
     ["src/sim/bugs/a.ts", 'import { x } from "../../mod.ts"; import { y } from "../world.ts";'],
-    ["src/cli/a.ts", 'import { x } from "../server/b.ts";'],
+    ["src/cli/a.ts", 'import { x } from "../server/host/b.ts";'],
     ["main.ts", 'import { x } from "./src/cli/b.ts";'],
   ];
   for (const [path, source] of right) assertEquals(violations(planted(path, source)), []);
@@ -109,30 +131,41 @@ Deno.test("the layer check rejects randomness, clocks and await only in pure lay
     "globalThis.x",
   ];
   for (const word of words) {
-    for (const path of ["src/paxos/a.ts", "src/mod.ts", "src/wire/b.ts", "src/sim/bugs/c.ts", "src/check/d.ts"]) {
+    for (
+      const path of [
+        "src/paxos/instance/a.ts",
+        "src/mod.ts",
+        "src/node/wire/b.ts",
+        "src/sim/bugs/c.ts",
+        "src/sim/model_checker/d.ts",
+      ]
+    ) {
       const [violation] = violations(planted(path, `// first line\nconst x = \`\${${word}}\`;`));
       assert(violation?.startsWith(`${path}:${word.includes("\n") ? 3 : 2}: `), `${word} in ${path}: ${violation}`);
     }
-    assertEquals(violations(planted("src/server/a.ts", `const x = ${word};`)), []);
+    assertEquals(violations(planted("src/server/host/a.ts", `const x = ${word};`)), []);
   }
 });
 
 Deno.test("the layer check rejects Deno in the lab, and the DOM in the lab's model", () => {
   for (const source of ["Deno.args;", "const x = Deno;"]) {
-    for (const path of ["src/lab/page/a.ts", "src/lab/model/a.ts"]) {
+    for (const path of ["src/learn/lab/page/a.ts", "src/learn/lab/model/a.ts"]) {
       assertEquals(violations(planted(path, source)).length, 1, `${source} in ${path}`);
     }
   }
   for (const word of ["Math.random()", "Date.now()", "document.title", "window.x"]) {
-    assertEquals(violations(planted("src/lab/model/a.ts", `${word};`)).length, 1, word);
-    assertEquals(violations(planted("src/lab/page/a.ts", `${word};`)), [], word);
+    assertEquals(violations(planted("src/learn/lab/model/a.ts", `${word};`)).length, 1, word);
+    assertEquals(violations(planted("src/learn/lab/page/a.ts", `${word};`)), [], word);
   }
-  assertEquals(violations(planted("src/lab/model/a.ts", 'import { x } from "../../server/b.ts";')).length, 1);
+  assertEquals(
+    violations(planted("src/learn/lab/model/a.ts", 'import { x } from "../../../server/host/b.ts";')).length,
+    1,
+  );
 });
 
 Deno.test("the layer check keeps the files of the npm package portable, and their hands off the process", () => {
-  const check = (source: string, path = "src/storage/a.ts") =>
-    violations(new Map([["src/embed/run_node.ts", 'import "../storage/a.ts";'], [path, source]]));
+  const check = (source: string, path = "src/system/storage/a.ts") =>
+    violations(new Map([["src/embed/run_node.ts", 'import "../system/storage/a.ts";'], [path, source]]));
   const wrong = {
     "it uses Deno": ["Deno.pid;", "const files = Deno;", "Deno.SeekMode.End;", "x instanceof Deno.FsFile;"],
     "Node.js 22 lacks": ["await using x = y;", "new AsyncDisposableStack();", "bytes.toHex();", "Promise.try(f);"],
@@ -144,7 +177,7 @@ Deno.test("the layer check keeps the files of the npm package portable, and thei
   for (const [what, sources] of Object.entries(wrong)) {
     for (const source of sources) {
       assertStringIncludes(check(source).join(), what, source);
-      assertEquals(check(source, "src/storage/not_imported.ts"), [], source);
+      assertEquals(check(source, "src/system/storage/not_imported.ts"), [], source);
     }
   }
   assertEquals(check('let to: Deno.NetAddr; process.pid; signal.addEventListener("abort", f); try {} finally {}'), []);
@@ -160,30 +193,31 @@ Deno.test("the layer check ignores comments, strings and regular expressions", (
     'const e = "\\"" + "any" + \'\\\'\' + `\\`any`;',
     "const f = `${{ b: `${a} await` }.b} Date`;",
   ].join("\n");
-  assertEquals(violations(planted("src/paxos/a.ts", source)), []);
-  const [violation] = violations(planted("src/paxos/a.ts", `${source}\nconst g = new Date();`));
-  assertEquals(violation, "src/paxos/a.ts:8: Date in a pure layer", "the code after them is still checked");
+  assertEquals(violations(planted("src/paxos/instance/a.ts", source)), []);
+  const [violation] = violations(planted("src/paxos/instance/a.ts", `${source}\nconst g = new Date();`));
+  assertEquals(violation, "src/paxos/instance/a.ts:8: Date in a pure layer", "the code after them is still checked");
 });
 
 Deno.test("the layer check rejects bug switches in production code", () => {
   for (const source of ["if (bug) x();", "if (this.options.bugName) x();", "const BUGS = 1;"]) {
-    assertEquals(violations(planted("src/node/a.ts", source)).length, 1, source);
+    assertEquals(violations(planted("src/node/replica/a.ts", source)).length, 1, source);
     assertEquals(violations(planted("src/sim/a.ts", source)), [], source);
   }
 });
 
 Deno.test("the layer check rejects a second any and an oversized core, and warns about long files", () => {
   const one = "type A = new (...args: any[]) => unknown;";
-  assertEquals(violations(planted("src/strategies/a.ts", one)), []);
+  assertEquals(violations(planted("src/node/strategies/a.ts", one)), []);
   assertEquals(
-    violations(new Map([["src/strategies/a.ts", one], ["src/cli/b.ts", "const x: any = Promise.any([]);"]])).length,
+    violations(new Map([["src/node/strategies/a.ts", one], ["src/cli/b.ts", "const x: any = Promise.any([]);"]]))
+      .length,
     2,
   );
   assertEquals(violations(planted("src/cli/a.ts", "x;\n".repeat(301))), []);
   assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(300))), []);
   assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(301))).length, 1);
-  assertEquals(violations(planted("src/paxos/a.ts", "// x\n\nx;\n".repeat(90))), []);
-  assertEquals(violations(planted("src/paxos/a.ts", "x;\n".repeat(251))).length, 1);
+  assertEquals(violations(planted("src/paxos/instance/a.ts", "// x\n\nx;\n".repeat(90))), []);
+  assertEquals(violations(planted("src/paxos/instance/a.ts", "x;\n".repeat(251))).length, 1);
 });
 
 Deno.test("importsOf finds every form of import, with its line number", () => {
@@ -206,7 +240,7 @@ async function checkPure(...paths: string[]): Promise<{ success: boolean; text: 
 
 longTest("the pure layers compile without the types of any runtime", async () => {
   const present = new Set([...sourceFiles().keys()].map(layerOf));
-  const paths = [...PURE.filter((layer) => present.has(layer)).map((layer) => `src/${layer}`), "src/lab/model"];
+  const paths = [...PURE.filter((layer) => present.has(layer)).map((layer) => `src/${layer}`), "src/learn/lab/model"];
   assert(paths.length >= 6, `${paths}`);
   assertEquals(await checkPure(...paths), { success: true, text: "" });
 });

@@ -1,6 +1,6 @@
 // Follows the installation guide in a Deno project that has imports of its own.
 import { fromFileUrl, relative } from "@std/path";
-import { temporaryDirectory } from "../../src/storage/temporary_directory.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assert, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { Registry } from "../release/registry.ts";

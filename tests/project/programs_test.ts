@@ -4,7 +4,7 @@ import { systemTest } from "../permissions.ts";
 import { documents, read, sectionOf } from "../support/documents.ts";
 
 /** The code of `elect`, `watch` and `serve` that starts programs. */
-const FOLDERS = ["src/cli/elect", "src/cli/processes", "src/cli/watch", "src/cli/serve", "src/server"];
+const FOLDERS = ["src/cli/elect", "src/system/processes", "src/cli/watch", "src/cli/serve", "src/server/host"];
 /** Matches a program that is started directly, or by `exec` or `list` in a shell. */
 const STARTS = /(?:new Deno\.Command\("|outputOf\("|'exec |\blist\(")([\w/]+)/g;
 
@@ -12,7 +12,9 @@ systemTest("the container guide and the Dockerfile list every program that elect
   const files = FOLDERS.flatMap((folder) =>
     [...Deno.readDirSync(new URL(`../../${folder}`, import.meta.url))].map(({ name }) => `${folder}/${name}`)
   );
-  const source = [...files, "src/platform/server_platform.ts"].map((path) => read(path).text).join("\n");
+  const source = [...files, "src/cli/shared/orphan_killer.ts", "src/system/platform/server_platform.ts"].map((path) =>
+    read(path).text
+  ).join("\n");
   // Only macOS uses ps.
   const started = [...new Set([...source.matchAll(STARTS)].map(([, name]) => name!))].filter((name) => name !== "ps");
   const table = sectionOf(read("src/docs/guides/containers.md"), "Programs in the image");

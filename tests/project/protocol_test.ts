@@ -1,11 +1,11 @@
 // Plays the example conversation, which protocol.md quotes, with a real node, and runs the programs on that page.
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { parseConfiguration } from "../../src/config/configuration.ts";
-import { openSocket, receiveAll } from "../../src/net/datagram_socket.ts";
-import { loadComposition } from "../../src/cli/user_code/node_file.ts";
-import { MessageSecurity } from "../../src/security/message_security.ts";
-import { Server } from "../../src/server/server.ts";
-import { statePath, StateStore } from "../../src/storage/state_store.ts";
+import { parseConfiguration } from "../../src/system/config/configuration.ts";
+import { openSocket, receiveAll } from "../../src/system/net/datagram_socket.ts";
+import { loadComposition } from "../../src/server/user_code/node_file.ts";
+import { MessageSecurity } from "../../src/system/security/message_security.ts";
+import { Server } from "../../src/server/host/server.ts";
+import { statePath, StateStore } from "../../src/system/storage/state_store.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { longTest, succeeds, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -13,7 +13,7 @@ import { blocksOf, read } from "../support/documents.ts";
 import { HANG_MS, until } from "../support/until.ts";
 
 const PAGE = "src/docs/internals/protocol.md";
-const CONVERSATION = "tests/wire/conversation.txt";
+const CONVERSATION = "tests/node/wire/conversation.txt";
 
 /** One datagram of an example exchange. */
 interface Line {

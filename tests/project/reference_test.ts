@@ -1,21 +1,21 @@
 // Checks that the reference pages list exactly the JSON fields, routes, variables and exit codes of the program.
 import { reportToJson } from "../../src/cli/bench/report.ts";
-import { ELECT_EXIT } from "../../src/jobs/contender.ts";
+import { ELECT_EXIT } from "../../src/client/jobs/contender.ts";
 import { EXIT } from "../../src/cli/shared/command.ts";
 import { entryOf } from "../../src/client/kv/encoding.ts";
-import { entryToJson } from "../../src/http/store_json.ts";
-import { outcomeToJson, statusToJson } from "../../src/http/json.ts";
-import { eventFields, logLine } from "../../src/http/event_json.ts";
-import { transferToJson } from "../../src/http/field_json.ts";
-import type { Diagnostic } from "../../src/protocol/diagnostic.ts";
-import type { NodeEvent } from "../../src/server/log.ts";
-import { join } from "../../src/platform/paths.ts";
+import { entryToJson } from "../../src/server/http/store_json.ts";
+import { outcomeToJson, statusToJson } from "../../src/server/http/json.ts";
+import { eventFields, logLine } from "../../src/server/http/event_json.ts";
+import { transferToJson } from "../../src/server/http/field_json.ts";
+import type { Diagnostic } from "../../src/node/protocol/diagnostic.ts";
+import type { NodeEvent } from "../../src/server/host/log.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { read, sectionOf } from "../support/documents.ts";
-import { pathsFor } from "../../src/http/routes.ts";
+import { pathsFor } from "../../src/server/http/routes.ts";
 
 const jsonPage = () => read("src/docs/reference/json.md");
 const namesIn = (cell: string): string[] => [...cell.matchAll(/`(\w+)`/g)].map(([, name]) => name!);
@@ -150,7 +150,7 @@ systemTest("json.md lists the fields of every event", () => {
 });
 
 systemTest("http.md lists every HTTP route and status code", () => {
-  const sources = ["src/http/", "src/http/access/"].flatMap((folder) =>
+  const sources = ["src/server/http/", "src/server/http/access/"].flatMap((folder) =>
     [...Deno.readDirSync(new URL(`../../${folder}`, import.meta.url))].filter(({ isFile }) => isFile).map(({ name }) =>
       read(folder + name).text
     )
@@ -183,9 +183,9 @@ systemTest("commands.md lists every environment variable that elect and watch se
 });
 
 systemTest("json.md lists the log-only events and the common fields of log lines", () => {
-  const code = ["cli/serve/serve", "cli/serve/http_setup", "cli/serve/node_log", "http/event_feed"].map((file) =>
-    read(`src/${file}.ts`).text
-  );
+  const code = ["cli/serve/serve", "cli/serve/http_setup", "server/logs/node_log", "server/http/event_feed"].map((
+    file,
+  ) => read(`src/${file}.ts`).text);
   const calls = [
     ...code.join().matchAll(/(?:write\(|#publish\(|logLine\([\w.]+, )"(\w+)", (?:\(\) => \()?\{ (\w[^}]*) \}/g),
   ];

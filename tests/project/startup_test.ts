@@ -10,13 +10,13 @@ const COMMANDS = ["kv get", "kv put", "get", "propose"];
 
 const ALLOWED = [
   /^main\.ts$/,
-  /^src\/(cli|client|config|net|platform|security|wire)\//,
+  /^src\/(cli|client(?!\/(backup|diagnosis|jobs)\/)|system\/(config|net|platform|security)|node\/wire)\//,
   // Constants and small functions that clients share with nodes.
-  /^src\/node\/ports\.ts$/,
-  /^src\/protocol\/(instance_numbers|requests|responses)\.ts$/,
-  /^src\/state\/(entry|in_flight_map|json|limits|refusals|sizes)\.ts$/,
-  /^src\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
-  /^src\/http\/\w*json\.ts$/,
+  /^src\/node\/replica\/ports\.ts$/,
+  /^src\/node\/protocol\/(instance_numbers|requests|responses)\.ts$/,
+  /^src\/node\/state\/(entry|in_flight_map|json|limits|refusals|sizes)\.ts$/,
+  /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
+  /^src\/server\/http\/\w*json\.ts$/,
   /^@std\/(cli\/parse-args|jsonc\/parse|path\/posix\/.+)$/,
 ];
 const MAX_MODULES = 120;
@@ -59,7 +59,7 @@ function modulesOf(files: readonly string[]): Map<string, string> {
 for (const name of COMMANDS) {
   systemTest(`paxos ${name} loads the client, but no server code and no Node.js module`, () => {
     const modules = modulesOf(["main.ts", ...filesOf(name)]);
-    assert(modules.has("src/client/exchange.ts"));
+    assert(modules.has("src/client/transport/exchange.ts"));
     const unwanted = [...modules].filter(([path]) => !ALLOWED.some((pattern) => pattern.test(path)));
     assertEquals(unwanted.map(([path, importer]) => `${importer} imports ${path}`), []);
     assert(modules.size <= MAX_MODULES, `${modules.size} modules: use import() for those that are rarely needed`);

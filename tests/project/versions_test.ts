@@ -1,5 +1,5 @@
 // The documents name versions by number, and one table maps the numbers to commits.
-import { NEWEST_VERSION } from "../../src/state/rules.ts";
+import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
 import { VERSION } from "../../src/version.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -45,8 +45,13 @@ function exporterOf(name: string, oldPath: string, { modules }: Source): string 
   return sameFile(oldPath, [...declaring, ...listing]) ?? only(declaring);
 }
 
+/** Among files of the same name, prefers the one whose path has the most of the old folders. */
 function sameFile(oldPath: string, paths: readonly string[]): string | undefined {
-  return paths.includes(oldPath) ? oldPath : only(paths.filter((path) => basename(path) === basename(oldPath)));
+  if (paths.includes(oldPath)) return oldPath;
+  const namesakes = [...new Set(paths)].filter((path) => basename(path) === basename(oldPath));
+  const shared = (path: string) => oldPath.split("/").filter((part) => path.split("/").includes(part)).length;
+  const most = Math.max(...namesakes.map(shared));
+  return only(namesakes.filter((path) => shared(path) === most));
 }
 
 function only(paths: readonly string[]): string | undefined {

@@ -26,3 +26,11 @@ Deno.test("relink reports deleted and ambiguous names, and never repairs a publi
   assertEquals(relink(old, SOURCE, (name) => missing.push(name)), kept);
   assertEquals(missing, ["src/c.ts#gone", "src/c.ts#shared"]);
 });
+
+Deno.test("relink tells files of the same name apart by their folders", () => {
+  const modules = new Map(
+    ["server/http", "node/state"].map((folder) => [`src/${folder}/json.ts`, "export const x = 1;"]),
+  );
+  const text = relink('import { x } from "../src/state/json.ts";', { ...SOURCE, modules }, () => {});
+  assertStringIncludes(text, '"../src/node/state/json.ts"');
+});

@@ -38,7 +38,7 @@ export const OMITTED: Readonly<Record<string, string>> = {
  */
 export const RENAMED: Readonly<Record<string, string>> = {
   "src/cli/shared/listing.ts#keyLine": "src/cli/shared/listing.ts#textField",
-  "src/platform/platform.ts#streamOf": "src/platform/deno_streams.ts#streamOf",
+  "src/platform/platform.ts#streamOf": "src/system/platform/deno_streams.ts#streamOf",
 };
 
 /** Accepted differences by release. One that users can notice also belongs in the changelog. */

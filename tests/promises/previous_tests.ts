@@ -19,7 +19,8 @@ import { ACCEPTED, OMITTED, RENAMED, SUITE } from "./previous_suite.ts";
 import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
-const ACCESS = "tests/http/access.ts";
+/** A helper that the tests before 0.5 lack: its place among their files, and today's copy. */
+const [ACCESS, TODAYS_ACCESS] = ["tests/http/access.ts", "tests/server/http/access.ts"];
 
 /** Replacements in the set-up code of the tests before 0.5. None changes an assertion. */
 const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = [
@@ -56,8 +57,8 @@ const ROUTE_PATCHES: typeof PATCHES = [
   [
     /polls: new LongPolls\(node, quorum, stopping\)(.*)/s,
     `shares, polls: new LongPolls(node, quorum, stopping, shares.polls)$1
-    import { createShares } from "../../src/http/shares.ts";
-    import { HttpResponse } from "../../src/http/responses.ts";
+    import { createShares } from "../../src/server/http/shares.ts";
+    import { HttpResponse } from "../../src/server/http/responses.ts";
     for (const read of ["text", "json"]) HttpResponse.prototype[read] = function () { return new Response(this.body)[read](); };`,
   ],
   ["const quorum = new QuorumMonitor(node, client, stopping);", '$& const shares = createShares("A", { add() {} });'],
@@ -115,8 +116,8 @@ async function assemble(version: string, tree: string): Promise<string[]> {
   };
   const missing = new Set<string>();
   // From 0.5 on, the tests have their own copy of this helper, and the patches would break them.
-  const needsPatches = !existsSync(`${tree}/${ACCESS}`);
-  const hasPools = existsSync(`${tree}/tests/http/pool_test.ts`);
+  const needsPatches = ![ACCESS, TODAYS_ACCESS].some((path) => existsSync(`${tree}/${path}`));
+  const hasPools = ["http", "server/http"].some((folder) => existsSync(`${tree}/tests/${folder}/pool_test.ts`));
   const patches = [...needsPatches ? PATCHES : [], ...hasPools ? [] : ROUTE_PATCHES];
   for (const path of modulesIn(tree, "tests")) {
     const picksAtRandom = path === "tests/support/ports.ts" && read(path).includes("Math.random");
@@ -128,7 +129,12 @@ async function assemble(version: string, tree: string): Promise<string[]> {
     const patched = playsVersion4 ? text.replace(...CONVERSATION_PATCH) : text;
     Deno.writeTextFileSync(`${tree}/${path}`, relink(patched, source, (name) => missing.add(name)));
   }
-  if (needsPatches) cpSync(ACCESS, `${tree}/${ACCESS}`);
+  if (needsPatches) {
+    Deno.writeTextFileSync(
+      `${tree}/${ACCESS}`,
+      Deno.readTextFileSync(TODAYS_ACCESS).replaceAll('"../../../', '"../../'),
+    );
+  }
   return [...missing].sort();
 }
 

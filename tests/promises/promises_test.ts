@@ -3,9 +3,9 @@ import { fromFileUrl } from "@std/path";
 import { optionsOf } from "../../src/cli/shared/arguments.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { select } from "../../src/cli/shared/command.ts";
-import { EventFeed } from "../../src/http/event_feed.ts";
-import { HttpService } from "../../src/http/http_service.ts";
-import { loadConfiguration, parseConfiguration } from "../../src/config/configuration.ts";
+import { EventFeed } from "../../src/server/http/event_feed.ts";
+import { HttpService } from "../../src/server/http/http_service.ts";
+import { loadConfiguration, parseConfiguration } from "../../src/system/config/configuration.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -182,7 +182,7 @@ systemTest("every command and option of past releases still exists", async () =>
   }
 });
 
-/** ed101d4 served metrics that `promtool` rejects. tests/http/metrics_test.ts checks the corrected formats. */
+/** ed101d4 served metrics that `promtool` rejects. tests/server/http/metrics_test.ts checks the corrected formats. */
 const CORRECTED: ReadonlySet<string> = new Set(["ed101d4 /metrics"]);
 
 /** Compares command output: JSON by its keys and values by their text. Explanatory sentences may change. */

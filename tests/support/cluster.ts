@@ -1,9 +1,9 @@
 // Runs nodes as real processes on free ports, with their state in a temporary directory.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { dirname, join } from "../../src/platform/paths.ts";
-import { newSecret } from "../../src/security/secret.ts";
-import { statePath } from "../../src/storage/state_store.ts";
+import { dirname, join } from "../../src/system/platform/paths.ts";
+import { newSecret } from "../../src/system/security/secret.ts";
+import { statePath } from "../../src/system/storage/state_store.ts";
 import { PaxosProcess, type Program, runPaxos } from "./paxos_process.ts";
 import { HANG_MS, until } from "./until.ts";
 

@@ -1,4 +1,4 @@
-import type { Command, StateMachine } from "../../src/state/state_machine.ts";
+import type { Command, StateMachine } from "../../src/node/state/state_machine.ts";
 
 /** The replicated counter from the documentation of `StateMachine`. */
 export default class Counter implements StateMachine {

@@ -1,4 +1,4 @@
-// Reads the README and src/docs. All paths are relative to the repository root.
+// Reads the README, src/docs and the reading list. All paths are relative to the repository root.
 
 const root = new URL("../../", import.meta.url);
 
@@ -17,7 +17,7 @@ export interface Link {
 
 /** Returns the README, then the other documents sorted by path. */
 export function documents(): Document[] {
-  return ["README.md", ...pagesIn("src/docs").sort()].map(read);
+  return ["README.md", ...pagesIn("src").sort().filter((path) => !path.startsWith("src/release/"))].map(read);
 }
 
 function pagesIn(folder: string): string[] {

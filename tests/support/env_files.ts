@@ -1,8 +1,8 @@
 // Generates and reads .env files.
 import { Buffer } from "node:buffer";
-import { readAs } from "../../src/backup/import/formats.ts";
+import { readAs } from "../../src/client/backup/import/formats.ts";
 import type { Random } from "../../src/machine/random.ts";
-import { ConfigurationError } from "../../src/platform/errors.ts";
+import { ConfigurationError } from "../../src/system/platform/errors.ts";
 
 const PIECES: readonly string[] = [
   ...["a", "word", "1", "é", "日本", " ", "\t", "=", ":", "/", "{", "}", "“", "'", '"', "`", "#", " #", "\n", "C:"],

@@ -1,8 +1,8 @@
 // Reads files as `kv import` does, and generates .properties files.
 import { Buffer } from "node:buffer";
-import { anyFormat, type Format, readAs } from "../../src/backup/import/formats.ts";
+import { anyFormat, type Format, readAs } from "../../src/client/backup/import/formats.ts";
 import type { Random } from "../../src/machine/random.ts";
-import { ConfigurationError } from "../../src/platform/errors.ts";
+import { ConfigurationError } from "../../src/system/platform/errors.ts";
 
 export interface Imported {
   /** `null` if the file is refused. */

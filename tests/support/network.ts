@@ -1,7 +1,7 @@
 // UDP and TCP between simulated processes. No real socket is opened.
 import { Random } from "../../src/machine/random.ts";
-import { type DatagramSocket, platform } from "../../src/platform/platform.ts";
-import { streamOf } from "../../src/platform/deno_streams.ts";
+import { type DatagramSocket, platform } from "../../src/system/platform/platform.ts";
+import { streamOf } from "../../src/system/platform/deno_streams.ts";
 import type { Process, Scheduler } from "./scheduler.ts";
 
 type Endpoint = Pick<Deno.NetAddr, "hostname" | "port">;

@@ -1,6 +1,6 @@
 // Virtual time and seeded randomness for real servers and clients in one process.
 import { Random } from "../../src/machine/random.ts";
-import { platform } from "../../src/platform/platform.ts";
+import { platform } from "../../src/system/platform/platform.ts";
 
 /** A simulated OS process. Killing it cancels everything that it has scheduled. */
 export interface Process {

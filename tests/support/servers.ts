@@ -2,14 +2,14 @@
 import { FollowingNode, type NodeOptions } from "../../src/mod.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { PaxosClient } from "../../src/client/client.ts";
-import type { StateMachine } from "../../src/state/state_machine.ts";
-import type { Machine } from "../../src/storage/atomic_file.ts";
-import { parseConfiguration } from "../../src/config/configuration.ts";
-import type { NodeEvent } from "../../src/server/log.ts";
-import { loadComposition } from "../../src/cli/user_code/node_file.ts";
-import type { ServerOptions } from "../../src/server/assembly.ts";
-import { Server } from "../../src/server/server.ts";
-import { statePath } from "../../src/storage/state_store.ts";
+import type { StateMachine } from "../../src/node/state/state_machine.ts";
+import type { Machine } from "../../src/system/storage/atomic_file.ts";
+import { parseConfiguration } from "../../src/system/config/configuration.ts";
+import type { NodeEvent } from "../../src/server/host/log.ts";
+import { loadComposition } from "../../src/server/user_code/node_file.ts";
+import type { ServerOptions } from "../../src/server/host/assembly.ts";
+import { Server } from "../../src/server/host/server.ts";
+import { statePath } from "../../src/system/storage/state_store.ts";
 import type { Nodes } from "./cluster.ts";
 import { HANG_MS } from "./until.ts";
 

@@ -1,11 +1,11 @@
 // A deterministic cluster for scenario tests, with a virtual clock and a scriptable network and disks. Datagrams and
 // saves pass through the real codecs.
-import { FlowLoop } from "../../src/flow/flow_loop.ts";
-import { EffectLoop } from "../../src/node/effect_loop.ts";
-import type { Entry, Update } from "../../src/state/entry.ts";
-import { ChangeLog } from "../../src/node/log/change_log.ts";
-import { isFetch, type PeerMessage } from "../../src/protocol/messages.ts";
-import { decodeState, encodeState } from "../../src/node/node_state.ts";
+import { FlowLoop } from "../../src/node/flow/flow_loop.ts";
+import { EffectLoop } from "../../src/node/replica/effect_loop.ts";
+import type { Entry, Update } from "../../src/node/state/entry.ts";
+import { ChangeLog } from "../../src/node/replica/log/change_log.ts";
+import { isFetch, type PeerMessage } from "../../src/node/protocol/messages.ts";
+import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import {
   type Announcement,
   DEFAULT_SETTINGS,
@@ -13,15 +13,15 @@ import {
   type Outside,
   type Settings,
   type Store,
-} from "../../src/node/ports.ts";
-import { NEWEST_VERSION } from "../../src/state/rules.ts";
-import type { ReplicatedValue } from "../../src/service/replicated_value.ts";
-import type { ClientRequest, ClientResponse } from "../../src/protocol/requests.ts";
+} from "../../src/node/replica/ports.ts";
+import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
+import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
+import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
-import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/state/limits.ts";
-import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/wire/datagram.ts";
+import { DEFAULT_QUOTA_BYTES, jsonBytes } from "../../src/node/state/limits.ts";
+import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../src/node/wire/datagram.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { formatAnnouncement, formatMessage, formatResult, formatState } from "./story.ts";
 

@@ -1,8 +1,8 @@
 // Checks agreement and exactly-once application from the nodes' logs and the clients' outcomes.
-import { ChainState } from "../../src/state/chain_state.ts";
-import type { Entry, Update } from "../../src/state/entry.ts";
-import { Members } from "../../src/state/members.ts";
-import type { NodeState } from "../../src/node/node_state.ts";
+import { ChainState } from "../../src/node/state/chain_state.ts";
+import type { Entry, Update } from "../../src/node/state/entry.ts";
+import { Members } from "../../src/node/state/members.ts";
+import type { NodeState } from "../../src/node/replica/node_state.ts";
 import type { OperationOutcome } from "../../src/sim/checkers/history.ts";
 import { BALLAST_PREFIX } from "./ballast.ts";
 

@@ -10,7 +10,7 @@
  */
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../src/cli/shared/self.ts";
-import { join } from "../../src/platform/paths.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { Random } from "../../src/machine/random.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep, until } from "../support/until.ts";

@@ -1,5 +1,5 @@
 // Injects loss, duplication, delay and partitions at a real node's socket.
-import type { DatagramSocket } from "../../src/net/datagram_socket.ts";
+import type { DatagramSocket } from "../../src/system/net/datagram_socket.ts";
 
 /** One node's network and disk faults. */
 export interface Faults {

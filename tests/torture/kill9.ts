@@ -2,8 +2,8 @@
 //
 //   deno run -A --import-map=src/npm_import_map.json tests/torture/kill9.ts [KILLS]
 import { Random } from "../../src/machine/random.ts";
-import { writeAddress } from "../../src/net/addresses.ts";
-import { StateStore } from "../../src/storage/state_store.ts";
+import { writeAddress } from "../../src/system/net/addresses.ts";
+import { StateStore } from "../../src/system/storage/state_store.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep } from "../support/until.ts";
 import { ScriptedProposer } from "./scripted_proposer.ts";

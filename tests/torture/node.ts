@@ -3,10 +3,10 @@
 import { run } from "../../src/cli/run.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { flushNotes, systemTerminal } from "../../src/cli/shared/terminal.ts";
-import { eventFields, logLine } from "../../src/http/event_json.ts";
-import { platform } from "../../src/platform/platform.ts";
-import type { NodeLog } from "../../src/server/log.ts";
-import { Server } from "../../src/server/server.ts";
+import { eventFields, logLine } from "../../src/server/http/event_json.ts";
+import { platform } from "../../src/system/platform/platform.ts";
+import type { NodeLog } from "../../src/server/host/log.ts";
+import { Server } from "../../src/server/host/server.ts";
 import { delaySave, type Faults, FaultySocket, NO_FAULTS } from "./faulty_socket.ts";
 import { joinUplink } from "./slow_uplinks.ts";
 

@@ -12,10 +12,10 @@
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { Load, type NodeAt } from "../../src/cli/bench/load.ts";
-import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/idle_sessions.ts";
-import { createShares } from "../../src/http/shares.ts";
-import { TIMEOUT_MS as HTTP_TIMEOUT_MS } from "../../src/http/store.ts";
-import { openSocket } from "../../src/net/datagram_socket.ts";
+import { OVERLOADED_IDLE_TIMEOUT_MS } from "../../src/node/replica/idle_sessions.ts";
+import { createShares } from "../../src/server/http/shares.ts";
+import { TIMEOUT_MS as HTTP_TIMEOUT_MS } from "../../src/server/http/store.ts";
+import { openSocket } from "../../src/system/net/datagram_socket.ts";
 import { residentMiB } from "../fuzz/live_node.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep } from "../support/until.ts";

@@ -1,8 +1,8 @@
 // A planted bug that the torture test must detect: a quorum of one.
 import { PlainNode } from "../../src/mod.ts";
-import type { Entry } from "../../src/state/entry.ts";
-import type { AcceptorState } from "../../src/paxos/acceptor.ts";
-import { PaxosInstance } from "../../src/paxos/instance.ts";
+import type { Entry } from "../../src/node/state/entry.ts";
+import type { AcceptorState } from "../../src/paxos/instance/acceptor.ts";
+import { PaxosInstance } from "../../src/paxos/instance/instance.ts";
 
 export default class QuorumOfOneNode extends PlainNode {
   /** Otherwise the node would stop proposing once it notices a partition, and the bug would depend on timing. */

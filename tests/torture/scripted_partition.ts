@@ -2,7 +2,7 @@
 // event, so the result does not depend on the speed of the host.
 import { PaxosClient } from "../../src/client/client.ts";
 import { Random } from "../../src/machine/random.ts";
-import { writeAddress } from "../../src/net/addresses.ts";
+import { writeAddress } from "../../src/system/net/addresses.ts";
 import { Cluster } from "../support/cluster.ts";
 import { HANG_MS, until } from "../support/until.ts";
 import { ChainChecker } from "./chain_checker.ts";

@@ -8,11 +8,11 @@
  *
  * @module
  */
-import { signalProcess } from "../../src/cli/processes/process_group.ts";
-import { listProcesses } from "../../src/cli/processes/process_list.ts";
+import { signalProcess } from "../../src/system/processes/process_group.ts";
+import { listProcesses } from "../../src/system/processes/process_list.ts";
 import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
 import { Random } from "../../src/machine/random.ts";
-import { join } from "../../src/platform/paths.ts";
+import { join } from "../../src/system/platform/paths.ts";
 import { Cluster } from "../support/cluster.ts";
 import { sleep, until } from "../support/until.ts";
 

@@ -23,8 +23,8 @@
 import { parseArgs } from "@std/cli/parse-args";
 import { fromFileUrl } from "@std/path";
 import { PaxosClient } from "../../src/client/client.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../src/state/limits.ts";
-import { NEWEST_VERSION } from "../../src/state/rules.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
+import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
 import { checkLinearizability, explainLinearizability } from "../../src/sim/checkers/linearizability.ts";
 import { Cluster } from "../support/cluster.ts";
 import type { Program } from "../support/paxos_process.ts";

@@ -1,20 +1,20 @@
 // What `restore` and `kv import` do once they have read their input.
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import { advancePastBackup } from "../shared/advance.ts";
 import { type Given, timeoutMs } from "../shared/arguments.ts";
 import { TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { CONNECTION, EXIT, QUIET } from "../shared/command.ts";
-import { counted } from "../shared/counted.ts";
-import { escapeForTerminal, escapeLine } from "../shared/escape.ts";
+import { counted } from "../../system/platform/counted.ts";
+import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import type { Items, Origin, ReadOptions } from "../../backup/item.ts";
-import { INTERRUPTED, Loader, needsBatches } from "../../backup/load.ts";
+import type { Items, Origin, ReadOptions } from "../../client/backup/item.ts";
+import { INTERRUPTED, Loader, needsBatches } from "../../client/backup/load.ts";
 import type { Deletion, DeletionOptions } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
-import { MachineRestore } from "../../backup/machine_restore.ts";
-import { planWrites, WRITES } from "../../backup/plan.ts";
-import { ReadError } from "../../backup/store_contents.ts";
+import { MachineRestore } from "../../client/backup/machine_restore.ts";
+import { planWrites, WRITES } from "../../client/backup/plan.ts";
+import { ReadError } from "../../client/backup/store_contents.ts";
 import { TaskProgress } from "./task_progress.ts";
 
 export const LOAD_OPTIONS = {

@@ -1,9 +1,9 @@
 // Tells what `restore` and `kv import` have written and skipped.
 import { EXIT } from "../shared/command.ts";
-import { counted } from "../shared/counted.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { textField } from "../shared/listing.ts";
-import type { LoadListener, Unwritten } from "../../backup/load.ts";
-import type { Action, Change } from "../../backup/plan.ts";
+import type { LoadListener, Unwritten } from "../../client/backup/load.ts";
+import type { Action, Change } from "../../client/backup/plan.ts";
 
 export interface Wording {
   /** Such as "the backup". */

@@ -1,11 +1,11 @@
 // Replaces a file so that a crash leaves either its old content or all of the new.
 import { Buffer } from "node:buffer";
 import { basename, isAbsolute } from "node:path";
-import { ignoreErrors } from "../../platform/errors.ts";
-import { dirname } from "../../platform/paths.ts";
-import { absentAsNull, syncDirectory } from "../../storage/atomic_file.ts";
-import { REAL_HOST } from "../../storage/state_store.ts";
-import { renderForTerminal } from "../shared/escape.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { dirname } from "../../system/platform/paths.ts";
+import { absentAsNull, syncDirectory } from "../../system/storage/atomic_file.ts";
+import { REAL_HOST } from "../../system/storage/state_store.ts";
+import { renderForTerminal } from "../../system/platform/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 
 type Write = (text: string) => Promise<void>;

@@ -1,10 +1,10 @@
 // Which keys of a file are loaded, and under which names.
-import { isHeld } from "../../backup/holders.ts";
-import type { Backup, Item, Items, ReadOptions } from "../../backup/item.ts";
-import { parseRecord } from "../../jobs/record.ts";
-import { UsageError } from "../../platform/errors.ts";
-import { quoted } from "../../platform/shell.ts";
-import { counted } from "../shared/counted.ts";
+import { isHeld } from "../../client/backup/holders.ts";
+import type { Backup, Item, Items, ReadOptions } from "../../client/backup/item.ts";
+import { parseRecord } from "../../client/jobs/record.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { quoted } from "../../system/platform/shell.ts";
+import { counted } from "../../system/platform/counted.ts";
 
 /** All selected keys lose and gain the same text, so they keep their order, and no two get one name. */
 export interface Selection {

@@ -1,5 +1,5 @@
 import { Progress } from "../shared/progress.ts";
-import type { OnProgress } from "../../backup/item.ts";
+import type { OnProgress } from "../../client/backup/item.ts";
 
 /** Most stores are small, and a bar would only flicker. */
 const DELAY_MS = 300;

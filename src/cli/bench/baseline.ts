@@ -1,5 +1,5 @@
-import { openSocket } from "../../net/datagram_socket.ts";
-import { NetworkError } from "../../platform/errors.ts";
+import { openSocket } from "../../system/net/datagram_socket.ts";
+import { NetworkError } from "../../system/platform/errors.ts";
 import { addressAt, BaselineNode, CLUSTER, type Level } from "./baseline_node.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";

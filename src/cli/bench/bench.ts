@@ -1,11 +1,11 @@
-import { localAddress } from "../../client/answers.ts";
+import { localAddress } from "../../client/transport/answers.ts";
 import { Load, type LoadOperation, type LoadResult, type NodeAt, percentile } from "./load.ts";
-import { isLoopback, resolveAddress } from "../../net/addresses.ts";
-import { openSocket } from "../../net/datagram_socket.ts";
-import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
-import { CipherNegotiation } from "../../security/version_1_negotiation.ts";
-import { MessageSecurity } from "../../security/message_security.ts";
-import { randomClientName, readSecrets } from "../../security/secret.ts";
+import { isLoopback, resolveAddress } from "../../system/net/addresses.ts";
+import { openSocket } from "../../system/net/datagram_socket.ts";
+import { ConfigurationError, NetworkError } from "../../system/platform/errors.ts";
+import { CipherNegotiation } from "../../system/security/version_1_negotiation.ts";
+import { MessageSecurity } from "../../system/security/message_security.ts";
+import { randomClientName, readSecrets } from "../../system/security/secret.ts";
 import { duration, integerInRange } from "../shared/arguments.ts";
 import { type BenchReport, type Measured, reportLines, reportToJson } from "./report.ts";
 import { Baseline } from "./baseline.ts";
@@ -15,7 +15,7 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
 import { type ResourceUsage, resourceUsage } from "./processes.ts";
 import { Progress } from "../shared/progress.ts";
-import { answersOf, askNodes } from "../diagnosis/reports.ts";
+import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
 
 /** Stays below the cluster's session limit. */

@@ -1,9 +1,9 @@
 // A closed-loop load generator. It is lighter than the real client, so that the cluster is the bottleneck.
-import type { ClientRequest, ClientResponse, OpenedResult } from "../../protocol/requests.ts";
-import { type DatagramSocket, receiveAll } from "../../net/datagram_socket.ts";
-import type { CipherNegotiation } from "../../security/version_1_negotiation.ts";
-import { PLAIN } from "../../security/message_security.ts";
-import { decodeDatagram, encodeRequests } from "../../wire/datagram.ts";
+import type { ClientRequest, ClientResponse, OpenedResult } from "../../node/protocol/requests.ts";
+import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socket.ts";
+import type { CipherNegotiation } from "../../system/security/version_1_negotiation.ts";
+import { PLAIN } from "../../system/security/message_security.ts";
+import { decodeDatagram, encodeRequests } from "../../node/wire/datagram.ts";
 
 /** Bounds of the exponential backoff for resending a request. */
 const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 500];

@@ -1,8 +1,8 @@
 // The search of one model on one core.
-import { explore, type Report } from "../../check/explore.ts";
-import { planOf } from "../../check/gallery.ts";
-import { type Model, modelOf } from "../../check/model.ts";
-import type { Progress } from "../../check/search.ts";
+import { explore, type Report } from "../../sim/model_checker/explore.ts";
+import { planOf } from "../../sim/model_checker/gallery.ts";
+import { type Model, modelOf } from "../../sim/model_checker/model.ts";
+import type { Progress } from "../../sim/model_checker/search.ts";
 import { BUGS } from "../../sim/bugs/index.ts";
 
 /** A model and its limit, as plain data for a worker. */

@@ -1,6 +1,6 @@
 // Runs models on all cores. Each model uses one core from start to end, so its counts are always the same.
-import type { Report } from "../../check/explore.ts";
-import type { Progress } from "../../check/search.ts";
+import type { Report } from "../../sim/model_checker/explore.ts";
+import type { Progress } from "../../sim/model_checker/search.ts";
 import { mayStartWorker } from "../shared/workers.ts";
 import { type CheckJob, runJob, type WorkerMessage } from "./job.ts";
 

@@ -1,7 +1,7 @@
 // Formats the output of `paxos check`, distinguishing complete searches from partial ones.
-import type { Report } from "../../check/explore.ts";
-import { type Model, modelOf } from "../../check/model.ts";
-import { planOf } from "../../check/gallery.ts";
+import type { Report } from "../../sim/model_checker/explore.ts";
+import { type Model, modelOf } from "../../sim/model_checker/model.ts";
+import { planOf } from "../../sim/model_checker/gallery.ts";
 import { BUGS } from "../../sim/bugs/index.ts";
 import type { Style } from "../../sim/report/diagram.ts";
 import { tellStory } from "../../sim/report/story.ts";

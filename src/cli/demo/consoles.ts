@@ -1,7 +1,7 @@
 // Collects what the demo's nodes print, so that it appears under the step or command that caused it.
-import { HIDDEN_NOTICE } from "../serve/idle_filter.ts";
-import { START_NOTICE } from "../serve/start_filter.ts";
-import { counted } from "../shared/counted.ts";
+import { HIDDEN_NOTICE } from "../../server/logs/idle_filter.ts";
+import { START_NOTICE } from "../../server/logs/start_filter.ts";
+import { counted } from "../../system/platform/counted.ts";
 
 export interface Line {
   readonly node: string;

@@ -5,7 +5,7 @@ import { openBrowser, serveLab } from "../lab/serving.ts";
 import { Consoles } from "./consoles.ts";
 import { runPrompt } from "./prompt.ts";
 import { runTour, TourError } from "./tour.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { linesOf } from "../shared/lines.ts";
 import { LocalCluster } from "../shared/local_cluster.ts";
 import { onStopSignal } from "../shared/signals.ts";

@@ -1,5 +1,5 @@
 // Parses a line at the demo's prompt. Any text is a value, unless it looks like a command.
-import { editDistance } from "../../platform/spelling.ts";
+import { editDistance } from "../../system/platform/spelling.ts";
 
 export type Input =
   | { readonly command: "help" | "status" | "quit" }

@@ -1,10 +1,10 @@
 // The interactive demo: set values, kill nodes and restart them.
 import type { PaxosClient } from "../../client/client.ts";
-import { describeText } from "../../state/entry_text.ts";
+import { describeText } from "../../node/state/entry_text.ts";
 import { explainInstance } from "../explain/explain.ts";
 import type { LocalCluster } from "../shared/local_cluster.ts";
-import { askNodes } from "../diagnosis/reports.ts";
-import { summaryOf } from "../diagnosis/summary.ts";
+import { askNodes } from "../../client/diagnosis/reports.ts";
+import { summaryOf } from "../../client/diagnosis/summary.ts";
 import { awaitBootstrap, awaitStatus, newestInstance } from "./await_status.ts";
 import { type Consoles, formatLine, roundOf } from "./consoles.ts";
 import { HELP, type Input, parseInput } from "./input.ts";

@@ -1,9 +1,15 @@
 // Diagnoses an unresponsive member from what this host can observe.
 import type { GetOutcome } from "../../client/client.ts";
-import { formatAddress } from "../../net/addresses.ts";
+import { formatAddress } from "../../system/net/addresses.ts";
 import { type Inspection, probeWrite } from "./inspection.ts";
-import { backupSteps, commandLine, type Finding, type StartOptions, unreachable } from "../diagnosis/findings.ts";
-import { answersOf, membersOf, type NodeReport, reachedBy } from "../diagnosis/reports.ts";
+import {
+  backupSteps,
+  commandLine,
+  type Finding,
+  type StartOptions,
+  unreachable,
+} from "../../client/diagnosis/findings.ts";
+import { answersOf, membersOf, type NodeReport, reachedBy } from "../../client/diagnosis/reports.ts";
 
 export interface NodeProbe extends Inspection {
   readonly name: string;

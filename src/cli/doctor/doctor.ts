@@ -1,17 +1,18 @@
 import { PaxosClient } from "../../client/client.ts";
-import { parseAddress, resolveAddress } from "../../net/addresses.ts";
-import type { ClusterConfiguration } from "../../config/configuration.ts";
+import { parseAddress, resolveAddress } from "../../system/net/addresses.ts";
+import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { inspectNode } from "./inspection.ts";
 import { leftoversOf } from "./segments.ts";
 import { sessionNotices } from "./sessions.ts";
 import { tcpFindings, tcpNotices } from "./tcp.ts";
-import { ignoreErrors } from "../../platform/errors.ts";
-import { statePath } from "../../storage/state_store.ts";
-import { STATUS_TIMEOUT, statusTimeoutMs, withClient } from "../shared/cluster.ts";
-import { splitOf } from "../diagnosis/clusters.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { statePath } from "../../system/storage/state_store.ts";
+import { withClient } from "../shared/cluster.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
+import { splitOf } from "../../client/diagnosis/clusters.ts";
 import { stateDirectory } from "../shared/state_directory.ts";
 import { type Command, command, CONFIG, EXIT, QUIET } from "../shared/command.ts";
-import { colours, escapeForTerminal } from "../shared/escape.ts";
+import { colours, escapeForTerminal } from "../../system/platform/escape.ts";
 import {
   absentMembers,
   commandLine,
@@ -19,12 +20,12 @@ import {
   noticesOf,
   recoverySteps,
   unresponsiveMembers,
-} from "../diagnosis/findings.ts";
-import { askNodes, membersOf, type NodeReport } from "../diagnosis/reports.ts";
+} from "../../client/diagnosis/findings.ts";
+import { askNodes, membersOf, type NodeReport } from "../../client/diagnosis/reports.ts";
 import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
-import { adviceOf, missingConfiguration, summaryOf } from "../diagnosis/summary.ts";
-import { secretWarnings } from "../../security/secret.ts";
+import { adviceOf, missingConfiguration, summaryOf } from "../../client/diagnosis/summary.ts";
+import { secretWarnings } from "../../system/security/secret.ts";
 
 /** The timeout of follow-up requests to an unresponsive node. */
 const RETRY_MS = 300;

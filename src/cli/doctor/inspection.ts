@@ -1,13 +1,13 @@
 // Inspects a local node through the operating system: its port, lock, process and state file.
-import { decodeState, StateDamage } from "../../node/node_state.ts";
-import { dirname, join } from "../../platform/paths.ts";
-import { osCode, osReason } from "../../platform/errors.ts";
-import { serverPlatform } from "../../platform/server_platform.ts";
-import { newestText } from "../../storage/state_slots.ts";
-import { cleanUp, exists } from "../../storage/atomic_file.ts";
-import { leaseWindowOfFormat1 } from "../../storage/format_1.ts";
-import { largeStoreOf } from "../../storage/saved_state.ts";
-import { REAL_HOST, statePath } from "../../storage/state_store.ts";
+import { decodeState, StateDamage } from "../../node/replica/node_state.ts";
+import { dirname, join } from "../../system/platform/paths.ts";
+import { osCode, osReason } from "../../system/platform/errors.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
+import { newestText } from "../../system/storage/state_slots.ts";
+import { cleanUp, exists } from "../../system/storage/atomic_file.ts";
+import { leaseWindowOfFormat1 } from "../../system/storage/format_1.ts";
+import { largeStoreOf } from "../../system/storage/saved_state.ts";
+import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { checkSegments } from "./segments.ts";
 
 export interface InspectionTarget {

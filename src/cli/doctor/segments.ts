@@ -1,12 +1,12 @@
 // Inspects the segment directories of a local node. It holds one segment in memory at a time, and changes nothing.
-import { type LogState, segmentNames } from "../../node/log/segment.ts";
-import { join } from "../../platform/paths.ts";
-import { formatBytes } from "../../state/byte_sizes.ts";
-import { exists } from "../../storage/atomic_file.ts";
-import { readState } from "../../storage/saved_state.ts";
-import { SegmentStore } from "../../storage/segment_files.ts";
-import { REAL_HOST } from "../../storage/state_store.ts";
-import type { Notice } from "../diagnosis/findings.ts";
+import { type LogState, segmentNames } from "../../node/replica/log/segment.ts";
+import { join } from "../../system/platform/paths.ts";
+import { formatBytes } from "../../node/state/byte_sizes.ts";
+import { exists } from "../../system/storage/atomic_file.ts";
+import { readState } from "../../system/storage/saved_state.ts";
+import { SegmentStore } from "../../system/storage/segment_files.ts";
+import { REAL_HOST } from "../../system/storage/state_store.ts";
+import type { Notice } from "../../client/diagnosis/findings.ts";
 import { quoted } from "../shared/self.ts";
 
 /** How long one node's segments are read. `doctor` must end soon, however large the store is. */

@@ -1,7 +1,7 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { parseSessionNote } from "../../security/lease_owner.ts";
-import type { Notice } from "../diagnosis/findings.ts";
-import { counted } from "../shared/counted.ts";
+import { parseSessionNote } from "../../system/security/lease_owner.ts";
+import type { Notice } from "../../client/diagnosis/findings.ts";
+import { counted } from "../../system/platform/counted.ts";
 
 /** Reports the Consul sessions of absent nodes that never expire. Their clients may have died with the host. */
 export async function sessionNotices({ kv }: PaxosClient, absent: readonly string[]): Promise<Notice[]> {

@@ -1,12 +1,12 @@
 // Tests TCP to each member, from its peers and from this host. Small messages use UDP, so a firewall would otherwise go unnoticed.
 import type { PaxosClient, StatusResult } from "../../client/client.ts";
-import { within } from "../../client/within.ts";
-import { AddressBook } from "../../net/address_book.ts";
-import { formatAddress, type NodeAddress } from "../../net/addresses.ts";
-import { platform } from "../../platform/platform.ts";
-import { TCP_TIMEOUT_MS, TcpCheck } from "../../server/tcp_check.ts";
-import type { Finding, Notice } from "../diagnosis/findings.ts";
-import { answersOf, membersOf, type NodeReport, reachedBy } from "../diagnosis/reports.ts";
+import { within } from "../../system/platform/within.ts";
+import { AddressBook } from "../../system/net/address_book.ts";
+import { formatAddress, type NodeAddress } from "../../system/net/addresses.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { TCP_TIMEOUT_MS, TcpCheck } from "../../server/host/tcp_check.ts";
+import type { Finding, Notice } from "../../client/diagnosis/findings.ts";
+import { answersOf, membersOf, type NodeReport, reachedBy } from "../../client/diagnosis/reports.ts";
 
 const POLL_MS = 20;
 const LOOKUP_MS = 300;

@@ -1,7 +1,7 @@
 import { constants } from "node:os";
-import type { ValueCalls } from "../../client/same_cluster.ts";
-import { within } from "../../client/within.ts";
-import { type Contender, ELECT_EXIT, type Log } from "../../jobs/contender.ts";
+import type { ValueCalls } from "../../client/calls/same_cluster.ts";
+import { within } from "../../system/platform/within.ts";
+import { type Contender, ELECT_EXIT, type Log } from "../../client/jobs/contender.ts";
 import { type Lease, RELEASE_MS } from "../../client/leases/election.ts";
 import type { GuardedCommand } from "./guarded.ts";
 

@@ -3,11 +3,17 @@ import { integerInRange } from "../shared/arguments.ts";
 import { startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";
-import { Descendants, describeProcesses, GRACE_MS, markerFor, type Origin } from "../processes/descendants.ts";
-import type { KnownProcesses } from "../processes/lineage.ts";
-import { OrphanKiller } from "../processes/orphan_killer.ts";
-import { signalGroup } from "../processes/process_group.ts";
-import { Subreaper } from "../processes/subreaper.ts";
+import {
+  Descendants,
+  describeProcesses,
+  GRACE_MS,
+  markerFor,
+  type Origin,
+} from "../../system/processes/descendants.ts";
+import type { KnownProcesses } from "../../system/processes/lineage.ts";
+import { OrphanKiller } from "../shared/orphan_killer.ts";
+import { signalGroup } from "../../system/processes/process_group.ts";
+import { Subreaper } from "../../system/processes/subreaper.ts";
 import { type CommandLimits, EXPIRED, TAKES_ORDERS, TERMINATE } from "./guarded.ts";
 import { flushNotes, type Terminal } from "../shared/terminal.ts";
 import { Deadline, SleepClock } from "../../client/leases/clock.ts";

@@ -1,7 +1,7 @@
-import { ignoreErrors } from "../../platform/errors.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
 import { linesOf } from "../shared/lines.ts";
-import { Descendants, markerFor } from "../processes/descendants.ts";
-import { signalGroup } from "../processes/process_group.ts";
+import { Descendants, markerFor } from "../../system/processes/descendants.ts";
+import { signalGroup } from "../../system/processes/process_group.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { selfCommand } from "../shared/self.ts";
 import type { Lease } from "../../client/leases/election.ts";

@@ -1,20 +1,26 @@
 // Runs a learner's answers as one of three real nodes on this host, and sends them values.
-import { BaseEffectLoop } from "../../chain/effect_loop.ts";
-import type { BaseEffect, DurableState } from "../../chain/ports.ts";
-import { EXERCISES } from "../../exercises/catalog.ts";
-import { type Entry, type ExerciseChain, NODES, type Response, SETTINGS } from "../../exercises/exercise_chain.ts";
-import { compose, WITH_LEASE, WITH_SKIPPING } from "../../exercises/parts.ts";
-import type { Message } from "../../exercises/run.ts";
-import { describeEffect, describeMessage } from "../../exercises/wording.ts";
-import { openSocket, receiveAll } from "../../net/datagram_socket.ts";
-import { ConfigurationError, isNamed, NetworkError, StateError, UsageError } from "../../platform/errors.ts";
-import { dirname, join } from "../../platform/paths.ts";
-import { Timers } from "../../platform/timers.ts";
-import { tryParse } from "../../state/json.ts";
-import { absentAsNull, makeDirectory, step, temporaryPath, writeAtomically } from "../../storage/atomic_file.ts";
+import { BaseEffectLoop } from "../../paxos/chain/effect_loop.ts";
+import type { BaseEffect, DurableState } from "../../paxos/chain/ports.ts";
+import { EXERCISES } from "../../learn/exercises/catalog.ts";
+import {
+  type Entry,
+  type ExerciseChain,
+  NODES,
+  type Response,
+  SETTINGS,
+} from "../../learn/exercises/exercise_chain.ts";
+import { compose, WITH_LEASE, WITH_SKIPPING } from "../../learn/exercises/parts.ts";
+import type { Message } from "../../learn/exercises/run.ts";
+import { describeEffect, describeMessage } from "../../learn/exercises/wording.ts";
+import { openSocket, receiveAll } from "../../system/net/datagram_socket.ts";
+import { ConfigurationError, isNamed, NetworkError, StateError, UsageError } from "../../system/platform/errors.ts";
+import { dirname, join } from "../../system/platform/paths.ts";
+import { Timers } from "../../system/platform/timers.ts";
+import { tryParse } from "../../node/state/json.ts";
+import { absentAsNull, makeDirectory, step, temporaryPath, writeAtomically } from "../../system/storage/atomic_file.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped } from "../shared/self.ts";
 import { answerDirectory, blame, DIRECTORY, findExercise, loadAnswers, partsOf } from "./files.ts";
 

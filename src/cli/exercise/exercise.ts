@@ -1,9 +1,9 @@
-import { COMBINED_GOALS, type Exercise, EXERCISES } from "../../exercises/catalog.ts";
-import { type Goal, MAX_SEED } from "../../exercises/goal.ts";
-import { ConfigurationError, UsageError } from "../../platform/errors.ts";
+import { COMBINED_GOALS, type Exercise, EXERCISES } from "../../learn/exercises/catalog.ts";
+import { type Goal, MAX_SEED } from "../../learn/exercises/goal.ts";
+import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { answerPath, DIRECTORY, exists, findExercise, loadAnswer, loadAnswers } from "./files.ts";
@@ -90,7 +90,7 @@ const main = command({
   const { missed, story, error } = printResults(judge(title, goals, answers, seed), terminal);
   for (const slip of story === null ? [] : answers.flatMap(slipsOf)) terminal.print(escapeForTerminal(`Check ${slip}`));
   if (story !== null && given.lab) {
-    const [{ lab }, { encodeStory }] = await Promise.all([import("../lab/lab.ts"), import("../../lab/link.ts")]);
+    const [{ lab }, { encodeStory }] = await Promise.all([import("../lab/lab.ts"), import("../../learn/lab/link.ts")]);
     await lab.run(["--run", await encodeStory(story)], terminal);
   }
   if (error !== null) throw error;

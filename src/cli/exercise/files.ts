@@ -1,15 +1,15 @@
 // The starter files, and the answers that a learner makes of them.
 import { basename, resolve } from "node:path";
-import { within } from "../../client/within.ts";
-import { MalformedAnswer, partOf, ROLE_FUNCTIONS } from "../../exercises/answer.ts";
-import { type Exercise, EXERCISES } from "../../exercises/catalog.ts";
-import type { PartName, Strategy } from "../../exercises/parts.ts";
-import { ConfigurationError, isNamed, osReason, UsageError } from "../../platform/errors.ts";
-import { dirname, join } from "../../platform/paths.ts";
+import { within } from "../../system/platform/within.ts";
+import { MalformedAnswer, partOf, ROLE_FUNCTIONS } from "../../learn/exercises/answer.ts";
+import { type Exercise, EXERCISES } from "../../learn/exercises/catalog.ts";
+import type { PartName, Strategy } from "../../learn/exercises/parts.ts";
+import { ConfigurationError, isNamed, osReason, UsageError } from "../../system/platform/errors.ts";
+import { dirname, join } from "../../system/platform/paths.ts";
 import { VERSION } from "../../version.ts";
 import { asTyped } from "../shared/self.ts";
-import { importUserFile, UserFileError, userFileError } from "../user_code/user_file.ts";
-import { findInSources, formatPlace } from "../user_code/user_sources.ts";
+import { importUserFile, UserFileError, userFileError } from "../../server/user_code/user_file.ts";
+import { findInSources, formatPlace } from "../../server/user_code/user_sources.ts";
 
 /** Matches comments and strings. */
 const NOT_CODE = /\/\/.*|\/\*[^]*?\*\/|(["'`]).*?\1/g;

@@ -1,8 +1,8 @@
 // Makes the folder of answers a project, in which an editor and `deno check` know the types without a registry.
 import { dirname, join, resolve } from "node:path";
-import type { Excerpt } from "../../lab/excerpts.ts";
+import type { Excerpt } from "../../learn/lab/excerpts.ts";
 import { programName, quoted, selfCommand } from "../shared/self.ts";
-import { linesOf } from "../user_code/user_sources.ts";
+import { linesOf } from "../../server/user_code/user_sources.ts";
 import { exists, isDedicated, LIBRARY, TYPES_DIRECTORY, writeFile } from "./files.ts";
 
 /** Copies, and no paths into the installation: an executable has none, and the folder may move to another host. */
@@ -58,7 +58,7 @@ function typeFiles(sources: readonly Excerpt[]): Map<string, string> {
     // "Go to definition" must not lead to an answer.
     ROLE_FILE.test(path) ? text.replace(METHOD, '$1\n    throw new Error("This copy has only the types");\n  }') : text,
   ]));
-  const exported = [...files.keys()].filter((path) => !path.startsWith("paxos/") || path.endsWith("/core.ts"));
+  const exported = [...files.keys()].filter((path) => !path.startsWith("paxos/instance/"));
   const lines = exported.map((path) => `export type * from "./${path}";\n`);
   return files.set("mod.ts", `// For editors only. Each new starter file rewrites this folder.\n${lines.join("")}`);
 }

@@ -1,11 +1,11 @@
 // Prints the goals and the story of a failure, as text or for `--json`.
 import { format } from "node:util";
-import type { Goal } from "../../exercises/goal.ts";
-import type { Story, StoryEvent } from "../../exercises/story.ts";
-import { ReportedError } from "../../platform/errors.ts";
+import type { Goal } from "../../learn/exercises/goal.ts";
+import type { Story, StoryEvent } from "../../learn/exercises/story.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
 import { wrap } from "../help.ts";
 import { EXIT } from "../shared/command.ts";
-import { type Colours, colours, escapeForTerminal } from "../shared/escape.ts";
+import { type Colours, colours, escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { confine } from "./confine.ts";
 import type { Answer } from "./files.ts";

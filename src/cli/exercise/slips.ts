@@ -1,10 +1,10 @@
 // Looks for slips in an answer that make it miss a goal for a reason which no story shows.
-import { BaseHooks } from "../../chain/hooks.ts";
-import { ExerciseChain } from "../../exercises/exercise_chain.ts";
-import { compose, type PartName, WITH_LEASE } from "../../exercises/parts.ts";
-import { editDistance } from "../../platform/spelling.ts";
-import { superHints } from "../user_code/overrides.ts";
-import { findInSources, formatPlace } from "../user_code/user_sources.ts";
+import { BaseHooks } from "../../paxos/chain/hooks.ts";
+import { ExerciseChain } from "../../learn/exercises/exercise_chain.ts";
+import { compose, type PartName, WITH_LEASE } from "../../learn/exercises/parts.ts";
+import { editDistance } from "../../system/platform/spelling.ts";
+import { superHints } from "../../server/user_code/overrides.ts";
+import { findInSources, formatPlace } from "../../server/user_code/user_sources.ts";
 import type { Answer } from "./files.ts";
 
 /** The timers of the chain and of the shipped parts. */

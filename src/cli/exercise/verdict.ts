@@ -1,12 +1,12 @@
 // Runs a learner's code against the goals.
 import { cpuUsage } from "node:process";
 import { format } from "node:util";
-import { type Goal, type Grade, grade } from "../../exercises/goal.ts";
-import { storyOf } from "../../exercises/narration.ts";
-import type { Story } from "../../exercises/story.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
-import { runWithin } from "../../platform/run_within.ts";
-import { withoutRealTime } from "../user_code/user_file.ts";
+import { type Goal, type Grade, grade } from "../../learn/exercises/goal.ts";
+import { storyOf } from "../../learn/exercises/narration.ts";
+import type { Story } from "../../learn/exercises/story.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { runWithin } from "../../system/platform/run_within.ts";
+import { withoutRealTime } from "../../server/user_code/user_file.ts";
 import { confine } from "./confine.ts";
 import { type Answer, blame, partsOf } from "./files.ts";
 

@@ -1,14 +1,15 @@
 import type { Decision, PaxosClient } from "../../client/client.ts";
-import { formatProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
-import { ConfigurationError, UsageError } from "../../platform/errors.ts";
+import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
+import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
-import { STATUS_TIMEOUT, statusTimeoutMs, withClient } from "../shared/cluster.ts";
+import { withClient } from "../shared/cluster.ts";
+import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { type Explanation, explanationJson, explanationLines } from "./explanation.ts";
-import { askNodes, membersOf } from "../diagnosis/reports.ts";
+import { askNodes, membersOf } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { decodeText, readText } from "../../config/text_file.ts";
+import { decodeText, readText } from "../../system/config/text_file.ts";
 import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import { isFile } from "../shared/hints.ts";
 

@@ -1,7 +1,7 @@
 // Formats the explanation of why an instance chose its value.
 import type { Decision, PromiseRecord } from "../../client/client.ts";
-import { compareProposalIds, formatProposalId } from "../../paxos/proposal_id.ts";
-import { proposalIdToJson } from "../../http/field_json.ts";
+import { compareProposalIds, formatProposalId } from "../../paxos/instance/proposal_id.ts";
+import { proposalIdToJson } from "../../server/http/field_json.ts";
 
 /** Returns the promise that determined the value: the one that reports the highest ID. */
 export function forcingPromise(promises: readonly PromiseRecord[]): PromiseRecord | null {

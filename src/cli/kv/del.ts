@@ -1,9 +1,9 @@
 import type { KvClient, KvWriteOutcome } from "../../client/client.ts";
 import { deleteInBatches } from "../../client/kv/prefix_deletion.ts";
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import { type Call, checkSmallStore } from "../shared/cluster.ts";
 import { type Command, command, NODE, QUIET } from "../shared/command.ts";
-import { counted } from "../shared/counted.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { Progress } from "../shared/progress.ts";
 import type { Terminal } from "../shared/terminal.ts";

@@ -3,7 +3,7 @@ import type { KeyConditions, KvEntry } from "../../client/client.ts";
 import type { Given } from "../shared/arguments.ts";
 import { callOf, withClient } from "../shared/cluster.ts";
 import { EXIT, type NODE } from "../shared/command.ts";
-import { counted } from "../shared/counted.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { textField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";

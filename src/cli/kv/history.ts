@@ -1,9 +1,9 @@
 import { DEFAULT_VERSIONS, readHistory, type Version } from "../../client/kv/history.ts";
-import { historyToJson } from "../../http/store_json.ts";
+import { historyToJson } from "../../server/http/store_json.ts";
 import { integerInRange, timeoutMs } from "../shared/arguments.ts";
 import { checkSmallStore, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { valueField } from "../shared/listing.ts";
 import { reportFailedRead } from "../shared/requests.ts";

@@ -1,4 +1,4 @@
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import type { Command, Loader } from "../shared/command.ts";
 import { kvCommandFor } from "../shared/hints.ts";
 

@@ -1,7 +1,7 @@
 import type { KvPutOptions } from "../../client/client.ts";
 import { textOf } from "../../client/kv/encoding.ts";
-import { jsonBytes, MAX_UPDATE_BYTES } from "../../state/limits.ts";
-import { UsageError } from "../../platform/errors.ts";
+import { jsonBytes, MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import { keepAlive } from "../lease/keep_alive.ts";
 import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";

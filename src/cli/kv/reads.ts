@@ -1,8 +1,8 @@
-import { absentToJson, entryToJson } from "../../http/store_json.ts";
-import { UsageError } from "../../platform/errors.ts";
+import { absentToJson, entryToJson } from "../../server/http/store_json.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import { callOf, checkSmallStore, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { hintPrefix } from "../shared/hints.ts";
 import { reportFailedRead } from "../shared/requests.ts";
 import { checkKey, COMMON, LOCAL } from "./shared.ts";

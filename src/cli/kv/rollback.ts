@@ -1,7 +1,7 @@
-import { isHeld } from "../../backup/holders.ts";
-import { itemOf } from "../../backup/store_contents.ts";
+import { isHeld } from "../../client/backup/holders.ts";
+import { itemOf } from "../../client/backup/store_contents.ts";
 import type { KvEntry } from "../../client/client.ts";
-import { pickContent } from "../../state/store/row.ts";
+import { pickContent } from "../../node/state/store/row.ts";
 import { WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { type Command, command, QUIET } from "../shared/command.ts";
 import { checkKey, COMMON } from "./shared.ts";

@@ -1,9 +1,9 @@
 import type { Step } from "../../client/client.ts";
-import { parseJson } from "../../config/json_document.ts";
-import { withoutNullFlags } from "../../http/store_json.ts";
-import { MAX_SHORT_KEY_UNITS } from "../../state/limits.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
-import { steps as stepsShape } from "../../wire/store_shapes.ts";
+import { parseJson } from "../../system/config/json_document.ts";
+import { withoutNullFlags } from "../../server/http/store_json.ts";
+import { MAX_SHORT_KEY_UNITS } from "../../node/state/limits.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
 import { type Command, command, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { readFileOrInput } from "../shared/requests.ts";
 import { checkSmallStore, WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";

@@ -1,6 +1,6 @@
 // Finds one earlier value, for `kv get --revision` and `kv rollback`.
 import type { KvEntry, PaxosClient } from "../../client/client.ts";
-import type { ReadFailure } from "../../client/outcomes.ts";
+import type { ReadFailure } from "../../client/api/outcomes.ts";
 import { integerInRange } from "../shared/arguments.ts";
 
 export function checkRevision(name: string, text: string): number {

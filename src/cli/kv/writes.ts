@@ -2,7 +2,7 @@
 import type { KeyConditions, KvWriteOutcome, PaxosClient } from "../../client/client.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
 import { type Call, callOf, withClient } from "../shared/cluster.ts";
-import { counted } from "../shared/counted.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { COMMON } from "./shared.ts";

@@ -1,5 +1,5 @@
-import { checkedUrl, credentialsOf } from "../../client/https/credentials.ts";
-import { UsageError } from "../../platform/errors.ts";
+import { checkedUrl, credentialsOf } from "../../client/transport/https/credentials.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { onStopSignal } from "../shared/signals.ts";

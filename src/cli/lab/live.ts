@@ -1,7 +1,7 @@
 // Proxies the event streams of real nodes, because the page may connect only to its own origin.
-import type { Credentials } from "../../client/https/credentials.ts";
-import { isLoopback } from "../../net/addresses.ts";
-import { asError, UsageError } from "../../platform/errors.ts";
+import type { Credentials } from "../../client/transport/https/credentials.ts";
+import { isLoopback } from "../../system/net/addresses.ts";
+import { asError, UsageError } from "../../system/platform/errors.ts";
 
 /** The delay before an unreachable node is tried again, in milliseconds. */
 const RETRY_MS = 500;

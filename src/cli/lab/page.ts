@@ -1,16 +1,16 @@
 // The files of the page of the lab. From source, each module becomes JavaScript when the browser asks for it. A package or an executable
 // contains the built page.
 import { stripTypeScriptTypes } from "node:module";
-import { type Excerpts, extractExcerpts } from "../../lab/excerpts.ts";
-import { PAGE_FILES } from "../../lab/files.ts";
-import { ConfigurationError, NetworkError } from "../../platform/errors.ts";
-import { absentAsNull } from "../../storage/atomic_file.ts";
+import { type Excerpts, extractExcerpts } from "../../learn/lab/excerpts.ts";
+import { PAGE_FILES } from "../../learn/lab/files.ts";
+import { ConfigurationError, NetworkError } from "../../system/platform/errors.ts";
+import { absentAsNull } from "../../system/storage/atomic_file.ts";
 
 export const ROOT: string = new URL("../../../", import.meta.url).href;
-const SOURCES = new URL("../../lab/page/", import.meta.url).href;
+const SOURCES = new URL("../../learn/lab/page/", import.meta.url).href;
 const PAGE = new URL("../../../dist/lab/", import.meta.url).href;
 
-export const ENTRY = "src/lab/page/main.ts";
+export const ENTRY = "src/learn/lab/page/main.ts";
 
 /** Whether the program runs from its source files. */
 export const HAS_SOURCES: boolean = PAGE.startsWith("file:") && !Deno.build.standalone;
@@ -20,8 +20,8 @@ const GENERATED = ["lab.js", "excerpts.json"];
 
 /** The files that the lab shares with the page at /ui, by their paths from the root. */
 const SHARED: Readonly<Record<string, string>> = {
-  "styles/page.css": "src/lab/page/styles/page.css",
-  "icon.svg": "src/lab/page/icon.svg",
+  "styles/page.css": "src/server/ui/page.css",
+  "icon.svg": "src/server/ui/icon.svg",
 };
 
 export interface PageFiles {

@@ -1,8 +1,8 @@
 // Serves the lab on loopback. The content security policy allows the page to talk only to this server. It also passes on the events of
 // attached nodes.
-import { PAGE_HEADERS as HEADERS } from "../../http/ui_route.ts";
-import { PAGE_FILES } from "../../lab/files.ts";
-import { ConfigurationError, ignoreErrors } from "../../platform/errors.ts";
+import { PAGE_HEADERS as HEADERS } from "../../server/http/ui_route.ts";
+import { PAGE_FILES } from "../../learn/lab/files.ts";
+import { ConfigurationError, ignoreErrors } from "../../system/platform/errors.ts";
 import { programName } from "../shared/self.ts";
 import { type LiveAccess, liveStream } from "./live.ts";
 import { loadPage, type PageFiles } from "./page.ts";

@@ -2,11 +2,11 @@
 import { createHash } from "node:crypto";
 import { existsSync, lstatSync } from "node:fs";
 import { basename, resolve } from "node:path";
-import { PAGE_FILES } from "../../lab/files.ts";
-import { ConfigurationError, osCode, osReason } from "../../platform/errors.ts";
-import { dirname, fromFileUrl, join } from "../../platform/paths.ts";
-import { tryParse } from "../../state/json.ts";
-import { absentAsNull } from "../../storage/atomic_file.ts";
+import { PAGE_FILES } from "../../learn/lab/files.ts";
+import { ConfigurationError, osCode, osReason } from "../../system/platform/errors.ts";
+import { dirname, fromFileUrl, join } from "../../system/platform/paths.ts";
+import { tryParse } from "../../node/state/json.ts";
+import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { bundleScript, ENTRY, HAS_SOURCES, loadModules, loadPage, ROOT } from "./page.ts";
 
 /** The content of each file, by its path in the site. */

@@ -1,7 +1,7 @@
 // Describes leases for people.
 import type { KeyLease, KeyLeaseDetails } from "../../client/client.ts";
-import { counted } from "../shared/counted.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { counted } from "../../system/platform/counted.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { keyField } from "../shared/listing.ts";
 
 export type Lease = KeyLease & KeyLeaseDetails;

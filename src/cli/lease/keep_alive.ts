@@ -1,9 +1,9 @@
 // Renews a lease for as long as a command runs.
 import type { KvClient } from "../../client/client.ts";
-import type { OutageCause, OutageMonitor } from "../../client/outages.ts";
-import { ReportedError } from "../../platform/errors.ts";
-import { platform } from "../../platform/platform.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import type { OutageCause, OutageMonitor } from "../../client/calls/outages.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { failureText } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
 

@@ -1,4 +1,4 @@
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import type { Command, Loader } from "../shared/command.ts";
 
 const subcommands: Readonly<Record<string, Loader>> = {

@@ -1,9 +1,9 @@
-import { leaseToJson } from "../../http/store_json.ts";
+import { leaseToJson } from "../../server/http/store_json.ts";
 import { checkLease, COMMON } from "../kv/shared.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { callOf, TASK_TIMEOUT, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE } from "../shared/command.ts";
-import { counted } from "../shared/counted.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { failureText, reportFailedRead } from "../shared/requests.ts";
 import { lacksRemainingTime, leaseLine, leaseLines } from "./format.ts";
 

@@ -1,12 +1,12 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { UsageError } from "../../platform/errors.ts";
-import { splitNote } from "../../security/lease_owner.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { splitNote } from "../../system/security/lease_owner.ts";
 import { checkLease, COMMON, ttlOf } from "../kv/shared.ts";
 import { deletedText, type Send, withLease, write, writeJson } from "../kv/writes.ts";
 import { refuseGarbled } from "../shared/arguments.ts";
 import { type Call, callOf, withClient } from "../shared/cluster.ts";
 import { type Command, command, EXIT, NODE, QUIET } from "../shared/command.ts";
-import { counted } from "../shared/counted.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { awaitWrite, failureText, WRITE_EXIT } from "../shared/requests.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";

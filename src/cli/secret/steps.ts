@@ -1,10 +1,10 @@
 // The steps of a secret rotation, and the check that a step locks out no node or client.
 import crypto from "node:crypto";
-import { ReportedError } from "../../platform/errors.ts";
-import { fingerprintOf } from "../../security/encrypted.ts";
-import { newSecret, NONE, type Secrets } from "../../security/secret.ts";
-import { answersOf, type NodeReport } from "../diagnosis/reports.ts";
-import { describeStaleKeyClient, staleKeyClientsOf } from "../diagnosis/secret_uses.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
+import { fingerprintOf } from "../../system/security/encrypted.ts";
+import { newSecret, NONE, type Secrets } from "../../system/security/secret.ts";
+import { answersOf, type NodeReport } from "../../client/diagnosis/reports.ts";
+import { describeStaleKeyClient, staleKeyClientsOf } from "../../client/diagnosis/secret_uses.ts";
 
 /** The steps, with their help. */
 export const STEPS = {

@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import { readText } from "../../config/text_file.ts";
-import { spareHost } from "../../http/server/connection_limit.ts";
-import type { Certificate } from "../../http/server/listener.ts";
-import { secureContext } from "../../net/tls_termination.ts";
-import { ConfigurationError, isNamed, osReason } from "../../platform/errors.ts";
+import { readText } from "../../system/config/text_file.ts";
+import { spareHost } from "../../server/http/connections/connection_limit.ts";
+import type { Certificate } from "../../server/http/connections/listener.ts";
+import { secureContext } from "../../system/net/tls_termination.ts";
+import { ConfigurationError, isNamed, osReason } from "../../system/platform/errors.ts";
 import type { CredentialFormat } from "./credential_file.ts";
 
 const DAY_MS = 86_400_000;

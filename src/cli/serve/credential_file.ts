@@ -1,5 +1,5 @@
-import { PolledFile } from "../../security/polled_file.ts";
-import { variableAt } from "../../security/secret.ts";
+import { PolledFile } from "../../system/security/polled_file.ts";
+import { variableAt } from "../../system/security/secret.ts";
 
 export interface ReloadLog {
   reloaded(text: string): void;

@@ -1,10 +1,10 @@
-import type { Certificate } from "../../http/server/listener.ts";
-import { type Clocks, SYSTEM_CLOCKS } from "../../platform/clock.ts";
-import type { StatusResult } from "../../protocol/requests.ts";
-import { MIN_RELOAD_INTERVAL_MS } from "../../security/polled_file.ts";
-import { withRecentTokens } from "../../security/recent_tokens.ts";
-import type { NamedToken, Token, TokenSource } from "../../security/token.ts";
-import { counted } from "../shared/counted.ts";
+import type { Certificate } from "../../server/http/connections/listener.ts";
+import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
+import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/polled_file.ts";
+import { withRecentTokens } from "../../system/security/recent_tokens.ts";
+import type { NamedToken, Token, TokenSource } from "../../system/security/token.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { readSingleToken } from "../token/single_token.ts";
 import { hashOf, parseTokens, readTokensText } from "../token/token_file.ts";
 import { certificateFormat, type DatedCertificate, expiryWarning } from "./certificate.ts";

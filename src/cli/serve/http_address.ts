@@ -1,5 +1,5 @@
-import type { HttpAddress } from "../../http/http_service.ts";
-import { UsageError } from "../../platform/errors.ts";
+import type { HttpAddress } from "../../server/http/http_service.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 
 /** Parses `--http` or `--metrics`. A bare port means loopback. Throws a `UsageError` if the value is invalid. */
 export function parseHttpAddress(text: string, flag: string = "--http"): HttpAddress {

@@ -1,5 +1,5 @@
 // The HTTP flags of `paxos serve`.
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import type { Given } from "../shared/arguments.ts";
 
 export const HTTP_OPTIONS = {

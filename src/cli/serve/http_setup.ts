@@ -1,14 +1,14 @@
 // Sets up the HTTP service that the flags of `paxos serve` describe.
-import type { ClusterConfiguration } from "../../config/configuration.ts";
-import { EventFeed } from "../../http/event_feed.ts";
-import { logLine } from "../../http/event_json.ts";
-import type { HttpService } from "../../http/http_service.ts";
-import { SYSTEM_TIMERS } from "../../platform/timers.ts";
-import type { StatusResult } from "../../protocol/requests.ts";
-import type { NodeLog } from "../../server/log.ts";
-import type { Server } from "../../server/server.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
-import { auditLog } from "./audit_log.ts";
+import type { ClusterConfiguration } from "../../system/config/configuration.ts";
+import { EventFeed } from "../../server/http/event_feed.ts";
+import { logLine } from "../../server/http/event_json.ts";
+import type { HttpService } from "../../server/http/http_service.ts";
+import { SYSTEM_TIMERS } from "../../system/platform/timers.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
+import type { NodeLog } from "../../server/host/log.ts";
+import type { Server } from "../../server/host/server.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { auditLog } from "../../server/logs/audit_log.ts";
 import { parseHttpAddress } from "./http_address.ts";
 import { checkCombination, type HttpFlags } from "./http_options.ts";
 
@@ -38,9 +38,9 @@ export async function prepareHttp(
   checkCombination(given);
   if (address === null && metricsAddress === null) return null;
   // Imported lazily, so that a node spends no memory on HTTP, the client or `node:crypto` unless it uses them.
-  const { HttpService } = await import("../../http/http_service.ts");
-  const { CONSUL_API } = await import("../../consul/api.ts");
-  const { orphanReaper } = await import("../../consul/orphans.ts");
+  const { HttpService } = await import("../../server/http/http_service.ts");
+  const { CONSUL_API } = await import("../../server/consul/api.ts");
+  const { orphanReaper } = await import("../../server/consul/orphans.ts");
   const { uiFiles } = await import("./ui_files.ts");
   const warn = (text: string) => log.event({ kind: "trouble", text });
   const credentials = (given["http-token"] ?? given["http-tokens"] ?? given["http-cert"]) === undefined

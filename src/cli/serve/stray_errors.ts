@@ -1,6 +1,6 @@
 // Keeps a node running when its state machine leaves a promise or a callback behind that fails.
-import type { Composition } from "../../server/server.ts";
-import { loadComposition } from "../user_code/node_file.ts";
+import type { Composition } from "../../server/host/server.ts";
+import { loadComposition } from "../../server/user_code/node_file.ts";
 
 const MAX_TEXT_LENGTH = 1000;
 /** Maximum number of errors to log per period. Further ones are counted. */
@@ -18,7 +18,7 @@ export async function loadGuarded(
   cleanup: DisposableStack,
 ): Promise<Composition> {
   if (path === undefined) return loadComposition(path, master);
-  const { describeUserError, isOurFault } = await import("../user_code/user_file.ts");
+  const { describeUserError, isOurFault } = await import("../../server/user_code/user_file.ts");
   let count = 0;
   const endPeriod = (): void => {
     if (count > MAX_LOGGED) report(`${path}: uncaught errors that were not logged: ${count - MAX_LOGGED}`);

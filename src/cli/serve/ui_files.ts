@@ -1,5 +1,5 @@
 // The files of the page at /ui, which are loaded and built like those of the lab.
-import type { UiFiles } from "../../http/ui_route.ts";
+import type { UiFiles } from "../../server/http/ui_route.ts";
 import { bundleScript, HAS_SOURCES, load, loadModules, ROOT } from "../lab/page.ts";
 
 const BUILT = `${ROOT}dist/ui/`;
@@ -7,11 +7,11 @@ const SCRIPT = "ui.js";
 
 /** The source of each file. */
 export const UI_FILES: Readonly<Record<string, string>> = {
-  "index.html": "src/ui/index.html",
-  "ui.css": "src/ui/ui.css",
-  "page.css": "src/lab/page/styles/page.css",
-  "icon.svg": "src/lab/page/icon.svg",
-  [SCRIPT]: "src/ui/main.ts",
+  "index.html": "src/server/ui/index.html",
+  "ui.css": "src/server/ui/ui.css",
+  "page.css": "src/server/ui/page.css",
+  "icon.svg": "src/server/ui/icon.svg",
+  [SCRIPT]: "src/server/ui/main.ts",
 };
 
 let loaded: ReturnType<UiFiles> | null = null;

@@ -1,5 +1,5 @@
 // Takes the arguments of `paxos serve` from the environment. Each option has a variable, derived from its name.
-import { builtInConfiguration, type ClusterConfiguration } from "../../config/configuration.ts";
+import { builtInConfiguration, type ClusterConfiguration } from "../../system/config/configuration.ts";
 import {
   CLUSTER_KEYS,
   type Environment,
@@ -10,7 +10,7 @@ import {
   readVariable,
   textOf,
   variableOf,
-} from "../../config/environment.ts";
+} from "../../system/config/environment.ts";
 
 type Options = Readonly<Record<string, string>>;
 type Arguments = Readonly<Record<string, string | boolean | undefined>>;

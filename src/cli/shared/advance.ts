@@ -1,7 +1,7 @@
 import type { PaxosClient } from "../../client/client.ts";
-import { clockInstance, instanceAfterRecovery } from "../../protocol/instance_numbers.ts";
-import { escapeForTerminal } from "./escape.ts";
-import { answersOf, askNodes } from "../diagnosis/reports.ts";
+import { clockInstance, instanceAfterRecovery } from "../../node/protocol/instance_numbers.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat and returns false. */

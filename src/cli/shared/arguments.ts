@@ -1,6 +1,6 @@
 // Argument parsing. One `Syntax` drives the parser, the usage line, the help and the completions.
 import * as std from "@std/cli/parse-args";
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 
 /**
  * The arguments of a command. Parameters: `NODE`; `NODE?` is optional; `NODE...` takes all that follow; `-- COMMAND...` takes a command

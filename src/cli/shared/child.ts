@@ -1,4 +1,4 @@
-import { escapeForTerminal } from "./escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** The exit codes of shells and `timeout` for a command that cannot be started. */

@@ -6,18 +6,17 @@ import {
   currentNodes,
   fileOf,
   loadConfiguration,
-} from "../../config/configuration.ts";
-import { ENVIRONMENT_SOURCE, textOf } from "../../config/environment.ts";
-import { UsageError } from "../../platform/errors.ts";
-import { platform } from "../../platform/platform.ts";
-import { REACH_MS } from "../../service/health.ts";
-import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../state/limits.ts";
+} from "../../system/config/configuration.ts";
+import { ENVIRONMENT_SOURCE, textOf } from "../../system/config/environment.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../node/state/limits.ts";
 import { type Connection, nodeOf } from "./command.ts";
 import { timeoutMs } from "./arguments.ts";
 import { asTyped } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
-import { secretWarnings } from "../../security/secret.ts";
-import { escapeForTerminal } from "./escape.ts";
+import { secretWarnings } from "../../system/security/secret.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { outageCause } from "./outage_cause.ts";
 
 export const TIMEOUT = { "timeout TIME": "how long to wait, such as 500ms or 1m (default: 5s)" } as const;
@@ -119,8 +118,8 @@ async function explainWait<T>(
   let isWaiting = true;
   const stopTimer = platform.startTimer(NOTICE_DELAY_MS, async () => {
     // Most commands end sooner, and need not load these.
-    const { askNodes } = await import("../diagnosis/reports.ts");
-    const { missingConfiguration, reasonsToWait } = await import("../diagnosis/summary.ts");
+    const { askNodes } = await import("../../client/diagnosis/reports.ts");
+    const { missingConfiguration, reasonsToWait } = await import("../../client/diagnosis/summary.ts");
     const reports = await askNodes(client, { timeoutMs: NOTICE_DELAY_MS, reach: false });
     if (!isWaiting) return;
     const missing = missingConfiguration(reports, configuration);
@@ -150,13 +149,4 @@ export async function checkSmallStore(
   const found = await client.quota({ timeoutMs: Math.min(timeoutMs, QUOTA_WAIT_MS) });
   const isSmall = found.outcome === "value" ? found.quota === null : found.outcome === "refused" && found.unsupported;
   if (isSmall) throw new UsageError(problem);
-}
-
-export const STATUS_TIMEOUT = {
-  "timeout TIME": "how long to wait for each node's answer, at least 500ms (default: 1s)",
-} as const;
-
-/** A node waits `REACH_MS` for a silent peer, so with less time a live node would seem to be down too. */
-export function statusTimeoutMs(time: string = "1"): number {
-  return Math.max(timeoutMs(time), REACH_MS + 100);
 }

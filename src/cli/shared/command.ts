@@ -1,6 +1,6 @@
 import { type Given, parseCommandLine, type Syntax } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
-import { UsageError } from "../../platform/errors.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 
 export const EXIT = {
   /** Success, such as a chosen value or a healthy cluster. */

@@ -1,4 +1,4 @@
-import { ignoreErrors } from "../../platform/errors.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
 
 const RLIMIT_CALL = { parameters: ["i32", "buffer"], result: "i32" } as const;
 /** The default ceiling of Linux. The hard limit itself may be infinite. */

@@ -1,7 +1,7 @@
 // Points users who bring habits from other key-value stores to the right command.
 import type { PaxosClient } from "../../client/client.ts";
-import { ConfigurationError, ignoreErrors } from "../../platform/errors.ts";
-import { escapeForTerminal } from "./escape.ts";
+import { ConfigurationError, ignoreErrors } from "../../system/platform/errors.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
 

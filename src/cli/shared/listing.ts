@@ -1,8 +1,8 @@
 // The fields of lines such as `KEY VALUE`. Text appears as it is, with its controls escaped. On a terminal, text that could then be
 // taken for something else appears as a JSON string. A pipe gets no quotes, because a script would take them for part of the text.
 import type { KvEntry } from "../../client/client.ts";
-import { ignoreErrors } from "../../platform/errors.ts";
-import { escapeForTerminal, escapeLine } from "./escape.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
 
 const DIGEST_DIGITS = 16;
 const BINARY = /^\(\d+ bytes\)( sha256:[0-9a-f]+)?$/;

@@ -1,11 +1,11 @@
 // A temporary cluster of real processes, with real UDP and state files in a temporary directory.
-import type { NodeAddress } from "../../net/addresses.ts";
-import { openSocket } from "../../net/datagram_socket.ts";
-import { NetworkError } from "../../platform/errors.ts";
-import { join } from "../../platform/paths.ts";
-import { newSecret } from "../../security/secret.ts";
-import { absentAsNull } from "../../storage/atomic_file.ts";
-import { statePath } from "../../storage/state_store.ts";
+import type { NodeAddress } from "../../system/net/addresses.ts";
+import { openSocket } from "../../system/net/datagram_socket.ts";
+import { NetworkError } from "../../system/platform/errors.ts";
+import { join } from "../../system/platform/paths.ts";
+import { newSecret } from "../../system/security/secret.ts";
+import { absentAsNull } from "../../system/storage/atomic_file.ts";
+import { statePath } from "../../system/storage/state_store.ts";
 import { signalChild } from "./child.ts";
 import { linesOf } from "./lines.ts";
 import { selfCommand } from "./self.ts";

@@ -1,8 +1,8 @@
 // Finds out whether an outage is really a cluster that was replaced, or that has another secret.
 import { PaxosClient } from "../../client/client.ts";
-import type { OutageCause } from "../../client/outages.ts";
-import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../config/configuration.ts";
-import { ignoreErrors } from "../../platform/errors.ts";
+import type { OutageCause } from "../../client/calls/outages.ts";
+import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../system/config/configuration.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
 
 const ASK_MS = 1000;
 /** Nodes of every version use this wording, and send no code of its own. */

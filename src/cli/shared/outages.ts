@@ -1,8 +1,8 @@
 // What long-running commands do while no quorum answers.
 import type { ClientOptions, PaxosClient } from "../../client/client.ts";
-import { outageText } from "../../client/outages.ts";
+import { outageText } from "../../client/calls/outages.ts";
 import { duration } from "./arguments.ts";
-import { escapeForTerminal } from "./escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "./terminal.ts";
 
 export const MAX_OUTAGE = {

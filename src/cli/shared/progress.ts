@@ -1,5 +1,5 @@
 // A progress line on a terminal, for long commands.
-import { escapeForTerminal } from "./escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 
 const encoder = new TextEncoder();
 

@@ -1,6 +1,6 @@
-import { absentAsNull, syncDirectory, writeAll } from "../../storage/atomic_file.ts";
-import { isNamed, osReason, ReportedError } from "../../platform/errors.ts";
-import { dirname } from "../../platform/paths.ts";
+import { absentAsNull, syncDirectory, writeAll } from "../../system/storage/atomic_file.ts";
+import { isNamed, osReason, ReportedError } from "../../system/platform/errors.ts";
+import { dirname } from "../../system/platform/paths.ts";
 
 /**
  * Replaces a file atomically, because running nodes and clients may reload it at any time. Preserves its owner, group

@@ -1,9 +1,9 @@
 // The parts that `propose`, `get` and the `kv` commands share.
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
-import { decodeText, MAX_FILE_BYTES, readText } from "../../config/text_file.ts";
-import { UsageError } from "../../platform/errors.ts";
+import { decodeText, MAX_FILE_BYTES, readText } from "../../system/config/text_file.ts";
+import { UsageError } from "../../system/platform/errors.ts";
 import { EXIT } from "./command.ts";
-import { escapeLine } from "./escape.ts";
+import { escapeLine } from "../../system/platform/escape.ts";
 import { onStopSignal } from "./signals.ts";
 import type { Terminal } from "./terminal.ts";
 

@@ -1,8 +1,8 @@
 // Command lines that start this program: for child processes, and for hints to the user.
-import { ignoreErrors } from "../../platform/errors.ts";
-import { fromFileUrl, join } from "../../platform/paths.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { fromFileUrl, join } from "../../system/platform/paths.ts";
 
-export { quoted } from "../../platform/shell.ts";
+export { quoted } from "../../system/platform/shell.ts";
 
 /** The environment variables that the program reads, besides those that replace a configuration file. */
 export const ENVIRONMENT_VARIABLES = {

@@ -1,4 +1,4 @@
-import { type ClusterConfiguration, defaultStateDir } from "../../config/configuration.ts";
+import { type ClusterConfiguration, defaultStateDir } from "../../system/config/configuration.ts";
 import type { Terminal } from "./terminal.ts";
 
 export function stateDirectory(

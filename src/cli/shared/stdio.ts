@@ -1,5 +1,5 @@
 import { fstatSync, type Stats } from "node:fs";
-import { ignoreErrors } from "../../platform/errors.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
 
 type Fstat = (fd: number) => Pick<Stats, "isFIFO" | "isCharacterDevice">;
 

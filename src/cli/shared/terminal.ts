@@ -1,7 +1,7 @@
 // The streams and environment of a command.
-import { osCode, osReason } from "../../platform/errors.ts";
-import { platform } from "../../platform/platform.ts";
-import { renderForTerminal } from "./escape.ts";
+import { osCode, osReason } from "../../system/platform/errors.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { renderForTerminal } from "../../system/platform/escape.ts";
 
 /**
  * Standard streams and environment variables, replaceable in tests. Pipes and files get the exact bytes. A stream that is a terminal

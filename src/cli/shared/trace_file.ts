@@ -1,4 +1,4 @@
-import { ConfigurationError, osReason } from "../../platform/errors.ts";
+import { ConfigurationError, osReason } from "../../system/platform/errors.ts";
 
 /** Writes a trace as JSON Lines. `trace` calls `write` once per line. */
 export function writeTraceFile(path: string, trace: (write: (line: string) => void) => void): void {

@@ -1,8 +1,8 @@
 // Dry-runs a state machine without a cluster: two replicas apply the same commands and must not diverge.
-import { formatCommand } from "../../state/entry_text.ts";
+import { formatCommand } from "../../node/state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
-import { excerpt } from "../../sim/report/describe_messages.ts";
-import type { StateMachine } from "../../state/state_machine.ts";
+import { excerpt } from "../../node/protocol/describe_messages.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
 import { definitionOf } from "./machine_definition.ts";
 import {
   ASYNC_RULE,

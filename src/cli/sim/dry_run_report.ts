@@ -1,8 +1,8 @@
-import type { StateMachine } from "../../state/state_machine.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
-import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { formatPlace, userFrame, withPlaceFirst } from "../user_code/user_sources.ts";
+import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/user_sources.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
 import { findingLostChanges, lateWriteWarning, type LostChange, lostChangeWarning } from "./lost_changes.ts";

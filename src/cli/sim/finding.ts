@@ -1,15 +1,15 @@
 // Shrinks and reports a failing seed.
-import { encodeRun } from "../../lab/link.ts";
-import { runOf } from "../../lab/model/recordings.ts";
+import { encodeRun } from "../../learn/lab/link.ts";
+import { runOf } from "../../learn/lab/model/recordings.ts";
 import type { Bug } from "../../sim/bugs/bug.ts";
 import type { Style } from "../../sim/report/diagram.ts";
 import { record, type Schedule } from "../../sim/shrink/schedule.ts";
 import { replay } from "../../sim/shrink/replay.ts";
 import { MAX_REPLAYED_EVENTS, shrinkInSteps, type Shrunk, type Steps } from "../../sim/shrink/shrink.ts";
-import type { Subject } from "../../sim/subject.ts";
+import type { Subject } from "../../sim/storms/subject.ts";
 import { tellStory } from "../../sim/report/story.ts";
 import { asTyped, quoted } from "../shared/self.ts";
-import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
+import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import { nextTurn, type SeedOutcome, type SimJob } from "./job.ts";
 
 /** A failing seed with its shrunk counterexample. */

@@ -1,16 +1,16 @@
 // The job description and messages shared by `paxos sim` and its workers.
-import { NameClashError } from "../../node/name_clashes.ts";
-import { DEFAULT_SETTINGS } from "../../node/ports.ts";
-import type { Composition } from "../../server/server.ts";
-import { ReplicatedValue } from "../../service/replicated_value.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
-import { loadComposition } from "../user_code/node_file.ts";
-import { withStubbedTimers } from "../user_code/stubbed_globals.ts";
-import { describeUserError } from "../user_code/user_file.ts";
+import { NameClashError } from "../../node/replica/name_clashes.ts";
+import { DEFAULT_SETTINGS } from "../../node/replica/ports.ts";
+import type { Composition } from "../../server/host/server.ts";
+import { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { loadComposition } from "../../server/user_code/node_file.ts";
+import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
+import { describeUserError } from "../../server/user_code/user_file.ts";
 import { findBug } from "../../sim/bugs/index.ts";
 import type { ExtraFault } from "../../sim/faults/extra_faults.ts";
-import type { Search } from "../../sim/search.ts";
-import type { StormResult, Subject } from "../../sim/subject.ts";
+import type { Search } from "../../sim/storms/search.ts";
+import type { StormResult, Subject } from "../../sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
 import { definitionOf } from "./machine_definition.ts";

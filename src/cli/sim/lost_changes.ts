@@ -1,8 +1,8 @@
 // Finds commands that change a value of a collection and do not store it afterwards.
 import { type Collection, defineMachine, type Key } from "../../machine/machine.ts";
 import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
-import type { StateMachine } from "../../state/state_machine.ts";
-import { formatPlace, userFrame } from "../user_code/user_sources.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
 
 type Items = Collection<Key, unknown>;
 

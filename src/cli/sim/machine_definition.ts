@@ -1,7 +1,7 @@
 // Extracts the command generator and invariant from a state machine built with `defineMachine`.
 import type { Edition } from "../../machine/definition.ts";
 import { synchronous } from "../../machine/handlers.ts";
-import type { StateMachine } from "../../state/state_machine.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
 
 /** The parts of a definition that the simulator uses. */
 export interface TestedDefinition {

@@ -1,11 +1,11 @@
 // Looks for common mistakes in a `--node` file. They are only warnings, because each may be harmless or deliberate.
-import type { Effect } from "../../node/ports.ts";
-import { runStorm } from "../../sim/storm.ts";
-import type { Genes, Subject } from "../../sim/subject.ts";
+import type { Effect } from "../../node/replica/ports.ts";
+import { runStorm } from "../../sim/storms/storm.ts";
+import type { Genes, Subject } from "../../sim/storms/subject.ts";
 import type { NodeClass } from "../../sim/world/host.ts";
-import { withStubbedTimers, withWatchedGlobals } from "../user_code/stubbed_globals.ts";
-import { blameUserFile, realTimeHint } from "../user_code/user_file.ts";
-import { formatPlace, userFrame, withPlaceFirst } from "../user_code/user_sources.ts";
+import { withStubbedTimers, withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
+import { blameUserFile, realTimeHint } from "../../server/user_code/user_file.ts";
+import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/user_sources.ts";
 import { nextTurn } from "./job.ts";
 
 /** Maximum number of stacks to take for each global function. A node may read the clock in every step. */

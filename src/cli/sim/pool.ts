@@ -1,6 +1,6 @@
 // Runs storms on all cores. The results are in the order of the seeds, and do not depend on the number of cores.
-import { blockOf, Search } from "../../sim/search.ts";
-import type { Subject } from "../../sim/subject.ts";
+import { blockOf, Search } from "../../sim/storms/search.ts";
+import type { Subject } from "../../sim/storms/subject.ts";
 import { mayStartWorker } from "../shared/workers.ts";
 import { nextTurn, runSeeds, type SeedOutcome, type Seeds, type SimJob, type SimRequest } from "./job.ts";
 

@@ -1,19 +1,19 @@
-import { formatCommand } from "../../state/entry_text.ts";
+import { formatCommand } from "../../node/state/entry_text.ts";
 import { DUE, type Versions } from "../../machine/versions.ts";
-import { ignoreErrors } from "../../platform/errors.ts";
-import { describeItems, type MachineView, machineView } from "../../sim/machine_view.ts";
-import type { Update } from "../../state/entry.ts";
-import { PROGRAM } from "../../state/keyed/program.ts";
-import { MachineRunner } from "../../state/machine_runner.ts";
-import { REFUSALS } from "../../state/refusals.ts";
-import { NEWEST_VERSION, type Rules, rulesOf } from "../../state/rules.ts";
-import { type Applied, PLACE, type StateMachine } from "../../state/state_machine.ts";
-import { APPLIED } from "../../state/store/transactions.ts";
-import { withStubbedGlobals } from "../user_code/stubbed_globals.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
+import type { Update } from "../../node/state/entry.ts";
+import { PROGRAM } from "../../node/state/keyed/program.ts";
+import { MachineRunner } from "../../node/state/machine_runner.ts";
+import { REFUSALS } from "../../node/state/refusals.ts";
+import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
+import { type Applied, PLACE, type StateMachine } from "../../node/state/state_machine.ts";
+import { APPLIED } from "../../node/state/store/transactions.ts";
+import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
-import { fromJson } from "../../state/json.ts";
+import { fromJson } from "../../node/state/json.ts";
 
 /** The number of commands in a short round. */
 export const MIN_ROUND = 20;

@@ -1,4 +1,4 @@
-import { formatCommand } from "../../state/entry_text.ts";
+import { formatCommand } from "../../node/state/entry_text.ts";
 
 /** Outcome counts for one command name. */
 export interface Tally {

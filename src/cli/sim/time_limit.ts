@@ -1,4 +1,4 @@
-import { runWithin } from "../../platform/run_within.ts";
+import { runWithin } from "../../system/platform/run_within.ts";
 
 /** The limit once a call has exceeded its own. Shrinking repeats that call many times. */
 const SHRINKING_MS = 200;

@@ -1,5 +1,5 @@
 // A worker of `paxos sim`. It sends exactly one reply per request.
-import { Search } from "../../sim/search.ts";
+import { Search } from "../../sim/storms/search.ts";
 import type { WorkerScope } from "../shared/workers.ts";
 import { loadSubject, runSeeds, type SeedOutcome, type SimRequest } from "./job.ts";
 

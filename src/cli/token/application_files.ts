@@ -1,8 +1,8 @@
 // Writes all that an application needs to connect: its token, the certificates to trust, and its paxos.json.
-import { checkedUrl } from "../../client/https/credentials.ts";
-import { readText } from "../../config/text_file.ts";
-import { ConfigurationError, isNamed, osReason, ReportedError } from "../../platform/errors.ts";
-import { join } from "../../platform/paths.ts";
+import { checkedUrl } from "../../client/transport/https/credentials.ts";
+import { readText } from "../../system/config/text_file.ts";
+import { ConfigurationError, isNamed, osReason, ReportedError } from "../../system/platform/errors.ts";
+import { join } from "../../system/platform/paths.ts";
 
 /** Checks the arguments. Returns a function that creates the directory, which only its owner can read. */
 export function applicationWriter(directory: string, token: string, urls: string, caFile?: string): () => void {

@@ -1,6 +1,6 @@
-import { isNamed, osReason, ReportedError } from "../../platform/errors.ts";
-import { dirname } from "../../platform/paths.ts";
-import { absentAsNull } from "../../storage/atomic_file.ts";
+import { isNamed, osReason, ReportedError } from "../../system/platform/errors.ts";
+import { dirname } from "../../system/platform/paths.ts";
+import { absentAsNull } from "../../system/storage/atomic_file.ts";
 import { replaceFile } from "../shared/replace_file.ts";
 import { encodeTokens, MAX_TOKEN_FILE_BYTES, parseTokens, readTokensText, type TokenEntry } from "./token_file.ts";
 

@@ -1,6 +1,6 @@
-import { readText } from "../../config/text_file.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
-import { MAX_SECRET_BYTES, MIN_SECRET_BYTES, privacyProblem, variableAt } from "../../security/secret.ts";
+import { readText } from "../../system/config/text_file.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { MAX_SECRET_BYTES, MIN_SECRET_BYTES, privacyProblem, variableAt } from "../../system/security/secret.ts";
 
 /** Reads the file of `--http-token`, which holds the token itself. */
 export function readSingleToken(path: string): string {

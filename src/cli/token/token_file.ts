@@ -1,10 +1,10 @@
 // The file of named tokens. It is one JSON document, so that a partial copy is invalid rather than a shorter list.
 import { hash } from "node:crypto";
-import { fieldsOf, parseJson, refuse } from "../../config/json_document.ts";
-import { readText } from "../../config/text_file.ts";
-import { ConfigurationError } from "../../platform/errors.ts";
-import { quoted } from "../../platform/shell.ts";
-import type { Token } from "../../security/token.ts";
+import { fieldsOf, parseJson, refuse } from "../../system/config/json_document.ts";
+import { readText } from "../../system/config/text_file.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { quoted } from "../../system/platform/shell.ts";
+import type { Token } from "../../system/security/token.ts";
 
 export const TOKEN_NAME = /^[A-Za-z0-9][\w.-]{0,31}$/;
 export const NAME_ADVICE = 'use up to 32 letters, digits, "_", "." and "-", beginning with a letter or digit';

@@ -2,8 +2,8 @@
 import type { Given } from "../shared/arguments.ts";
 import { signalChild, startCommand } from "../shared/child.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { Descendants, markerFor, type Origin } from "../processes/descendants.ts";
-import { OrphanKiller } from "../processes/orphan_killer.ts";
+import { Descendants, markerFor, type Origin } from "../../system/processes/descendants.ts";
+import { OrphanKiller } from "../shared/orphan_killer.ts";
 import { type PROCESS_OPTIONS, type Scope, scopeFor } from "./scope.ts";
 
 /** Ctrl+C or a service manager may end the handler this long before this process's listener runs. */

@@ -1,8 +1,8 @@
 import type { GetOutcome, PaxosClient } from "../../client/client.ts";
 import { EXIT } from "../shared/command.ts";
-import { escapeForTerminal } from "../shared/escape.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { ReportedError } from "../../platform/errors.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
 import type { Handler } from "./handler.ts";
 
 /** `instanceNumber` is `null` if the key was never set. */

@@ -1,5 +1,5 @@
 // The leader of a process group cannot start a session: the system call fails, and the program `setsid` forks and returns at once.
-import { ignoreErrors } from "../../platform/errors.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
 import { startOf } from "../shared/child.ts";
 
 const MAX_SCRIPT_BYTES = 65_536;

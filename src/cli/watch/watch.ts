@@ -1,8 +1,8 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
-import type { WatchOptions } from "../../client/options.ts";
-import { ReportedError, UsageError } from "../../platform/errors.ts";
-import { FALLBACK_GAP } from "../../protocol/instance_numbers.ts";
-import { isQuery } from "../../state/keyed/program.ts";
+import type { WatchOptions } from "../../client/api/options.ts";
+import { ReportedError, UsageError } from "../../system/platform/errors.ts";
+import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
+import { isQuery } from "../../node/state/keyed/program.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";

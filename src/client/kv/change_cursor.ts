@@ -1,8 +1,8 @@
 // Follows the changes of a key or prefix from a listing on: for watches, backups and Consul's transactions.
-import type { KeyChange } from "../../state/store/changes.ts";
-import { revisionOf } from "../../state/store/steps.ts";
-import { pause } from "../call_timers.ts";
-import type { ReadFailure } from "../outcomes.ts";
+import type { KeyChange } from "../../node/state/store/changes.ts";
+import { revisionOf } from "../../node/state/store/steps.ts";
+import { pause } from "../transport/call_timers.ts";
+import type { ReadFailure } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
 import { RETRY_MS } from "./transport.ts";
 

@@ -1,12 +1,12 @@
 // The request for changes of the built-in store, and its answers.
-import type { ChangesResult, ClientResponse, GapResult } from "../../protocol/requests.ts";
-import type { KeyChange } from "../../state/store/changes.ts";
-import { compareKeys } from "../../state/store/key_order.ts";
-import { revisionOf } from "../../state/store/steps.ts";
-import { refusedRead } from "../answers.ts";
-import type { Verdict } from "../failover.ts";
-import type { CallOptions } from "../options.ts";
-import type { GetOutcome } from "../outcomes.ts";
+import type { ChangesResult, ClientResponse, GapResult } from "../../node/protocol/requests.ts";
+import type { KeyChange } from "../../node/state/store/changes.ts";
+import { compareKeys } from "../../node/state/store/key_order.ts";
+import { revisionOf } from "../../node/state/store/steps.ts";
+import { refusedRead } from "../transport/answers.ts";
+import type { Verdict } from "../transport/failover.ts";
+import type { CallOptions } from "../api/options.ts";
+import type { GetOutcome } from "../api/outcomes.ts";
 import { entryOf } from "./encoding.ts";
 import type { KvUpdate } from "./types.ts";
 

@@ -1,8 +1,8 @@
 // Reads the earlier values of one key from the nodes' change logs.
-import { changeBytes, type KeyChange, OVERHEAD_BYTES } from "../../state/store/changes.ts";
-import { POSITIONS, revisionAt, revisionOf } from "../../state/store/steps.ts";
+import { changeBytes, type KeyChange, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
+import { POSITIONS, revisionAt, revisionOf } from "../../node/state/store/steps.ts";
 import type { PaxosClient } from "../client.ts";
-import type { ReadFailure } from "../outcomes.ts";
+import type { ReadFailure } from "../api/outcomes.ts";
 import { ChangeCursor } from "./change_cursor.ts";
 import { CHANGES_VERSION, oldestRevision, REPLACED } from "./changes.ts";
 import { entryOf } from "./encoding.ts";

@@ -1,11 +1,11 @@
-import type { ClientResponse } from "../../protocol/requests.ts";
-import type { KeyLeaseOptions } from "../../state/store/steps.ts";
-import { refusedRead } from "../answers.ts";
-import type { Verdict } from "../failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../options.ts";
-import type { ReadFailure } from "../outcomes.ts";
-import { writeTimeoutMs } from "../large_writes.ts";
-import { pause } from "../call_timers.ts";
+import type { ClientResponse } from "../../node/protocol/requests.ts";
+import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
+import { refusedRead } from "../transport/answers.ts";
+import type { Verdict } from "../transport/failover.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../api/options.ts";
+import type { ReadFailure } from "../api/outcomes.ts";
+import { writeTimeoutMs } from "../transport/large_writes.ts";
+import { pause } from "../transport/call_timers.ts";
 import { encodeValue } from "./encoding.ts";
 import { LeaseLists } from "./lease_lists.ts";
 import { Lists } from "./lists.ts";
@@ -13,7 +13,7 @@ import { deleteInBatches } from "./prefix_deletion.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";
 import type * as Kv from "./types.ts";
 import { KvWatch } from "./watch.ts";
-import { withoutFailedStep } from "../../state/refusals.ts";
+import { withoutFailedStep } from "../../node/state/refusals.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;

@@ -1,8 +1,8 @@
 // Reads key leases, in pages if there are many.
-import type { LeasesRequest, LeasesResult } from "../../protocol/requests.ts";
-import { compareKeys } from "../../state/store/key_order.ts";
-import { refusedRead } from "../answers.ts";
-import type { ReadFailure } from "../outcomes.ts";
+import type { LeasesRequest, LeasesResult } from "../../node/protocol/requests.ts";
+import { compareKeys } from "../../node/state/store/key_order.ts";
+import { refusedRead } from "../transport/answers.ts";
+import type { ReadFailure } from "../api/outcomes.ts";
 import {
   type Answer,
   checkCount,

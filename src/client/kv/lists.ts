@@ -1,14 +1,14 @@
 // Reads keys, in pages if there are many.
-import type { ClientResponse, LeasesResult, ListedResult } from "../../protocol/requests.ts";
-import { MAX_KEY_UNITS } from "../../state/limits.ts";
-import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../state/store/listing.ts";
-import { revisionAt } from "../../state/store/steps.ts";
-import { nodeTimeoutMs, refusedRead } from "../answers.ts";
-import type { Question } from "../exchange.ts";
-import type { Verdict } from "../failover.ts";
-import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../options.ts";
-import type { ReadFailure } from "../outcomes.ts";
-import { pause } from "../call_timers.ts";
+import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
+import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
+import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../node/state/store/listing.ts";
+import { revisionAt } from "../../node/state/store/steps.ts";
+import { nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
+import type { Question } from "../transport/exchange.ts";
+import type { Verdict } from "../transport/failover.ts";
+import { type CallOptions, DEFAULT_TIMEOUT_MS } from "../api/options.ts";
+import type { ReadFailure } from "../api/outcomes.ts";
+import { pause } from "../transport/call_timers.ts";
 import { entryOf } from "./encoding.ts";
 import type * as Kv from "./types.ts";
 

@@ -1,5 +1,5 @@
 // Deletes more keys than one update may change.
-import type { CallOptions } from "../options.ts";
+import type { CallOptions } from "../api/options.ts";
 import type { KvDeleteOptions, KvListOptions, KvPage, KvReadOutcome, KvStep, KvWriteOutcome } from "./types.ts";
 
 interface Keys {

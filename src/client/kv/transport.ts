@@ -1,11 +1,11 @@
-import type { ClientResponse } from "../../protocol/requests.ts";
-import type { Step } from "../../state/store/steps.ts";
-import type { ClusterTracker } from "../cluster_tracker.ts";
-import type { Question } from "../exchange.ts";
-import type { Verdict } from "../failover.ts";
-import type { CallOptions, WatchOptions } from "../options.ts";
-import type { OutageMonitor } from "../outages.ts";
-import type { ProposeOutcome, ReadFailure, WatchEvent } from "../outcomes.ts";
+import type { ClientResponse } from "../../node/protocol/requests.ts";
+import type { Step } from "../../node/state/store/steps.ts";
+import type { ClusterTracker } from "../routing/cluster_tracker.ts";
+import type { Question } from "../transport/exchange.ts";
+import type { Verdict } from "../transport/failover.ts";
+import type { CallOptions, WatchOptions } from "../api/options.ts";
+import type { OutageMonitor } from "../calls/outages.ts";
+import type { ProposeOutcome, ReadFailure, WatchEvent } from "../api/outcomes.ts";
 import type { ChangesOptions, ChangesOutcome } from "./changes.ts";
 
 /** The pause before a starting cluster or a busy node is asked again. */

@@ -1,7 +1,14 @@
 // The arguments and results of `client.kv`.
-import type { KeyConditions, KeyLease, KeyLeaseDetails, KeyValue, SetStep, Step } from "../../state/store/steps.ts";
-import type { CallOptions } from "../options.ts";
-import type { GetOutcome, ProposeOutcome } from "../outcomes.ts";
+import type {
+  KeyConditions,
+  KeyLease,
+  KeyLeaseDetails,
+  KeyValue,
+  SetStep,
+  Step,
+} from "../../node/state/store/steps.ts";
+import type { CallOptions } from "../api/options.ts";
+import type { GetOutcome, ProposeOutcome } from "../api/outcomes.ts";
 
 /** A key with its value and metadata. */
 export interface KvEntry extends Omit<KeyValue, "value" | "binary"> {

@@ -1,11 +1,11 @@
 // `kv.watch`: lists once, and then follows the changes of the store.
-import type { ClientResponse } from "../../protocol/requests.ts";
-import { instanceOf, revisionAt } from "../../state/store/steps.ts";
-import { refusedRead } from "../answers.ts";
-import type { Verdict } from "../failover.ts";
-import { type ReadFailure, WatchGapError, WatchRefusedError } from "../outcomes.ts";
-import { pause } from "../call_timers.ts";
-import { WATCH_MS } from "../watching.ts";
+import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { instanceOf, revisionAt } from "../../node/state/store/steps.ts";
+import { refusedRead } from "../transport/answers.ts";
+import type { Verdict } from "../transport/failover.ts";
+import { type ReadFailure, WatchGapError, WatchRefusedError } from "../api/outcomes.ts";
+import { pause } from "../transport/call_timers.ts";
+import { WATCH_MS } from "../calls/watching.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";

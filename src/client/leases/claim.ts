@@ -2,10 +2,10 @@
 //
 // A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are exactly
 // `ELECTION_FLAGS`. So it attaches the key to a key lease whose ID states the ttl.
-import { addText, finish } from "../../state/store/digest.ts";
-import { ELECTION_FLAGS, JOB_FLAGS } from "../../state/store/row.ts";
-import type { GrantStep, KeyAttributes } from "../../state/store/steps.ts";
-import type { GetOutcome } from "../outcomes.ts";
+import { addText, finish } from "../../node/state/store/digest.ts";
+import { ELECTION_FLAGS, JOB_FLAGS } from "../../node/state/store/row.ts";
+import type { GrantStep, KeyAttributes } from "../../node/state/store/steps.ts";
+import type { GetOutcome } from "../api/outcomes.ts";
 import { type HolderTtl, TTL_MS } from "./election.ts";
 
 export interface Claim extends HolderTtl {

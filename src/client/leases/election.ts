@@ -1,6 +1,6 @@
 // Lease election logic without I/O. Its inputs are read results, write outcomes and the local clock.
-import type { ProposeOptions } from "../options.ts";
-import type { ProposeOutcome } from "../outcomes.ts";
+import type { ProposeOptions } from "../api/options.ts";
+import type { ProposeOutcome } from "../api/outcomes.ts";
 
 // The holder measures all times from before it sent its last successful write. A contender measures the holder's ttl from when it has read that
 // write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after at least 0.975 ttl, and the command was

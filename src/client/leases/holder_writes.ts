@@ -1,9 +1,9 @@
 // Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from data.
-import { ELECTION_FLAGS } from "../../state/store/row.ts";
+import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
 import type { KvClient } from "../kv/kv.ts";
-import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions } from "../options.ts";
-import type { ProposeOutcome } from "../outcomes.ts";
-import { OTHER_CLUSTER, type ValueCalls } from "../same_cluster.ts";
+import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions } from "../api/options.ts";
+import type { ProposeOutcome } from "../api/outcomes.ts";
+import { OTHER_CLUSTER, type ValueCalls } from "../calls/same_cluster.ts";
 import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor } from "./claim.ts";
 
 export { ELECTION_FLAGS };

@@ -1,5 +1,5 @@
 // The public types of client leases.
-import { ReportedError } from "../../platform/errors.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
 
 /** The options of a lease. */
 export interface LeaseOptions {

@@ -1,11 +1,11 @@
 // Performs the I/O for an `Election`: acquires, renews and releases a lease.
-import { platform } from "../../platform/platform.ts";
-import { excerptOf, MAX_KEY_UNITS } from "../../state/limits.ts";
-import { isRefusedByMachine } from "../answers.ts";
-import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../options.ts";
-import type { WatchEvent } from "../outcomes.ts";
-import { type ValueCalls, withinOneCluster } from "../same_cluster.ts";
-import { within } from "../within.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { excerptOf, MAX_KEY_UNITS } from "../../node/state/limits.ts";
+import { isRefusedByMachine } from "../transport/answers.ts";
+import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
+import type { WatchEvent } from "../api/outcomes.ts";
+import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
+import { within } from "../../system/platform/within.ts";
 import { Deadline } from "./clock.ts";
 import { type Condition, DISPLACED, Election, leaseMs, RELEASE_MS, TTL_MS } from "./election.ts";
 import { HolderWrites, type LastRead } from "./holder_writes.ts";

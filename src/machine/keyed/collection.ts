@@ -1,8 +1,8 @@
-import type { Keys } from "../../state/keyed/program.ts";
-import { isBefore } from "../../state/store/key_order.ts";
+import type { Keys } from "../../node/state/keyed/program.ts";
+import { isBefore } from "../../node/state/store/key_order.ts";
 import type { Collection, Key, Range } from "./definition.ts";
 import { decodeKey, encodeKey, encodeSuccessor } from "./key_encoding.ts";
-import { fromJson } from "../../state/json.ts";
+import { fromJson } from "../../node/state/json.ts";
 
 /** Leaves room to wrap the deepest argument. */
 const MAX_DEPTH = 128;

@@ -1,19 +1,25 @@
-import type { Update } from "../../state/entry.ts";
-import { CommandWriter } from "../../state/keyed/command_writer.ts";
-import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } from "../../state/keyed/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX, timersIn } from "../../state/keyed/timer_rows.ts";
-import { Workspace } from "../../state/keyed/workspace.ts";
-import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../state/limits.ts";
-import { describeBuiltInError, refusalOf } from "../../state/machine_errors.ts";
-import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
-import { type Applied, type Command, type CommandPlace, PLACE, type PlacedMachine } from "../../state/state_machine.ts";
-import { Contents } from "../../state/store/contents.ts";
-import { revisionAt, type Row } from "../../state/store/steps.ts";
-import { Store } from "../../state/store/store.ts";
+import type { Update } from "../../node/state/entry.ts";
+import { CommandWriter } from "../../node/state/keyed/command_writer.ts";
+import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } from "../../node/state/keyed/program.ts";
+import { TIME_DIGITS, TIMER_PREFIX, timersIn } from "../../node/state/keyed/timer_rows.ts";
+import { Workspace } from "../../node/state/keyed/workspace.ts";
+import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
+import { describeBuiltInError, refusalOf } from "../../node/state/machine_errors.ts";
+import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
+import {
+  type Applied,
+  type Command,
+  type CommandPlace,
+  PLACE,
+  type PlacedMachine,
+} from "../../node/state/state_machine.ts";
+import { Contents } from "../../node/state/store/contents.ts";
+import { revisionAt, type Row } from "../../node/state/store/steps.ts";
+import { Store } from "../../node/state/store/store.ts";
 import { Handlers, momentAt, synchronous } from "../handlers.ts";
 import { checkJson, StoredCollection } from "./collection.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
-import { REFUSALS } from "../../state/refusals.ts";
+import { REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;

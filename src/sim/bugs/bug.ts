@@ -1,21 +1,21 @@
-import { Heartbeats } from "../../node/peers/heartbeats.ts";
-import { V1_PEERS, type V1Peers } from "../../node/versions/protocol_v1.ts";
-import type { Entry } from "../../state/entry.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import { Heartbeats } from "../../node/replica/peers/heartbeats.ts";
+import { V1_PEERS, type V1Peers } from "../../node/replica/versions/protocol_v1.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import type { Acceptor, AcceptorState } from "../../paxos/acceptor.ts";
-import { PaxosInstance } from "../../paxos/instance.ts";
-import type { Learner } from "../../paxos/learner.ts";
-import type { Proposer } from "../../paxos/proposer.ts";
-import type { Constructor } from "../../strategies/constructor.ts";
+import type { Acceptor, AcceptorState } from "../../paxos/instance/acceptor.ts";
+import { PaxosInstance } from "../../paxos/instance/instance.ts";
+import type { Learner } from "../../paxos/instance/learner.ts";
+import type { Proposer } from "../../paxos/instance/proposer.ts";
+import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
-import type { PartClasses } from "../../node/parts.ts";
-import { withParts } from "../with_parts.ts";
-import type { ChainState } from "../../state/chain_state.ts";
-import { Members } from "../../state/members.ts";
-import { Values } from "../../state/values.ts";
+import type { PartClasses } from "../../node/replica/parts.ts";
+import { withParts } from "../world/with_parts.ts";
+import type { ChainState } from "../../node/state/chain_state.ts";
+import { Members } from "../../node/state/members.ts";
+import { Values } from "../../node/state/values.ts";
 import type { NodeClass } from "../world/host.ts";
 
 /** A mixin that plants a bug in any node class. */

@@ -1,9 +1,9 @@
 // A planted bug in how a proposer runs commands.
 import { collection, defineMachine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
-import { Execution } from "../../node/commands/execution.ts";
-import { SLOW_MS } from "../../node/commands/time_limit.ts";
-import type { Subject } from "../subject.ts";
+import { Execution } from "../../node/replica/commands/execution.ts";
+import { SLOW_MS } from "../../node/replica/commands/time_limit.ts";
+import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";
 
 const Tickets = defineMachine({

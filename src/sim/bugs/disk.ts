@@ -1,11 +1,11 @@
 // Planted bugs in saving state, in keeping room for it, and in recovering it after a restart.
 import { FollowingNode } from "../../mod.ts";
-import { decodeState, encodeState, type NodeState } from "../../node/node_state.ts";
-import type { Input, Outside, Store } from "../../node/ports.ts";
-import { Room } from "../../node/room/room.ts";
-import { compareProposalIds, sameProposalId } from "../../paxos/proposal_id.ts";
-import type { Entry } from "../../state/entry.ts";
-import { withParts } from "../with_parts.ts";
+import { decodeState, encodeState, type NodeState } from "../../node/replica/node_state.ts";
+import type { Input, Outside, Store } from "../../node/replica/ports.ts";
+import { Room } from "../../node/replica/room/room.ts";
+import { compareProposalIds, sameProposalId } from "../../paxos/instance/proposal_id.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import { withParts } from "../world/with_parts.ts";
 import { SimDisk } from "../world/disk.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { type BugDefinition, causing, PLAIN, SOURCES, TEXTBOOK, WITH_MASTER, withChange } from "./bug.ts";

@@ -1,6 +1,6 @@
 // Planted bugs that let one large value stall or flood a cluster.
-import { FlowControl } from "../../flow/flow_control.ts";
-import { Link, type LinkHost } from "../../flow/link.ts";
+import { FlowControl } from "../../node/flow/flow_control.ts";
+import { Link, type LinkHost } from "../../node/flow/link.ts";
 import { RULES } from "../drills/slow_links.ts";
 import { Host } from "../world/host.ts";
 import { type BugDefinition, PLAIN, withChange } from "./bug.ts";

@@ -1,10 +1,10 @@
 // Planted bugs that confuse two clusters, or two copies of a disk.
-import { CopyDetector } from "../../node/membership/copy_detector.ts";
-import { Identity } from "../../node/membership/identity.ts";
-import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
-import { Succession } from "../../node/membership/succession.ts";
-import { Voter } from "../../node/membership/voter.ts";
-import type { Subject } from "../subject.ts";
+import { CopyDetector } from "../../node/replica/membership/copy_detector.ts";
+import { Identity } from "../../node/replica/membership/identity.ts";
+import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
+import { Succession } from "../../node/replica/membership/succession.ts";
+import { Voter } from "../../node/replica/membership/voter.ts";
+import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, causing, PLAIN, WITH_COPIES, WITH_OPERATOR, withBuggyParts } from "./bug.ts";
 
 const WITH_TWINS: Subject = { ...PLAIN, faults: ["hosts"] };

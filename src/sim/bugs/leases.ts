@@ -1,14 +1,14 @@
 // Planted bugs in master leases, which result in two masters at once or none at all.
-import type { Entry } from "../../state/entry.ts";
-import type { LeaseView, SnapshotMessage } from "../../protocol/messages.ts";
-import type { Outside } from "../../node/ports.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { LeaseView, SnapshotMessage } from "../../node/protocol/messages.ts";
+import type { Outside } from "../../node/replica/ports.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { MasterNode } from "../../mod.ts";
-import type { AcceptMessage } from "../../paxos/messages.ts";
-import type { Constructor } from "../../strategies/constructor.ts";
-import { Lease, type LeaseState } from "../../strategies/lease/lease.ts";
-import type { Leasing } from "../../strategies/lease/master_lease.ts";
-import type { Subject } from "../subject.ts";
+import type { AcceptMessage } from "../../paxos/instance/messages.ts";
+import type { Constructor } from "../../paxos/strategies/constructor.ts";
+import { Lease, type LeaseState } from "../../node/strategies/lease/lease.ts";
+import type { Leasing } from "../../node/strategies/lease/master_lease.ts";
+import type { Subject } from "../storms/subject.ts";
 import { Host, type HostOptions } from "../world/host.ts";
 import { type BugDefinition, causing, type Slip, SOURCES, WITH_MASTER, withChange } from "./bug.ts";
 

@@ -1,15 +1,15 @@
 // Planted bugs in bootstrap, membership changes and recovery from disk loss.
-import { Bootstrap } from "../../node/membership/bootstrap.ts";
-import { OPEN_SEAT } from "../../state/members.ts";
-import type { Hello, JoinMessage } from "../../protocol/messages.ts";
-import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
-import { Voter } from "../../node/membership/voter.ts";
+import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
+import { OPEN_SEAT } from "../../node/state/members.ts";
+import type { Hello, JoinMessage } from "../../node/protocol/messages.ts";
+import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
+import { Voter } from "../../node/replica/membership/voter.ts";
 import { PlainNode, PlainNodeBase } from "../../mod.ts";
-import { SingleRoundTrip, StableProposer } from "../../strategies/single_round_trip.ts";
+import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, PLAIN, REPLACING, WITH_CHURN, WITH_COPIES, withBuggyParts, withChange } from "./bug.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 
 const UNPOLLED: Subject = { ...WITH_CHURN, nodeClass: UnpolledChanges(PlainNode) };
 const MISCONFIGURED: Subject = { ...PLAIN, nodes: 5, founded: false, faults: ["files"] };

@@ -1,14 +1,14 @@
 // Planted bugs that show only when a feature meets a restart, a pause, load or a full table.
 import { FollowingNode } from "../../mod.ts";
-import { InstanceSkip } from "../../node/instance_skip.ts";
-import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
-import { LeaseExpiry } from "../../service/lease_expiry.ts";
-import { ChainState } from "../../state/chain_state.ts";
-import type { Update } from "../../state/entry.ts";
-import { NO_ROOM, Sessions, type UpdateResult } from "../../state/sessions.ts";
-import { storeOf } from "../../state/values.ts";
+import { InstanceSkip } from "../../node/replica/instance_skip.ts";
+import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
+import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import type { Update } from "../../node/state/entry.ts";
+import { NO_ROOM, Sessions, type UpdateResult } from "../../node/state/sessions.ts";
+import { storeOf } from "../../node/state/values.ts";
 import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 
 const CROWDED: Subject = { ...WITH_STORE, crowded: true };
 

@@ -1,10 +1,10 @@
 // Planted bugs: what acceptors promise, and for how long.
-import type { Entry } from "../../state/entry.ts";
-import type { ChainMessage, PeerMessage } from "../../protocol/messages.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
 import { PlainNode } from "../../mod.ts";
-import { Acceptor, type AcceptorState } from "../../paxos/acceptor.ts";
-import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/messages.ts";
-import { compareProposalIds, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
+import { Acceptor, type AcceptorState } from "../../paxos/instance/acceptor.ts";
+import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/instance/messages.ts";
+import { compareProposalIds, type ProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import { type BugDefinition, causing, type Slip, SOURCES, withChange, withMixin, withRoles } from "./bug.ts";
 
 /** Accepts proposals in spite of its promises. */

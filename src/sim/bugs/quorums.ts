@@ -1,11 +1,11 @@
 // Planted bugs in counting votes and selecting the value to propose.
-import type { Entry } from "../../state/entry.ts";
-import type { ChainMessage } from "../../protocol/messages.ts";
-import type { AcceptorState } from "../../paxos/acceptor.ts";
-import { PaxosInstance } from "../../paxos/instance.ts";
-import { Learner } from "../../paxos/learner.ts";
-import type { AcceptMessage, PromiseMessage } from "../../paxos/messages.ts";
-import { Proposer } from "../../paxos/proposer.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { ChainMessage } from "../../node/protocol/messages.ts";
+import type { AcceptorState } from "../../paxos/instance/acceptor.ts";
+import { PaxosInstance } from "../../paxos/instance/instance.ts";
+import { Learner } from "../../paxos/instance/learner.ts";
+import type { AcceptMessage, PromiseMessage } from "../../paxos/instance/messages.ts";
+import { Proposer } from "../../paxos/instance/proposer.ts";
 import { type BugDefinition, causing, type Slip, SOURCES, withMixin, withRoles } from "./bug.ts";
 
 /** Needs one node less than a majority. */

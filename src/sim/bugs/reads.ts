@@ -1,15 +1,15 @@
 // Planted bugs that cause stale reads.
-import { EffectLoop } from "../../node/effect_loop.ts";
-import { decodeState } from "../../node/node_state.ts";
-import type { Input } from "../../node/ports.ts";
-import type { PaxosMessage } from "../../paxos/messages.ts";
-import type { Entry } from "../../state/entry.ts";
-import type { ChainMessage, Position } from "../../protocol/messages.ts";
-import type { Poll } from "../../node/peers/polls.ts";
-import { Reads } from "../../service/reads.ts";
+import { EffectLoop } from "../../node/replica/effect_loop.ts";
+import { decodeState } from "../../node/replica/node_state.ts";
+import type { Input } from "../../node/replica/ports.ts";
+import type { PaxosMessage } from "../../paxos/instance/messages.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { ChainMessage, Position } from "../../node/protocol/messages.ts";
+import type { Poll } from "../../node/replica/peers/polls.ts";
+import { Reads } from "../../node/service/reads.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
-import type { Subject } from "../subject.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { Subject } from "../storms/subject.ts";
 import { Host } from "../world/host.ts";
 import { SkipAdmissionChecks, UnpolledChanges } from "./skip_admission_checks.ts";
 import { type BugDefinition, causing, REPLACING, WITH_CHURN, WITH_MASTER, withChange } from "./bug.ts";

@@ -1,10 +1,10 @@
 // Planted bugs that trust a wrong replica, an old copy of a disk or a dead cluster.
-import { V1Peers } from "../../node/versions/protocol_v1.ts";
-import { Identity } from "../../node/membership/identity.ts";
-import { RollbackDetector } from "../../node/membership/rollback_detector.ts";
-import type { SnapshotHeader } from "../../protocol/messages.ts";
-import { StateChecksums } from "../../node/peers/state_checksums.ts";
-import type { Subject } from "../subject.ts";
+import { V1Peers } from "../../node/replica/versions/protocol_v1.ts";
+import { Identity } from "../../node/replica/membership/identity.ts";
+import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
+import type { SnapshotHeader } from "../../node/protocol/messages.ts";
+import { StateChecksums } from "../../node/replica/peers/state_checksums.ts";
+import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, causing, PLAIN, WITH_COPIES, withBuggyParts, withV1Peers } from "./bug.ts";
 
 const CORRUPTING: Subject = { ...PLAIN, faults: ["corruption"] };

@@ -1,20 +1,20 @@
 // Planted bugs in deduplicating updates and reporting their outcomes.
-import { ChainState } from "../../state/chain_state.ts";
-import type { Update } from "../../state/entry.ts";
-import { Members } from "../../state/members.ts";
-import type { SnapshotMessage } from "../../protocol/messages.ts";
-import type { Asker } from "../../node/pending_updates.ts";
-import type { ProposedResult, ProposeRequest } from "../../protocol/requests.ts";
-import { Sessions, type SessionState, type UpdateResult } from "../../state/sessions.ts";
-import type { Command } from "../../state/state_machine.ts";
-import { Values } from "../../state/values.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import type { Update } from "../../node/state/entry.ts";
+import { Members } from "../../node/state/members.ts";
+import type { SnapshotMessage } from "../../node/protocol/messages.ts";
+import type { Asker } from "../../node/replica/pending_updates.ts";
+import type { ProposedResult, ProposeRequest } from "../../node/protocol/requests.ts";
+import { Sessions, type SessionState, type UpdateResult } from "../../node/state/sessions.ts";
+import type { Command } from "../../node/state/state_machine.ts";
+import { Values } from "../../node/state/values.ts";
 import { PlainNode } from "../../mod.ts";
-import { Clients } from "../../service/clients.ts";
-import { respond } from "../../service/replies.ts";
-import { Writes } from "../../service/writes.ts";
+import { Clients } from "../../node/service/clients.ts";
+import { respond } from "../../node/service/replies.ts";
+import { Writes } from "../../node/service/writes.ts";
 import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, causing, withChange } from "./bug.ts";
-import type { NodeOptions } from "../../node/ports.ts";
+import type { NodeOptions } from "../../node/replica/ports.ts";
 
 /** Applies an update again if it arrives again. */
 class NoDeduplicationSessions extends Sessions {

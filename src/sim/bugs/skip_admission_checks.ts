@@ -1,10 +1,10 @@
-import type { Chain } from "../../node/chain.ts";
-import { Bootstrap } from "../../node/membership/bootstrap.ts";
-import { MemberChanges } from "../../node/membership/member_changes.ts";
-import type { MemberChange } from "../../state/members.ts";
-import { Upgrade } from "../../node/versions/upgrade.ts";
-import type { Constructor } from "../../strategies/constructor.ts";
-import { withParts } from "../with_parts.ts";
+import type { Chain } from "../../node/replica/chain.ts";
+import { Bootstrap } from "../../node/replica/membership/bootstrap.ts";
+import { MemberChanges } from "../../node/replica/membership/member_changes.ts";
+import type { MemberChange } from "../../node/state/members.ts";
+import { Upgrade } from "../../node/replica/versions/upgrade.ts";
+import type { Constructor } from "../../paxos/strategies/constructor.ts";
+import { withParts } from "../world/with_parts.ts";
 
 /** Assumes that every peer belongs to this cluster. */
 export class SingleClusterBootstrap extends Bootstrap {

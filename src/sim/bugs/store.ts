@@ -1,12 +1,12 @@
 // Planted bugs in transactions and key leases. They tolerate "chain", because a real one would be in the reference chain too.
 import { MasterNode } from "../../mod.ts";
-import type { Entry } from "../../state/entry.ts";
-import { ChainState } from "../../state/chain_state.ts";
-import type { UpdateResult } from "../../state/sessions.ts";
-import { revisionAt } from "../../state/store/steps.ts";
-import type { StoredLease } from "../../state/store/store.ts";
-import { storeOf } from "../../state/values.ts";
-import { LeaseExpiry } from "../../service/lease_expiry.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import type { UpdateResult } from "../../node/state/sessions.ts";
+import { revisionAt } from "../../node/state/store/steps.ts";
+import type { StoredLease } from "../../node/state/store/store.ts";
+import { storeOf } from "../../node/state/values.ts";
+import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
 import { type BugDefinition, causing, nodeWithState, SOURCES, WITH_MASTER, WITH_STORE, withChange } from "./bug.ts";
 
 /** Lacks the assertion on revisions, which would stop the node before the checkers are put to the test. */

@@ -1,8 +1,8 @@
 // Planted bugs in protocol upgrades.
-import { Upgrade } from "../../node/versions/upgrade.ts";
-import { ChainState } from "../../state/chain_state.ts";
-import type { Entry } from "../../state/entry.ts";
-import type { UpdateResult } from "../../state/sessions.ts";
+import { Upgrade } from "../../node/replica/versions/upgrade.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { UpdateResult } from "../../node/state/sessions.ts";
 import { type BugDefinition, nodeWithState, PLAIN, withBuggyParts, withChange } from "./bug.ts";
 
 /** Believes that all members have the next version. */

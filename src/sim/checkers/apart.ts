@@ -1,8 +1,8 @@
-import type { MemberList } from "../../state/members.ts";
-import type { PeerMessage } from "../../protocol/messages.ts";
-import type { NodeState } from "../../node/node_state.ts";
-import type { Effect } from "../../node/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
+import type { MemberList } from "../../node/state/members.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { NodeState } from "../../node/replica/node_state.ts";
+import type { Effect } from "../../node/replica/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 import type { History } from "./history.ts";

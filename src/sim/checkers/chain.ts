@@ -1,6 +1,6 @@
-import type { PeerMessage } from "../../protocol/messages.ts";
-import type { Effect } from "../../node/ports.ts";
-import { OTHER_KEYS } from "../../node/transfer/transfer.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { Effect } from "../../node/replica/ports.ts";
+import { OTHER_KEYS } from "../../node/replica/transfer/transfer.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { textOf, type TrueChain } from "./true_chain.ts";

@@ -1,7 +1,7 @@
 // Checks that a replica is declared wrong exactly if it is.
-import type { PeerMessage } from "../../protocol/messages.ts";
-import type { Snapshot } from "../../state/chain_state.ts";
-import type { MemberList } from "../../state/members.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { Snapshot } from "../../node/state/chain_state.ts";
+import type { MemberList } from "../../node/state/members.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker } from "./checker.ts";
 

@@ -1,4 +1,4 @@
-import type { Effect } from "../../node/ports.ts";
+import type { Effect } from "../../node/replica/ports.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 

@@ -1,6 +1,6 @@
-import type { Effect } from "../../node/ports.ts";
-import type { Row } from "../../state/store/steps.ts";
-import { describeItems, type MachineView } from "../machine_view.ts";
+import type { Effect } from "../../node/replica/ports.ts";
+import type { Row } from "../../node/state/store/steps.ts";
+import { describeItems, type MachineView } from "../storms/machine_view.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 

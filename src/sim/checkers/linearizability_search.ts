@@ -5,7 +5,7 @@
  * @module
  */
 
-import { getOrInsert } from "../get_or_insert.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
 import type { History, RecordedOperation, RegisterValue } from "./history.ts";
 
 /** `sets` of a step that leaves the register as it is; `needs` and `avoids` of a step without that condition. */

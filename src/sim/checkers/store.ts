@@ -1,10 +1,10 @@
-import { describeEntry } from "../../state/entry.ts";
-import { isCommand } from "../../state/keyed/program.ts";
-import type { Effect } from "../../node/ports.ts";
-import type { ClientRequest, ClientResponse } from "../../protocol/requests.ts";
-import { POSITIONS, revisionAt } from "../../state/store/steps.ts";
-import { causeOfResult } from "../../state/refusals.ts";
-import { rulesOf } from "../../state/rules.ts";
+import { describeEntry } from "../../node/state/entry.ts";
+import { isCommand } from "../../node/state/keyed/program.ts";
+import type { Effect } from "../../node/replica/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import { POSITIONS, revisionAt } from "../../node/state/store/steps.ts";
+import { causeOfResult } from "../../node/state/refusals.ts";
+import { rulesOf } from "../../node/state/rules.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { afterEnd, afterUpdate, difference, modelOf } from "./store_model.ts";

@@ -1,6 +1,6 @@
-import type { ChainState, Snapshot } from "../../state/chain_state.ts";
-import type { Entry } from "../../state/entry.ts";
-import { instanceAfter } from "../../protocol/instance_numbers.ts";
+import type { ChainState, Snapshot } from "../../node/state/chain_state.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 
 /** A decision, as seen by an observer of all acceptors. */
 export interface Decision {

@@ -1,11 +1,11 @@
-import type { PeerMessage } from "../../protocol/messages.ts";
-import type { Effect } from "../../node/ports.ts";
-import type { Entry } from "../../state/entry.ts";
-import { type Member, OPEN_SEAT } from "../../state/members.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { Effect } from "../../node/replica/ports.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import { type Member, OPEN_SEAT } from "../../node/state/members.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
-import { getOrInsert } from "../get_or_insert.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
 
 /** The protocol version may rise only when every admitted member, and a majority of all, supports it. */
 export class VersionChecker implements Checker {

@@ -1,6 +1,6 @@
-import { NEWEST_VERSION } from "../../state/rules.ts";
+import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import type { ExtraFault } from "../faults/extra_faults.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 import type { Violation } from "../world/events.ts";
 import { isCrowded } from "../world/small_limits.ts";
 import { corruptOneReplica } from "./corruption.ts";

@@ -1,7 +1,7 @@
 // Drills of key leases: they end neither early nor never, and their remains count against the store's limit.
-import { LEASED_RESERVE_BYTES } from "../../state/limits.ts";
-import type { Step } from "../../state/store/steps.ts";
-import { isRaisedByStorm, MAX_ROUND_TRIP_MS } from "../timeout_allowance.ts";
+import { LEASED_RESERVE_BYTES } from "../../node/state/limits.ts";
+import type { Step } from "../../node/state/store/steps.ts";
+import { isRaisedByStorm, MAX_ROUND_TRIP_MS } from "../storms/timeout_allowance.ts";
 import type { Drill } from "./drill.ts";
 
 /** Pauses a majority for longer than a lease lasts. Its holder renews soon after they continue. */

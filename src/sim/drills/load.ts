@@ -1,5 +1,5 @@
 // Drills of a busy cluster, in which the leader skips phase 1 and alone counts the votes.
-import { isRaisedByStorm } from "../timeout_allowance.ts";
+import { isRaisedByStorm } from "../storms/timeout_allowance.ts";
 import type { Drill } from "./drill.ts";
 
 /** A follower's takeover timer lasts up to ten retransmission timeouts, its last wait for the leader five, and its round one. */

@@ -1,6 +1,6 @@
-import { isStall } from "../../protocol/diagnostic.ts";
-import { flowOf } from "../../protocol/messages.ts";
-import { STALL_MS } from "../../service/progress.ts";
+import { isStall } from "../../node/protocol/diagnostic.ts";
+import { flowOf } from "../../node/protocol/messages.ts";
+import { STALL_MS } from "../../node/service/progress.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Drill } from "./drill.ts";

@@ -1,5 +1,5 @@
 // A drill of catching up while the writes never end. The liveness phase has so few that any transfer outlasts them.
-import type { Step } from "../../state/store/steps.ts";
+import type { Step } from "../../node/state/store/steps.ts";
 import type { Drill } from "./drill.ts";
 
 /** More than a short new key weighs, with its share of an instance. */

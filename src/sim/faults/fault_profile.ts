@@ -1,5 +1,5 @@
 // Draws the properties of a storm from its seed: the network, the disks, the clients and the faults.
-import { DEFAULT_SETTINGS, type Settings } from "../../node/ports.ts";
+import { DEFAULT_SETTINGS, type Settings } from "../../node/replica/ports.ts";
 import type { ClientOperation } from "../checkers/history.ts";
 import type { Program } from "../world/protocol_v1.ts";
 import type { Clock } from "../world/host.ts";

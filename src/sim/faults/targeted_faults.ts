@@ -1,5 +1,5 @@
 // Faults that target leases, triggered when a node learns of a grant.
-import { Lease } from "../../strategies/lease/lease.ts";
+import { Lease } from "../../node/strategies/lease/lease.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Clock, Host } from "../world/host.ts";
 import type { Random } from "../../machine/random.ts";

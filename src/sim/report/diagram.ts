@@ -1,12 +1,12 @@
 // A space-time diagram for the terminal. Each node and client has a column, and each event a line.
 import { wholeStateOf } from "../world/logging.ts";
 import { describeAct, describeChange, describeHost } from "./describe.ts";
-import { describeValue } from "./describe_messages.ts";
-import type { NodeState } from "../../node/node_state.ts";
+import { describeValue } from "../../node/protocol/describe_messages.ts";
+import type { NodeState } from "../../node/replica/node_state.ts";
 import type { History } from "../checkers/history.ts";
 import { Replay } from "../shrink/replay.ts";
 import type { Act, Schedule, ScheduledEvent } from "../shrink/schedule.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 import type { World } from "../world/world.ts";
 
 /** The colours of a text, and how to escape it. */

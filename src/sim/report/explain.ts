@@ -1,15 +1,20 @@
 // Explains from a trace why an instance was decided as it was.
-import type { Decision } from "../../protocol/decision.ts";
-import { describeEntry, type Entry } from "../../state/entry.ts";
-import { describeApplied } from "../../state/entry_text.ts";
-import type { PeerMessage } from "../../protocol/messages.ts";
-import { compareProposalIds, formatProposalId, type ProposalId, sameProposalId } from "../../paxos/proposal_id.ts";
-import { tryParse } from "../../state/json.ts";
-import { decodeDatagram } from "../../wire/datagram.ts";
-import { name as isName, proposalId as isProposalId } from "../../wire/peer_shapes.ts";
-import { anything, listOf, orNull, record, text, typed, whole } from "../../wire/shapes.ts";
+import type { Decision } from "../../node/protocol/decision.ts";
+import { describeEntry, type Entry } from "../../node/state/entry.ts";
+import { describeApplied } from "../../node/state/entry_text.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import {
+  compareProposalIds,
+  formatProposalId,
+  type ProposalId,
+  sameProposalId,
+} from "../../paxos/instance/proposal_id.ts";
+import { tryParse } from "../../node/state/json.ts";
+import { decodeDatagram } from "../../node/wire/datagram.ts";
+import { name as isName, proposalId as isProposalId } from "../../node/wire/peer_shapes.ts";
+import { anything, listOf, orNull, record, text, typed, whole } from "../../node/wire/shapes.ts";
 import { TRACE_FORMAT } from "./trace.ts";
-import { getOrInsert } from "../get_or_insert.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
 
 /** What a trace says about an instance. */
 export type TracedDecision =

@@ -1,14 +1,14 @@
 // The counterexample report: how to reproduce a failure, its minimized events, and the violated rule.
-import { formatProposalId } from "../../paxos/proposal_id.ts";
+import { formatProposalId } from "../../paxos/instance/proposal_id.ts";
 import { describeDatagram, describeHost } from "./describe.ts";
 import { describeOperation } from "../checkers/history.ts";
-import { counted } from "./describe_messages.ts";
+import { counted } from "../../node/protocol/describe_messages.ts";
 import { drawDiagram, PLAIN_STYLE, type Style } from "./diagram.ts";
 import type { Violation } from "../world/events.ts";
 import { Replay } from "../shrink/replay.ts";
 import type { Letter, Schedule } from "../shrink/schedule.ts";
 import type { Shrunk } from "../shrink/shrink.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 import type { Shortcut } from "../world/world_options.ts";
 
 /** The input of a counterexample report. */

@@ -46,13 +46,13 @@
  * @module
  */
 import { wholeStateOf } from "../world/logging.ts";
-import { type NodeState, sameState } from "../../node/node_state.ts";
+import { type NodeState, sameState } from "../../node/replica/node_state.ts";
 import type { Cluster } from "../world/cluster.ts";
 import type { Violation } from "../world/events.ts";
 import { Replay } from "../shrink/replay.ts";
 import { type Act, type Letter, LetterBook, type Schedule } from "../shrink/schedule.ts";
-import { Storm } from "../storm.ts";
-import type { Genes, StormResult, Subject } from "../subject.ts";
+import { Storm } from "../storms/storm.ts";
+import type { Genes, StormResult, Subject } from "../storms/subject.ts";
 import type { World } from "../world/world.ts";
 
 /** The version of the schema. */

@@ -1,10 +1,10 @@
-import { getOrInsert } from "../get_or_insert.ts";
-import { LIVENESS_CLIENTS, LivenessPhase } from "../liveness.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
+import { LIVENESS_CLIENTS, LivenessPhase } from "../storms/liveness.ts";
 import { worldOf } from "../world/cluster.ts";
 import type { Scheduler, Violation } from "../world/events.ts";
 import { type Act, type Letter, letterOf, type Schedule, type ScheduledEvent } from "./schedule.ts";
 import type { Datagram } from "../world/datagram.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 import { World } from "../world/world.ts";
 
 interface Sent {

@@ -3,8 +3,8 @@
 import type { Cluster } from "../world/cluster.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Violation, WorldEvent } from "../world/events.ts";
-import { Storm } from "../storm.ts";
-import type { Genes, StormResult, Subject } from "../subject.ts";
+import { Storm } from "../storms/storm.ts";
+import type { Genes, StormResult, Subject } from "../storms/subject.ts";
 import type { World } from "../world/world.ts";
 import type { Shortcut } from "../world/world_options.ts";
 

@@ -4,7 +4,7 @@ import type { Violation } from "../world/events.ts";
 import { replay } from "./replay.ts";
 import type { Schedule } from "./schedule.ts";
 import { NORMALIZATIONS, REDUCTIONS, type Variant } from "./simplify.ts";
-import type { Subject } from "../subject.ts";
+import type { Subject } from "../storms/subject.ts";
 
 /** The result of shortening a run. */
 export interface Shrunk {

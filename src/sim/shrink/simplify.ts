@@ -2,7 +2,7 @@
 import type { Act, Letter, Schedule } from "./schedule.ts";
 import { callOnArrival, clientForEachCall, retriesAsCalls, withoutClients } from "./simplify_clients.ts";
 import { type Shortcut, shortcutFor } from "../world/world_options.ts";
-import { getOrInsert } from "../get_or_insert.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
 
 /** Returns a simpler schedule; `null` if nothing changes. */
 export type Variant = (schedule: Schedule) => Schedule | null;

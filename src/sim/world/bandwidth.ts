@@ -1,4 +1,4 @@
-import { flowOf, type PeerMessage } from "../../protocol/messages.ts";
+import { flowOf, type PeerMessage } from "../../node/protocol/messages.ts";
 import { type Datagram, sizeOf } from "./datagram.ts";
 
 /** A larger message needs TCP between hosts. */

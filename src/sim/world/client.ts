@@ -1,5 +1,5 @@
-import type { ClientRequest, ClientResponse, ProposedResult } from "../../protocol/requests.ts";
-import { NO_ROOM } from "../../state/sessions.ts";
+import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/protocol/requests.ts";
+import { NO_ROOM } from "../../node/state/sessions.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 
 /** The server-side timeout of a simulated request. */

@@ -1,10 +1,10 @@
 // The hosts of a simulated cluster.
-import { SLOW_MS } from "../../node/commands/time_limit.ts";
-import type { NodeOptions } from "../../node/ports.ts";
-import { ChainState } from "../../state/chain_state.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../state/limits.ts";
-import { Members } from "../../state/members.ts";
-import { NEWEST_VERSION } from "../../state/rules.ts";
+import { SLOW_MS } from "../../node/replica/commands/time_limit.ts";
+import type { NodeOptions } from "../../node/replica/ports.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
+import { Members } from "../../node/state/members.ts";
+import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { ApartChecker } from "../checkers/apart.ts";
 import { stepCheckers } from "../checkers/all.ts";
 import { InvariantChecker } from "../checkers/invariant.ts";
@@ -14,8 +14,8 @@ import type { Logging } from "./logging.ts";
 import { maySkipRollbackCheck, type Program } from "./protocol_v1.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import { type Clock, DEFAULT_NODE } from "./host.ts";
-import { isKeyed, machineView } from "../machine_view.ts";
-import type { Subject } from "../subject.ts";
+import { isKeyed, machineView } from "../storms/machine_view.ts";
+import type { Subject } from "../storms/subject.ts";
 import { LEASE_STORM_SETTINGS, STORM_MS, STORM_SETTINGS } from "../faults/fault_profile.ts";
 import { withChangingWindow } from "../faults/operator.ts";
 import { nodeWithSmallLimits, withSmallLimits } from "./small_limits.ts";

@@ -1,12 +1,12 @@
-import type { PeerMessage } from "../../protocol/messages.ts";
-import { jsonBytes } from "../../state/limits.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { jsonBytes } from "../../node/state/limits.ts";
 import {
   type Decoded,
   decodeDatagram,
   encodePeerMessage,
   encodeRequests,
   encodeResponses,
-} from "../../wire/datagram.ts";
+} from "../../node/wire/datagram.ts";
 
 /** A decoded payload. */
 export type Content = Exclude<Decoded, { readonly kind: "bad" }>;

@@ -1,5 +1,5 @@
 // The simulated disk. A save overwrites copies of the state, as in the real file. A crash may lose or tear what is not durable yet.
-import { newestSave, pairOf } from "../../node/state_copies.ts";
+import { newestSave, pairOf } from "../../node/replica/state_copies.ts";
 import type { Random } from "../../machine/random.ts";
 
 /** A pending save. */

@@ -1,8 +1,8 @@
 import { FollowingNode } from "../../mod.ts";
-import { type Clocks, envOf } from "../../node/clock.ts";
-import { EffectLoop } from "../../node/effect_loop.ts";
-import { isFetch, type PeerMessage } from "../../protocol/messages.ts";
-import { ChangeLog } from "../../node/log/change_log.ts";
+import { type Clocks, envOf } from "../../node/replica/clock.ts";
+import { EffectLoop } from "../../node/replica/effect_loop.ts";
+import { isFetch, type PeerMessage } from "../../node/protocol/messages.ts";
+import { ChangeLog } from "../../node/replica/log/change_log.ts";
 import {
   checkInvariants,
   decodeState,
@@ -11,14 +11,14 @@ import {
   type Owner,
   STATE_FORMAT,
   StateDamage,
-} from "../../node/node_state.ts";
-import type { Env, Input, NodeOptions, Outside, Store } from "../../node/ports.ts";
-import type { ReplicatedValue } from "../../service/replicated_value.ts";
+} from "../../node/replica/node_state.ts";
+import type { Env, Input, NodeOptions, Outside, Store } from "../../node/replica/ports.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
 import { growingSizes, wholeSavedState } from "./logging.ts";
-import { FlowControl } from "../../flow/flow_control.ts";
-import { FlowLoop } from "../../flow/flow_loop.ts";
+import { FlowControl } from "../../node/flow/flow_control.ts";
+import { FlowLoop } from "../../node/flow/flow_loop.ts";
 import { sizeOf } from "./datagram.ts";
 import { SimSegments } from "./segments.ts";
 import { type Program, understands, writtenBy } from "./protocol_v1.ts";

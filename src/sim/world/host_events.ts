@@ -1,5 +1,5 @@
-import { decodeState } from "../../node/node_state.ts";
-import { LEAVE } from "../../strategies/lease/leadership_transfer.ts";
+import { decodeState } from "../../node/replica/node_state.ts";
+import { LEAVE } from "../../node/strategies/lease/leadership_transfer.ts";
 import type { WorldEvent } from "./events.ts";
 import type { Host } from "./host.ts";
 

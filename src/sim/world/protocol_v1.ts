@@ -1,5 +1,5 @@
 // The frozen message schema of protocol version 1. Nodes of that version drop messages with unknown keys.
-import type { PeerMessage } from "../../protocol/messages.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
 import {
   anything,
   listOf,
@@ -12,7 +12,7 @@ import {
   typed,
   variant,
   whole,
-} from "../../wire/shapes.ts";
+} from "../../node/wire/shapes.ts";
 
 /** The release that a host runs. `first` supports only protocol version 1. */
 export type Program = "first" | "newest";

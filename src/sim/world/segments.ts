@@ -1,6 +1,6 @@
 // The segment files of a simulated disk.
-import type { Segment, SegmentFiles } from "../../node/log/segment.ts";
-import { StateDamage } from "../../node/node_state.ts";
+import type { Segment, SegmentFiles } from "../../node/replica/log/segment.ts";
+import { StateDamage } from "../../node/replica/node_state.ts";
 import type { Random } from "../../machine/random.ts";
 
 interface File {

@@ -1,7 +1,7 @@
 // Shrinks limits that a storm could not reach otherwise.
-import type { NodeOptions } from "../../node/ports.ts";
-import { ChainState } from "../../state/chain_state.ts";
-import type { Rules } from "../../state/rules.ts";
+import type { NodeOptions } from "../../node/replica/ports.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import type { Rules } from "../../node/state/rules.ts";
 import type { NodeClass } from "./host.ts";
 
 /** Room for the clients of the liveness phase, but not for two bursts of requests. */

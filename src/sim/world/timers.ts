@@ -1,4 +1,4 @@
-import { getOrInsert } from "../get_or_insert.ts";
+import { getOrInsert } from "./get_or_insert.ts";
 import type { Scheduler, Timer } from "./events.ts";
 
 /** The pending timers of all hosts. The scheduler is told when each is due, with a ticket that a reset invalidates. */

@@ -1,7 +1,7 @@
 // A second host under a node's name: a copy of its disk, or a node left from an earlier cluster.
-import { decodeState, type NodeState } from "../../node/node_state.ts";
-import type { Announcement, Input, Outside } from "../../node/ports.ts";
-import { NEWEST_VERSION } from "../../state/rules.ts";
+import { decodeState, type NodeState } from "../../node/replica/node_state.ts";
+import type { Announcement, Input, Outside } from "../../node/replica/ports.ts";
+import { NEWEST_VERSION } from "../../node/state/rules.ts";
 import { bootstrappedStates } from "./bootstrap.ts";
 import type { WorldEvent } from "./events.ts";
 import { Host } from "./host.ts";

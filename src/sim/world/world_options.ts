@@ -1,4 +1,4 @@
-import { isFetch, isTransfer, type PeerMessage } from "../../protocol/messages.ts";
+import { isFetch, isTransfer, type PeerMessage } from "../../node/protocol/messages.ts";
 import type { ApartChecker } from "../checkers/apart.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";

@@ -1,7 +1,7 @@
 // The guard and its parent stop everything that a command has started. The lease is given, so no cluster is needed.
-import { signalProcess } from "../../../src/cli/processes/process_group.ts";
+import { signalProcess } from "../../../src/system/processes/process_group.ts";
 import type { CommandLimits } from "../../../src/cli/elect/guarded.ts";
-import { listProcesses } from "../../../src/cli/processes/process_list.ts";
+import { listProcesses } from "../../../src/system/processes/process_list.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";

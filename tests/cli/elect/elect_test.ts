@@ -1,7 +1,7 @@
 // `paxos elect` with real processes and signals. The commands append to one file, which shows their order.
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { selfCommand } from "../../../src/cli/shared/self.ts";
-import { join } from "../../../src/platform/paths.ts";
+import { join } from "../../../src/system/platform/paths.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";

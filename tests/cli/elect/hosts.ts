@@ -1,11 +1,11 @@
 // Hosts that run `paxos elect` in virtual time, with real nodes and clients and fake commands.
 import { Candidacy } from "../../../src/cli/elect/candidacy.ts";
-import type { Log } from "../../../src/jobs/contender.ts";
+import type { Log } from "../../../src/client/jobs/contender.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
-import { Job } from "../../../src/jobs/job.ts";
-import type { JobOptions } from "../../../src/jobs/job_options.ts";
-import { Service, type ServiceOptions } from "../../../src/jobs/service.ts";
+import { Job } from "../../../src/client/jobs/job.ts";
+import type { JobOptions } from "../../../src/client/jobs/job_options.ts";
+import { Service, type ServiceOptions } from "../../../src/client/jobs/service.ts";
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { Volume } from "../../operator/volume.ts";
 import { Servers } from "../../support/servers.ts";

@@ -2,8 +2,8 @@
 import type { ProposeOutcome } from "../../../src/client/client.ts";
 import type { Claim } from "../../../src/client/leases/claim.ts";
 import { type Lease, leaseMs } from "../../../src/client/leases/election.ts";
-import { Job } from "../../../src/jobs/job.ts";
-import type { JobOptions } from "../../../src/jobs/job_options.ts";
+import { Job } from "../../../src/client/jobs/job.ts";
+import type { JobOptions } from "../../../src/client/jobs/job_options.ts";
 import { EventQueue } from "../../../src/sim/world/event_queue.ts";
 import { Random } from "../../../src/machine/random.ts";
 

@@ -1,6 +1,6 @@
 import { defaultWaitMs } from "../../../src/cli/elect/elect.ts";
-import { Job } from "../../../src/jobs/job.ts";
-import { dueTime, formatRecord, parseRecord } from "../../../src/jobs/record.ts";
+import { Job } from "../../../src/client/jobs/job.ts";
+import { dueTime, formatRecord, parseRecord } from "../../../src/client/jobs/record.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { jobStorm, type JobStormOptions, type JobStormReport, type Started } from "./job_storm.ts";

@@ -1,5 +1,5 @@
 // Hosts that share a key, but not their TTL or their command.
-import { electedToJson } from "../../../src/jobs/elected.ts";
+import { electedToJson } from "../../../src/client/jobs/elected.ts";
 import { awaitRenewals, findElected } from "../../../src/cli/jobs/survey.ts";
 import { LeaseError } from "../../../src/client/client.ts";
 import { DISPLACED } from "../../../src/client/leases/election.ts";

@@ -1,4 +1,4 @@
-import { Job } from "../../../src/jobs/job.ts";
+import { Job } from "../../../src/client/jobs/job.ts";
 import { assertEquals, assertMatch } from "../../assert.ts";
 
 Deno.test("a job whose renewals are refused reports that, although its last request times out", () => {

@@ -1,4 +1,4 @@
-import { Service } from "../../../src/jobs/service.ts";
+import { Service } from "../../../src/client/jobs/service.ts";
 import { assertEquals } from "../../assert.ts";
 
 const OPTIONS = { value: "a", configHint: "", deleteCommand: "", log: () => {} };

@@ -1,6 +1,6 @@
 import type { KvWriteOutcome } from "../../../src/client/kv/types.ts";
 import { HolderWrites } from "../../../src/client/leases/holder_writes.ts";
-import type { ProposeOutcome } from "../../../src/client/outcomes.ts";
+import type { ProposeOutcome } from "../../../src/client/api/outcomes.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
 type Refusal = Pick<Extract<ProposeOutcome, { outcome: "not_chosen" }>, "cause" | "unsupported">;

@@ -1,7 +1,7 @@
 // Client leases. Each client uses its own node, so that a test can partition it.
 import { LeaseError } from "../../../src/client/client.ts";
 import { Random } from "../../../src/machine/random.ts";
-import { platform } from "../../../src/platform/platform.ts";
+import { platform } from "../../../src/system/platform/platform.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { FakeStore } from "../fake_store.ts";

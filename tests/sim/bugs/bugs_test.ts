@@ -1,6 +1,6 @@
 // Replays the pins found by `deno task generate pin`. An undetected bug may mean that a checker has regressed.
 import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
-import { runStorm } from "../../../src/sim/storm.ts";
+import { runStorm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { findPin } from "./find_pin.ts";

@@ -1,9 +1,9 @@
 // Renews the parts of a planted bug's pin that no longer hold.
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
-import { blockOf, Search } from "../../../src/sim/search.ts";
+import { blockOf, Search } from "../../../src/sim/storms/search.ts";
 import { record, type Schedule } from "../../../src/sim/shrink/schedule.ts";
 import { shrink } from "../../../src/sim/shrink/shrink.ts";
-import { type Genes, runStorm } from "../../../src/sim/storm.ts";
+import { type Genes, runStorm } from "../../../src/sim/storms/storm.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { isCausedBy, type Pin, stormShows, storyShows } from "./pins.ts";
 

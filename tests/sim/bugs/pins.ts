@@ -5,7 +5,7 @@ import type { Bug } from "../../../src/sim/bugs/bug.ts";
 import { BUGS } from "../../../src/sim/bugs/index.ts";
 import { replay } from "../../../src/sim/shrink/replay.ts";
 import type { Schedule } from "../../../src/sim/shrink/schedule.ts";
-import { type Genes, runStorm } from "../../../src/sim/storm.ts";
+import { type Genes, runStorm } from "../../../src/sim/storms/storm.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { SCENARIOS } from "./scenarios.ts";
 

@@ -1,7 +1,7 @@
 // Plays a scripted scenario on a cluster. Steps say who may talk until what holds, so they survive changes of timing.
 import { Replay } from "../../../src/sim/shrink/replay.ts";
 import type { Act, Letter, Schedule, ScheduledEvent } from "../../../src/sim/shrink/schedule.ts";
-import type { Subject } from "../../../src/sim/subject.ts";
+import type { Subject } from "../../../src/sim/storms/subject.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import type { Logging } from "../../../src/sim/world/logging.ts";
 import type { World } from "../../../src/sim/world/world.ts";

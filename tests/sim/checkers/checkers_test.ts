@@ -1,10 +1,10 @@
 // Feeds each checker violating runs and similar valid ones.
-import { ChainState } from "../../../src/state/chain_state.ts";
-import type { Entry } from "../../../src/state/entry.ts";
-import { Members } from "../../../src/state/members.ts";
-import type { ChainMessage } from "../../../src/protocol/messages.ts";
-import type { NodeState } from "../../../src/node/node_state.ts";
-import type { Effect } from "../../../src/node/ports.ts";
+import { ChainState } from "../../../src/node/state/chain_state.ts";
+import type { Entry } from "../../../src/node/state/entry.ts";
+import { Members } from "../../../src/node/state/members.ts";
+import type { ChainMessage } from "../../../src/node/protocol/messages.ts";
+import type { NodeState } from "../../../src/node/replica/node_state.ts";
+import type { Effect } from "../../../src/node/replica/ports.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { AgreementChecker } from "../../../src/sim/checkers/agreement.ts";
 import { ChainChecker } from "../../../src/sim/checkers/chain.ts";
@@ -15,8 +15,8 @@ import { ProposalChecker } from "../../../src/sim/checkers/proposals.ts";
 import { TrueChain } from "../../../src/sim/checkers/true_chain.ts";
 import { ValidityChecker } from "../../../src/sim/checkers/validity.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
-import { runStorm } from "../../../src/sim/storm.ts";
-import type { Subject } from "../../../src/sim/subject.ts";
+import { runStorm } from "../../../src/sim/storms/storm.ts";
+import type { Subject } from "../../../src/sim/storms/subject.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 

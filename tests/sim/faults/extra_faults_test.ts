@@ -1,7 +1,7 @@
 // Clock jumps, suspended hosts and partial partitions.
 import { connectedMajority } from "../../../src/sim/faults/losses.ts";
-import { Storm } from "../../../src/sim/storm.ts";
-import type { Subject } from "../../../src/sim/subject.ts";
+import { Storm } from "../../../src/sim/storms/storm.ts";
+import type { Subject } from "../../../src/sim/storms/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { manualWorld } from "../world/manual_world.ts";

@@ -1,5 +1,5 @@
-import { Storm } from "../../../src/sim/storm.ts";
-import type { Subject } from "../../../src/sim/subject.ts";
+import { Storm } from "../../../src/sim/storms/storm.ts";
+import type { Subject } from "../../../src/sim/storms/subject.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 

@@ -1,10 +1,10 @@
-import { compareProposalIds, formatProposalId } from "../../../src/paxos/proposal_id.ts";
+import { compareProposalIds, formatProposalId } from "../../../src/paxos/instance/proposal_id.ts";
 import { forcingPromise } from "../../../src/cli/explain/explanation.ts";
-import type { Decision } from "../../../src/protocol/decision.ts";
-import type { Entry } from "../../../src/state/entry.ts";
+import type { Decision } from "../../../src/node/protocol/decision.ts";
+import type { Entry } from "../../../src/node/state/entry.ts";
 import { PlainNode } from "../../../src/mod.ts";
 import { explainTrace } from "../../../src/sim/report/explain.ts";
-import { Search } from "../../../src/sim/search.ts";
+import { Search } from "../../../src/sim/storms/search.ts";
 import { traceStorm } from "../../../src/sim/report/trace.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";

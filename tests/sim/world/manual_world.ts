@@ -1,7 +1,7 @@
 // A world without a scheduler, for tests that apply each event explicitly.
 import { worldOf } from "../../../src/sim/world/cluster.ts";
 import type { Clock } from "../../../src/sim/world/host.ts";
-import type { Subject } from "../../../src/sim/subject.ts";
+import type { Subject } from "../../../src/sim/storms/subject.ts";
 import { World } from "../../../src/sim/world/world.ts";
 import type { Shortcut, WorldOptions } from "../../../src/sim/world/world_options.ts";
 import { assert } from "../../assert.ts";

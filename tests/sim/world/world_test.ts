@@ -1,7 +1,7 @@
-import type { Command } from "../../../src/state/state_machine.ts";
-import { formatProposalId } from "../../../src/paxos/proposal_id.ts";
+import type { Command } from "../../../src/node/state/state_machine.ts";
+import { formatProposalId } from "../../../src/paxos/instance/proposal_id.ts";
 import { PlainNode } from "../../../src/mod.ts";
-import { LivenessPhase } from "../../../src/sim/liveness.ts";
+import { LivenessPhase } from "../../../src/sim/storms/liveness.ts";
 import { Datagram } from "../../../src/sim/world/datagram.ts";
 import { SimDisk } from "../../../src/sim/world/disk.ts";
 import { Random } from "../../../src/machine/random.ts";

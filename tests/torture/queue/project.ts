@@ -2,7 +2,7 @@
 import { relative } from "node:path";
 import { V8_FLAGS } from "../../../src/cli/shared/self.ts";
 import importMap from "../../../src/npm_import_map.json" with { type: "json" };
-import { fromFileUrl, join } from "../../../src/platform/paths.ts";
+import { fromFileUrl, join } from "../../../src/system/platform/paths.ts";
 import type { Program } from "../../support/paxos_process.ts";
 import { createNodeJsProject, EMBEDDED_NODE } from "../node_js_project.ts";
 

@@ -15,7 +15,7 @@
  * @module
  */
 import { parseArgs } from "node:util";
-import { join } from "../../../src/platform/paths.ts";
+import { join } from "../../../src/system/platform/paths.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { PaxosProcess } from "../../support/paxos_process.ts";
 import { sleep, until } from "../../support/until.ts";

@@ -1,0 +1,16 @@
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+
+/**
+ * A node in the client's own process. Requests and responses reach it as objects, which neither side may change.
+ *
+ * @internal
+ */
+export interface LocalNode {
+  readonly name: string;
+  /** The IP address of its socket. With it, the client needs no DNS, socket or permission until it asks another node. */
+  readonly hostname?: string;
+  /** Returns whether the node has recently heard from a quorum. */
+  isInTouch(): boolean;
+  /** Returns the function that sends a valid request. Like a datagram, it may stay unanswered. */
+  connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void;
+}

@@ -1,0 +1,167 @@
+// The options of the client and its calls.
+import type { NodeAddress } from "../../system/net/addresses.ts";
+import type { HttpAccess } from "../../system/config/configuration.ts";
+import type { LocalNode } from "./local_node.ts";
+
+export const DEFAULT_TIMEOUT_MS = 5000;
+
+/** The options of a client. */
+export interface ClientOptions {
+  /** The name of the cluster, as in `paxos.json`. */
+  readonly cluster: string;
+  /** The addresses of the nodes, as in `paxos.json`. Members that joined later are found automatically. */
+  readonly nodes: Readonly<Record<string, NodeAddress>>;
+  /** The shared secret's file, relative to the current directory. The client reloads it when it changes. */
+  readonly secretFile?: string | undefined;
+  /** Returns the current `nodes`. It is called while the cluster cannot be reached, and its errors are ignored. */
+  readonly locate?: () => Readonly<Record<string, NodeAddress>>;
+  /**
+   * Watches, `acquire` and `terms` fail once they have waited this many milliseconds without a quorum. They check every
+   * five seconds. By default they outlast any outage.
+   */
+  readonly maxOutageMs?: number;
+  /**
+   * The one of `nodes` that runs in this process.
+   *
+   * @internal
+   */
+  readonly localNode?: LocalNode;
+  /**
+   * The timeout of a command that consists of many requests. Calls then outlast their own: see `LongTask`.
+   *
+   * @internal
+   */
+  readonly taskTimeoutMs?: number;
+}
+
+/**
+ * The options of a client that uses the nodes' HTTP addresses.
+ *
+ * @internal
+ */
+export type UrlOptions = HttpAccess & Pick<ClientOptions, "maxOutageMs" | "taskTimeoutMs">;
+
+/** The options of every call. */
+export interface CallOptions {
+  /** Contact only this node, and follow its redirects. By default any node may answer. */
+  readonly node?: string;
+  /** How long to wait for the outcome, in milliseconds, up to 86,400,000 (a day). The default is 5000, plus 1000 per 100 kB written. */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Options for setting a value. `expect: null` makes it a lock: the first client to set its name holds the lock until it deletes the name.
+ * The instance number grows from holder to holder, so it can serve as a fencing token.
+ */
+export interface ProposeOptions extends CallOptions {
+  /** The key to set. Defaults to the empty key. */
+  readonly key?: string;
+  /** Set it only if this is the current value. `null` means that there must be no value. */
+  readonly expect?: string | null;
+  /** Set it only if this instance set the current value. */
+  readonly expectInstance?: number;
+  /** Whether a `not_chosen` outcome includes the current value, at the cost of one read. */
+  readonly current?: boolean;
+}
+
+/** Options for changing a value. `timeoutMs` is the time for all attempts together. */
+export interface UpdateOptions extends CallOptions {
+  /** The key to update. Defaults to the empty key. */
+  readonly key?: string;
+}
+
+/** Options for reading a value. */
+export interface GetOptions extends CallOptions {
+  /** The key to read. Defaults to the empty key. */
+  readonly key?: string;
+  /** Read the node's local value, which may be stale. By default reads are linearizable. */
+  readonly local?: boolean;
+}
+
+/** Options for asking a node about its status. */
+export interface StatusOptions {
+  /** How long to wait, in milliseconds. The default is 5000. */
+  readonly timeoutMs?: number;
+  /** Whether the node should first check which peers answer. This takes up to 0.4 s longer if one of them is down. */
+  readonly reach?: boolean;
+  /**
+   * Whether the node should test TCP to its peers instead.
+   *
+   * @internal
+   */
+  readonly tcp?: boolean;
+}
+
+/** Options for watching a value. */
+export interface WatchOptions {
+  /** Watch on this node only. By default any node may answer. */
+  readonly node?: string;
+  /** The key to watch. Defaults to the empty key. */
+  readonly key?: string;
+  /** Report each instance that changes a key beginning with `key`, without values. `kv.watch` also returns those. */
+  readonly prefix?: boolean;
+  /** The first instance of interest. By default this is the current instance of the first node that answers. */
+  readonly from?: number;
+  /** Cancels the watch. */
+  readonly signal?: AbortSignal;
+}
+
+/** Returns the options of the read that belongs to a write, which checks the others. */
+export function readOptions({ node, key, local }: GetOptions, timeoutMs: number): GetOptions {
+  return { timeoutMs, ...(node !== undefined && { node }), ...(key !== undefined && { key }), ...(local && { local }) };
+}
+
+/** Conditions of this API and of similar ones. `null` and `false` are conditions too. */
+const CONDITION =
+  /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
+const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
+/** Anchored, because `cacheTtl` or `throttle` is the program's own setting, and `lease` belongs to other calls. */
+const LOCK_EXPIRY =
+  /^(?!leases?$)(lease|(lease|lock)?(ttl|expir(e|es|y|ation)))(at|in|after|ttl|time|duration)?(m?s|millis|(milli)?sec(ond)?s?|min(ute)?s?)?$/i;
+
+/** Beside a key, a string is the program's own setting. */
+export function asksForPrefix({ key, prefix }: { readonly key?: unknown; readonly prefix?: unknown }): boolean {
+  return Boolean(prefix) && (typeof prefix !== "string" || key === undefined);
+}
+
+/** Returns whether the option selects other data than the current value of one key. */
+function isFilter(name: string, value: unknown, options: object): boolean {
+  return name === "revision" ? typeof value === "number" : name === "prefix" && asksForPrefix(options);
+}
+
+/** Returns whether the option restricts a write, or limits how long it lasts. */
+function isRestriction(name: string, value: unknown): boolean {
+  if (CONDITION.test(name)) return value !== undefined;
+  if (name === "cas" || name === "revision") return typeof value === "number" || (name === "cas" && Boolean(value));
+  // An object is the result of `acquire`, not the ID of a lease.
+  if (name === "lease") return Boolean(value) && typeof value !== "object";
+  if (name === "prefix") return Boolean(value) && typeof value !== "string";
+  return (name === "condition" || EXPIRY.test(name)) && Boolean(value);
+}
+
+/**
+ * Throws a `TypeError` if a call would ignore a condition, an expiry or a filter. JavaScript callers get no type error.
+ * Programs share one object between calls, so all other unknown options are harmless, and so are those in `allowed`.
+ */
+export function refuseIgnored(
+  kind: "read" | "write",
+  method: string,
+  options: object,
+  advice: string,
+  ...allowed: string[]
+): void {
+  const matters = kind === "read" ? isFilter : isRestriction;
+  for (const [name, value] of Object.entries(options)) {
+    if (allowed.includes(name) || !matters(name, value, options)) continue;
+    throw new TypeError(`${method} does not support the option ${name}: ${advice}`);
+  }
+}
+
+/** Like `refuseIgnored`, for `acquire` and `terms`. Conditions are meant for other calls, and so is any expiry beside `ttlMs`. */
+export function refuseMisspeltTtl(method: string, options: { readonly ttlMs?: number }): void {
+  if (options.ttlMs !== undefined) return;
+  for (const [name, value] of Object.entries(options)) {
+    if (!value || !LOCK_EXPIRY.test(name.replaceAll("_", ""))) continue;
+    throw new TypeError(`${method} does not support the option ${name}: use ttlMs, in milliseconds`);
+  }
+}

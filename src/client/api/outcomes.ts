@@ -1,0 +1,144 @@
+// The results of the client. "Not chosen" is final: such a value will not be chosen later either.
+import type { StepFailure } from "../../node/state/store/steps.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
+
+/**
+ * Why a value was not chosen. `condition`: its condition did not hold. `too_large`: the value is too long. `no_room`: all values together
+ * would be too long. `refused`: the state machine has refused it. `busy`: it was not tried, so try again later.
+ */
+export type RefusalCause = "condition" | "too_large" | "no_room" | "refused" | "busy";
+
+/** The outcome of a proposal. */
+export type ProposeOutcome =
+  /** The value was chosen. */
+  | {
+    readonly outcome: "chosen";
+    /** The instance that chose it. */
+    readonly instanceNumber: number;
+    /** Identifies this write, as a condition for `kv` calls. Absent before protocol version 3 and for custom state machines. */
+    readonly revision?: number;
+    /** Whether a later write in the same instance replaced the value. Only `revision` is a safe condition then. */
+    readonly replaced?: boolean;
+    /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node runs 0.3, or has no history of the write. */
+    readonly deletedCount?: number;
+    /** The state machine's result; `null` if there is none, as with the built-in key-value store. */
+    readonly result: string | null;
+    /** The node that answered. */
+    readonly node: string;
+  }
+  /** The value was not chosen, and will not be chosen later because of this proposal. */
+  | {
+    readonly outcome: "not_chosen";
+    readonly reason: string;
+    /** The machine-readable counterpart of `reason`. */
+    readonly cause?: RefusalCause;
+    /** The instance in which the update was rejected, if it reached the chain. */
+    readonly instanceNumber?: number;
+    /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
+    readonly unsupported?: true;
+    /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
+    readonly denied?: true;
+    /** The index of the step that made a transaction fail. */
+    readonly failedStep?: number;
+    /** Why that step failed. */
+    readonly failure?: StepFailure;
+    /** With the option `current`: the value and its instance, read after the refusal. It is missing if that read fails. */
+    readonly current?: { readonly value: string | null; readonly instanceNumber: number | null };
+    /** The node that answered; `null` if no node was asked. */
+    readonly node: string | null;
+  }
+  /** The outcome is unknown: the value may have been chosen, or may be chosen later. */
+  | {
+    readonly outcome: "unknown";
+    /** Why it is not known. */
+    readonly reason: string;
+    /** The node that answered; `null` if none did. */
+    readonly node: string | null;
+  };
+
+/** The outcome of `update`: that of its last proposal, with the new value if it was chosen. */
+export type UpdateOutcome =
+  | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly value: string | null }
+  | Exclude<ProposeOutcome, { outcome: "chosen" }>;
+
+/** The result of a read. */
+export type GetOutcome =
+  /** The value was read. */
+  | {
+    readonly outcome: "value";
+    /** The value; `null` if there is none. */
+    readonly value: string | null;
+    /** The instance that decided it, if that is known. */
+    readonly instanceNumber: number | null;
+    /** The current instance of the node. */
+    readonly nodeInstanceNumber: number;
+    /** The node that answered. */
+    readonly node: string;
+    /** How the value was read. */
+    readonly read: "linearizable" | "local";
+  }
+  /** Every node has refused. */
+  | {
+    readonly outcome: "refused";
+    readonly reason: string;
+    /** The machine-readable counterpart of `reason`, if there is one. */
+    readonly cause?: RefusalCause;
+    /** Set if the operation needs a newer protocol version or the built-in store. `cause` is then `refused`. */
+    readonly unsupported?: true;
+    /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
+    readonly denied?: true;
+  }
+  /** No node has answered in time. */
+  | {
+    readonly outcome: "unknown";
+    /** The nodes that have not answered. */
+    readonly reason: string;
+  };
+
+/** A read that was refused or not answered. */
+export type ReadFailure = Exclude<GetOutcome, { outcome: "value" }>;
+
+/** The result of `quota`. */
+export type QuotaOutcome =
+  /** The limit was read. */
+  | {
+    readonly outcome: "value";
+    /** The quota in bytes; `null` if the store has none. */
+    readonly quota: number | null;
+    /** The size of all keys and values, or of a custom state machine's state. */
+    readonly bytes: number;
+    /** The size beyond which writes that add data are refused: the quota, or else a small fixed limit. */
+    readonly maxBytes: number;
+    /** The number of keys. */
+    readonly keys: number;
+    /** Why the store has no quota, and what to do; `null` if it has one. */
+    readonly reason: string | null;
+    /** The node that answered. */
+    readonly node: string;
+  }
+  | Exclude<GetOutcome, { outcome: "value" }>;
+
+/** An event for a watcher. */
+export type WatchEvent =
+  /** An update was applied. */
+  | {
+    readonly kind: "update";
+    /** The instance that applied it. */
+    readonly instanceNumber: number;
+    /** The new value; `null` if it was deleted. */
+    readonly value: string | null;
+  }
+  /** Updates may be missing, because these instances are not in the node's history. */
+  | {
+    readonly kind: "gap";
+    /** The first missing instance. */
+    readonly from: number;
+    /** The last missing instance. */
+    readonly to: number;
+  };
+
+/** Thrown when every node refuses a watch. */
+export class WatchRefusedError extends ReportedError {}
+
+/** Thrown when a watch cannot deliver every change above its revision. Start again with `from: 0`. */
+export class WatchGapError extends WatchRefusedError {}

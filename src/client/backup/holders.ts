@@ -1,0 +1,30 @@
+// Recognizes the keys of elections and locks. Writing or deleting one would stop its holder, or let a second one start.
+import { ELECTION_FLAGS, isElectionFlags } from "../../node/state/store/row.ts";
+import { parseRecord } from "../jobs/record.ts";
+import type { Item } from "./item.ts";
+import type { StoredItem } from "./store_contents.ts";
+
+/** Consul's clients set these on the key that lists a semaphore's holders, which has no session itself. */
+const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
+
+/** Jobs are recognized by their values, because their flags vary. */
+export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
+  if (flags === ELECTION_FLAGS || flags === SEMAPHORE_FLAGS) return true;
+  return (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;
+}
+
+/** Whether the item may be written as plain text, since an election works without its flags. */
+export function hasOnlyElectionFlags(item: Item): boolean {
+  return !item.binary && isElectionFlags(item.flags) && isHeld(item);
+}
+
+/** Whether this is the record of a job that nobody runs any more. */
+export function isFinishedJob({ value }: Item): boolean {
+  const state = parseRecord(value)?.state;
+  return state === "over" || state === "failed";
+}
+
+/** Whether the key only names a holder. Restored later, it would delay the next election. A job's record prevents a repetition. */
+export function namesHolder({ value, flags }: Item): boolean {
+  return flags === ELECTION_FLAGS && parseRecord(value) === null;
+}

@@ -1,0 +1,29 @@
+// Recognizes the binary files that people try to import, in order to say what to do instead.
+import { Buffer } from "node:buffer";
+import { constants, gunzipSync } from "node:zlib";
+import { ignoreErrors } from "../../../system/platform/errors.ts";
+
+/** Enough for the code tables of a gzip stream and its first bytes. */
+export const SIGNATURE_BYTES = 1024;
+
+/** Returns the rest of a sentence about the input that begins with these bytes, or `null` if it may be text. */
+export function binaryProblem(start: Uint8Array): string | null {
+  const isCompressed = start[0] === 0x1f && start[1] === 0x8b;
+  const content = (isCompressed ? decompressed(start) : Buffer.from(start)).toString("latin1", 0, 20);
+  // A tar archive begins with the name of its first file.
+  if (content.startsWith("meta.json\0")) return snapshotOf("Consul", "consul kv export");
+  // The magic number of a bbolt database follows the page header. cmd would pass single quotes on as the prefix.
+  if (content.startsWith("\xed\xda\x0c\xed", 16)) return snapshotOf("etcd", 'etcdctl get --prefix "" -w json');
+  return isCompressed ? "is compressed. Pipe it through gunzip, and name the file -." : null;
+}
+
+function snapshotOf(store: string, command: string): string {
+  return `looks like a snapshot of ${store}, which only ${store} can read. ` +
+    `Restore it there if necessary, and then run: ${command} | paxos kv import -`;
+}
+
+function decompressed(start: Uint8Array): Buffer {
+  const options = { finishFlush: constants.Z_SYNC_FLUSH };
+  // gunzip will tell the user what is damaged.
+  return ignoreErrors(() => gunzipSync(start.subarray(0, SIGNATURE_BYTES), options)) ?? Buffer.alloc(0);
+}

@@ -1,0 +1,64 @@
+// Reads a file or standard input once, in chunks, so that pipes work too.
+import { Buffer } from "node:buffer";
+import { binaryProblem, SIGNATURE_BYTES } from "./import/binary_formats.ts";
+import { UndecodableText } from "./json_scanner.ts";
+import { encodingOf, explained, lineOf } from "../../system/config/text_file.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import type { OnProgress } from "./item.ts";
+
+const CHUNK_BYTES = 65_536;
+
+export interface Input {
+  /** The path, or another name for messages. */
+  readonly source: string;
+  /** The size in bytes; `null` for a pipe. */
+  readonly size: number | null;
+  readonly chunks: Iterable<Uint8Array>;
+}
+
+export function fileInput(path: string, what: string, advice: string): Input {
+  const attempt = <T>(run: () => T) => explained(`${what} ${path}`, advice, run);
+  function* chunks(): Generator<Uint8Array, void> {
+    using file = attempt(() => Deno.openSync(path));
+    yield* chunksOf((buffer) => attempt(() => file.readSync(buffer)));
+  }
+  const { isFile, size } = attempt(() => Deno.statSync(path));
+  return { source: path, size: isFile ? size : null, chunks: chunks() };
+}
+
+export function* chunksOf(read: (buffer: Uint8Array) => number | null): Generator<Uint8Array, undefined> {
+  const buffer = new Uint8Array(CHUNK_BYTES);
+  for (let count = read(buffer); count !== null; count = read(buffer)) yield buffer.slice(0, count);
+}
+
+/** Decodes UTF-8 or UTF-16, with or without a byte-order mark. Throws `UndecodableText` at anything else. */
+export function* decodeChunks(
+  { source, chunks, size }: Input,
+  onEncoding: (name: string) => void,
+  onProgress?: OnProgress,
+): Generator<string, void> {
+  let done = 0;
+  let decoder: TextDecoder | undefined;
+  let start: Uint8Array = new Uint8Array();
+  const decode = (bytes: Uint8Array, stream: boolean): string => {
+    if (decoder === undefined) {
+      const problem = binaryProblem(bytes);
+      if (problem !== null) throw new ConfigurationError(`${source} ${problem}`);
+      decoder = new TextDecoder(encodingOf(bytes), { fatal: true });
+      onEncoding(decoder.encoding);
+    }
+    try {
+      return decoder.decode(bytes, { stream });
+    } catch {
+      // The chunk may begin within a character, which is not the error.
+      const text = new TextDecoder(decoder.encoding).decode(bytes).replace(/^\ufffd+/, "");
+      throw new UndecodableText(lineOf(text, Math.max(text.indexOf("\ufffd"), 0)) - 1);
+    }
+  };
+  for (const chunk of chunks) {
+    onProgress?.("reading bytes", done += chunk.length, size);
+    if (decoder !== undefined) yield decode(chunk, true);
+    else if ((start = Buffer.concat([start, chunk])).length >= SIGNATURE_BYTES) yield decode(start, true);
+  }
+  yield decode(decoder === undefined ? start : new Uint8Array(), false);
+}

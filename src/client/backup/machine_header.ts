@@ -1,0 +1,29 @@
+// The header of a keyed machine's items names the machine, unless a restore has closed it.
+import { headerOf, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import type { RunningMachine } from "../../node/state/state_machine.ts";
+import { tryParse } from "../../node/state/json.ts";
+import type { Backup, Item, Items } from "./item.ts";
+
+/** Returns the first item under the machine's prefix. That is the header, if there is one. */
+export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
+  return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
+}
+
+/** Returns the machine that a header names; `null` for any other item. */
+export function machineOf(item: Item | undefined): RunningMachine | null {
+  if (item?.key !== MACHINE_PREFIX) return null;
+  const { name, version } = (tryParse(item.value) ?? {}) as Record<string, unknown>;
+  const isValid = typeof name === "string" && typeof version === "number" && Number.isSafeInteger(version) &&
+    version > 0;
+  return isValid && headerOf({ name, version }) === item.value ? { name, version } : null;
+}
+
+/** Returns why a copy has no usable state of its machine, if so. Earlier releases save no `backup_machine`. */
+export function headerProblem({ backup_machine: name }: Backup["origin"], first: Item | undefined): string | null {
+  if (first?.key === MACHINE_PREFIX && /^(comparing|restoring) [\da-f]{8} +$/.test(first.value)) {
+    return "the state machine's keys were read during an unfinished restore";
+  }
+  return name === undefined || machineOf(first)?.name === name
+    ? null
+    : `the key ${MACHINE_PREFIX} does not name ${name}`;
+}

@@ -1,0 +1,217 @@
+// Compares items with the store, before anything is written.
+import { crc32 } from "node:zlib";
+import type { CallOptions, PaxosClient } from "../client.ts";
+import { compareKeys } from "../../node/state/store/key_order.ts";
+import {
+  itemTooLarge,
+  keyError,
+  MAX_KEY_UNITS,
+  MAX_KEYS,
+  MAX_QUOTA_BYTES,
+  MAX_SHORT_KEY_UNITS,
+  MAX_STATE_BYTES,
+} from "../../node/state/limits.ts";
+import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
+import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
+import { firstOfMachine } from "./machine_header.ts";
+import type { MachineRestore } from "./machine_restore.ts";
+import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { Spool } from "./spool.ts";
+import {
+  describeStore,
+  KeyLookup,
+  lookUp,
+  pairedWith,
+  ReadError,
+  type StoredItem,
+  type StorePage,
+} from "./store_contents.ts";
+import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../../node/state/store/row.ts";
+import { REFUSALS } from "../../node/state/refusals.ts";
+
+/**
+ * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the value already,
+ * `conflict` has another, `held` belongs to an election or a lock, and `expiring` is of a kind that backups omit.
+ */
+export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conflict" | "held" | "expiring";
+
+export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
+
+/** A key that the input lacks has the empty value. The revision is that of the stored key, which may become a lock before the write. */
+export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
+
+export interface PlanOptions extends CallOptions {
+  readonly overwrite: boolean;
+  /** Delete the keys with this prefix that the input lacks. */
+  readonly deletePrefix?: string;
+}
+
+export class Plan implements Disposable {
+  readonly counts: Record<Action, number> = {
+    ...{ create: 0, replace: 0, shrink: 0, delete: 0 },
+    ...{ same: 0, conflict: 0, held: 0, expiring: 0 },
+  };
+  /** The size of all writes in one transaction. */
+  bytes = 0;
+  /** Why the cluster cannot take the items; `null` if it can. */
+  problem: string | null = null;
+  /** The number of a keyed machine's keys that are not deleted, because the source has no state of the machine. */
+  spared = 0;
+  /** One for each item of the source, in their order. */
+  readonly #actions: Action[] = [];
+  readonly #revisions: number[] = [];
+  readonly #others = new Spool<readonly [key: string, action: Action, revision: number, fingerprint: number]>();
+
+  constructor(private readonly source: Items, readonly hasTransactions: boolean) {}
+
+  get writes(): number {
+    return WRITES.reduce((sum, action) => sum + this.counts[action], 0);
+  }
+
+  /** Call this for each item of the source, and then for other keys with their stored values. */
+  add([action, item, revision]: Change, stored = ""): void {
+    if (this.#actions.length < this.source.count) {
+      this.#revisions.push(revision ?? 0);
+      this.#actions.push(action);
+    } else this.#others.add([item.key, action, revision ?? 0, fingerprintOf(stored)]);
+    this.counts[action]++;
+    if (WRITES.includes(action)) this.bytes += stepBytes(item);
+  }
+
+  /** Yields the keys that the source lacks, and then its own. */
+  *select(...wanted: Action[]): Generator<Change, void> {
+    for (const [key, action, revision] of this.#others) {
+      if (wanted.includes(action)) yield [action, { key, value: "" }, revision];
+    }
+    if (!this.#actions.some((action) => wanted.includes(action))) return;
+    let index = 0;
+    for (const item of this.source.items()) {
+      const action = this.#actions[index]!;
+      if (wanted.includes(action)) yield [action, item, this.#revisions[index]];
+      index++;
+    }
+  }
+
+  *deleted(): Generator<readonly [key: string, fingerprint: number], void> {
+    for (const [key, action, , fingerprint] of this.#others) if (action === "delete") yield [key, fingerprint];
+  }
+
+  [Symbol.dispose](): void {
+    this.#others[Symbol.dispose]();
+  }
+}
+
+/** Stands for a value in comparisons, so that deleted values need no room. */
+export const fingerprintOf: (value: string) => number = crc32;
+
+/** A custom state machine may accept writes although it cannot list its keys. */
+const UNLISTED: StorePage = { items: [], more: false, instance: 0, node: "", hasTransactions: false };
+
+/** Decides what to write, and whether the cluster can take it. Throws a `ReadError`. */
+export async function planWrites(
+  client: PaxosClient,
+  source: Items,
+  { overwrite, deletePrefix, ...options }: PlanOptions,
+  onProgress?: OnProgress,
+  restore?: MachineRestore,
+): Promise<Plan> {
+  let { first, lookup } = await lookUp(client, source.items(), options, deletePrefix).catch((error) => {
+    const failure = error instanceof ReadError ? error.failure : null;
+    if (failure?.outcome !== "refused" || failure.cause !== "refused" || failure.denied) throw error;
+    return { first: UNLISTED, lookup: new KeyLookup(client, options, UNLISTED) };
+  });
+  let { usage, machine } = await describeStore(client, first, options);
+  const header = machine && firstOfMachine(source);
+  if (machine && header && restore) {
+    restore.check(machine, header);
+    const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
+    await restore.close(replaces ? undefined : source);
+    // Commands or an upgrade may have run since the first read.
+    ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
+    ({ usage, machine = machine } = await describeStore(client, first, options));
+    restore.check(machine, header);
+  }
+  const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
+  let [bytes, done] = [before.bytes, 0];
+  using owned = new DisposableStack();
+  const plan = owned.use(new Plan(source, first.hasTransactions));
+  for (const item of source.items()) {
+    onProgress?.("comparing", done++, source.count);
+    const old = await lookup.find(item.key);
+    const action = item.key === header?.key ? "same" : actionFor(item, old, overwrite);
+    plan.add([action, item, old?.revision]);
+    if (!WRITES.includes(action)) continue;
+    bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
+    plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
+  }
+  if (deletePrefix !== undefined && !first.hasTransactions) {
+    plan.problem =
+      "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";
+  } else if (deletePrefix !== undefined) {
+    for await (const [old, item] of pairedWith(source, client, { ...options, prefix: deletePrefix }, onProgress)) {
+      if (item !== undefined) continue;
+      if (machine && !header && old.key.startsWith(MACHINE_PREFIX)) {
+        plan.spared++;
+        continue;
+      }
+      const action = actionForMissing(old);
+      plan.add([action, { key: old.key, value: "" }, old.revision], old.value);
+      if (action === "delete") bytes -= sizeOf(old);
+    }
+  }
+  if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
+  const keys = before.keys + plan.counts.create - plan.counts.delete;
+  if (keys > Math.max(MAX_KEYS, before.keys)) {
+    plan.problem = `${REFUSALS.tooManyKeys.text(keys, MAX_KEYS)}: ${REMOVE_KEYS}`;
+  }
+  owned.move();
+  return plan;
+}
+
+function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean): Action {
+  if (old === undefined) return namesHolder(item) ? "held" : "create";
+  const isSame = old.value === item.value && isSameContent(old, item);
+  if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
+  // An equal value that has got a lease since the backup would expire.
+  if (isSame && (old.lease === undefined || !overwrite)) return "same";
+  return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";
+}
+
+function actionForMissing(old: StoredItem | undefined): Action {
+  return old !== undefined && isHeld(old) ? "held" : old?.lease === undefined ? "delete" : "expiring";
+}
+
+/** Decides again on changes whose conditions have failed. Throws a `ReadError`. */
+export async function reconsider(
+  client: PaxosClient,
+  changes: readonly Change[],
+  { overwrite, deletePrefix: _, ...options }: PlanOptions,
+): Promise<Change[]> {
+  const { lookup } = await lookUp(client, changes.map(([, item]) => item), options);
+  const decided: Change[] = [];
+  for (const [action, item] of changes.toSorted((a, b) => compareKeys(a[1].key, b[1].key))) {
+    const old = await lookup.find(item.key);
+    decided.push([action === "delete" ? actionForMissing(old) : actionFor(item, old, overwrite), item, old?.revision]);
+  }
+  return decided;
+}
+
+const REMOVE_KEYS = "remove keys from the file or the cluster";
+
+function tooFull(bytes: number, quota: number | undefined): string {
+  const raise = quota === undefined ? "see paxos quota" : `raise it with paxos quota ${quotaFor(bytes, quota) / 1e6}MB`;
+  const advice = bytes > MAX_QUOTA_BYTES ? REMOVE_KEYS : `${REMOVE_KEYS}, or ${raise}`;
+  return `the store would hold ${bytes} bytes, and ${quota ?? MAX_STATE_BYTES} is the limit: ${advice}`;
+}
+
+function problemWith(item: Item, hasTransactions: boolean, hasQuota: boolean): string | null {
+  if (!hasTransactions && CONTENT_NAMES.some((name) => item[name]) && !hasOnlyElectionFlags(item)) {
+    return "it has binary values or flags, which need protocol version 3: see paxos status";
+  }
+  const invalid = keyError(item.key, hasQuota ? MAX_KEY_UNITS : MAX_SHORT_KEY_UNITS);
+  return invalid === null ? itemTooLarge(item) : `${item.key}: ${invalid}`;
+}
+
+export function sizeOf(item: Item): number {
+  return storedBytes(item.key, item.value, pickAttributes(item));
+}

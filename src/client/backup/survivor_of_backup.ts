@@ -1,0 +1,94 @@
+import type { Segment } from "../../node/replica/log/segment.ts";
+import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { ChainState } from "../../node/state/chain_state.ts";
+import { type Cursor, OVERHEAD_BYTES } from "../../node/state/store/changes.ts";
+import {
+  DEFAULT_QUOTA_BYTES,
+  itemTooLarge,
+  MAX_KEYS,
+  MAX_QUOTA_BYTES,
+  MAX_SHORT_KEY_UNITS,
+  MAX_STATE_BYTES,
+} from "../../node/state/limits.ts";
+import { Members } from "../../node/state/members.ts";
+import { NEWEST_VERSION } from "../../node/state/rules.ts";
+import { revisionAt, type Row } from "../../node/state/store/steps.ts";
+import type { Survivor } from "../../system/storage/recovery.ts";
+import { type Backup, type Item, quotaFor, type ReadOptions } from "./item.ts";
+import { firstOfMachine, headerProblem, machineOf } from "./machine_header.ts";
+import { createRow, pickContent, rowBytes, rowHash } from "../../node/state/store/row.ts";
+import { REFUSALS } from "../../node/state/refusals.ts";
+
+/** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
+export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
+  const { instance: instanceNumber = 0, quota: oldQuota, prefix, cluster_id: id = "" } = backup.origin;
+  if (prefix) warn(`warning: ${backup.source} has only the keys that begin with ${prefix}`);
+  const refuse = (problem: string | null | undefined) => {
+    if (problem) throw new ConfigurationError(`Cannot load ${backup.source}: ${problem}.`);
+  };
+  const header = firstOfMachine(backup);
+  refuse(headerProblem(backup.origin, header));
+  const runs = machineOf(header);
+  const machine = runs !== null && backup.origin.backup_machine !== undefined && { runs };
+  if (runs !== null && !machine) {
+    warn(
+      `warning: the new cluster runs no state machine, unless you add "backup_machine": "${runs.name}" to the backup`,
+    );
+  }
+  // The header can be edited, and peers would drop heartbeats with a malformed ID. A part of the keys is no copy of any instance.
+  const predecessors = /^\w{1,32}$/.test(id) ? [[id, prefix ? 0 : instanceNumber] as const] : [];
+  const origin = { instanceNumber, predecessors };
+  const segments = () => segmentsOf(backup.items(), writtenAt);
+  let [sum, keys, bytes, longestKey, next] = [0, 0, 0, 0, 0];
+  for (const { page } of segments()) {
+    for (const row of page.rows) {
+      const [key, value] = row;
+      const size = rowBytes(row);
+      if (size > MAX_STATE_BYTES) refuse(itemTooLarge({ key, value }));
+      [sum, bytes, longestKey] = [sum + rowHash(row) >>> 0, bytes + size, Math.max(longestKey, key.length)];
+    }
+    next++;
+    onProgress?.("measuring", keys += page.rows.length, backup.count);
+  }
+  if (bytes > MAX_QUOTA_BYTES) refuse(REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES));
+  if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
+
+  const state = new ChainState(new Members([]));
+  // Without a quota, the state also suits members that cannot hold one. The chain chooses it if they all can.
+  if (oldQuota === undefined && bytes <= MAX_STATE_BYTES && longestKey <= MAX_SHORT_KEY_UNITS) {
+    state.apply({ version: NEWEST_VERSION }, 0);
+    const steps = Array.from(backup.items(), (item) => ({ op: "set", ...item } as const));
+    const [result] = state.apply({ updates: [{ value: null, steps, session: [0, "recovery", 1] }] }, writtenAt);
+    if (!result!.applied) refuse(result!.result);
+    return { ...origin, snapshot: { ...state.save(), ...machine } };
+  }
+  const quota = quotaFor(bytes, oldQuota);
+  if (quota !== (oldQuota ?? DEFAULT_QUOTA_BYTES)) {
+    warn(
+      `warning: the values take ${bytes} bytes, so the new cluster has a quota of ${quota / 1e6} MB: see paxos quota`,
+    );
+  }
+  state.apply({ version: NEWEST_VERSION, quota }, 0);
+  const snapshot = { ...state.head(), ...machine, digest: { sum, keys, bytes } };
+  return { ...origin, snapshot, log: { generation: 1, first: 0, next, tail: [] }, segments };
+}
+
+/** Yields one sweep of pages, without changes. */
+function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<Segment, void> {
+  const revision = revisionAt(instanceNumber);
+  let cursor: Cursor = "";
+  let rows: Row[] = [];
+  let weight = 0;
+  const cut = (next: Cursor): Segment => {
+    const [page, pageWeight] = [{ cursor, next, rows, leases: [] }, weight];
+    [cursor, rows, weight] = [next, [], 0];
+    return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(next === "") };
+  };
+  for (const item of items) {
+    if (weight >= 2 * DEFAULT_SIZES.segment) yield cut(`k${item.key}`);
+    rows.push(createRow(item.key, item.value, revision, revision, pickContent(item)));
+    weight += item.key.length + item.value.length + OVERHEAD_BYTES;
+  }
+  yield cut("");
+}

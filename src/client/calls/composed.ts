@@ -1,0 +1,156 @@
+import type { Answer, Arguments, Names } from "../../machine/definition.ts";
+import { DeprecatedCalls } from "../api/deprecated.ts";
+import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
+import type { LastRead } from "../leases/holder_writes.ts";
+import { Term, warnOfMisspeltTimeout } from "../leases/term.ts";
+import {
+  type CallOptions,
+  type GetOptions,
+  refuseMisspeltTtl,
+  type UpdateOptions,
+  type WatchOptions,
+} from "../api/options.ts";
+import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
+import { UpdateQueues, type ValueChange } from "./update.ts";
+import { ALL_VALUES, keyError, queryTooLong } from "../../node/state/limits.ts";
+import { fromJson } from "../../node/state/json.ts";
+
+const CLOSED = "the client is closed";
+
+/** The type of a class returned by `defineMachine`. */
+export interface MachineType {
+  /** Its commands and queries. */
+  readonly definition: { readonly commands: object; readonly queries?: object };
+}
+
+/** A proposal outcome with the command's parsed result. */
+export type CommandOutcome<Result> =
+  | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly answer: Result }
+  | Exclude<ProposeOutcome, { outcome: "chosen" }>;
+
+/** A read outcome with the query's parsed result. */
+export type QueryOutcome<Result> =
+  | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
+  | Exclude<GetOutcome, { outcome: "value" }>;
+
+/** A typed proxy for the cluster's state machine. */
+export interface MachineClient<Machine extends MachineType> {
+  /** Runs a command. */
+  do<Name extends Names<Machine["definition"]["commands"]>>(
+    name: Name,
+    ...argument: Arguments<Machine["definition"]["commands"][Name]>
+  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
+  /** Runs a query. */
+  ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
+    name: Name,
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
+  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
+}
+
+/** Higher-level client operations built on `get`, `propose` and `watch`. */
+export abstract class ComposedCalls extends DeprecatedCalls {
+  readonly #terms = new Set<Term>();
+  readonly #lastReads = new Map<string, LastRead>();
+  readonly #updates: UpdateQueues = new UpdateQueues(this);
+  readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
+  #isClosed = false;
+
+  /** `limitOutage` calls `giveUp` if an outage lasts too long, until the function that it returns is called. */
+  constructor(limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {}) {
+    super();
+    this.#limitOutage = limitOutage;
+  }
+
+  /** Reads a value. */
+  abstract get(options?: GetOptions): Promise<GetOutcome>;
+  /** Returns the updates of a value. */
+  abstract watch(options?: WatchOptions): AsyncIterable<WatchEvent>;
+
+  /**
+   * Atomically replaces a value with the result of `change`, which is called again after a conflicting write. It never
+   * retries after `unknown`, so the change is applied at most once.
+   */
+  update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
+    return this.#updates.add(change, options);
+  }
+
+  /**
+   * Acquires the lease on a key, using the same protocol as `paxos elect`. `await using` releases it at the end of the block.
+   *
+   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` after `timeoutMs` or if waiting cannot help.
+   */
+  async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
+    refuseMisspeltTtl("acquire", options);
+    const [term, removeListener] = this.#startTerm(key, options, options.timeoutMs ?? Infinity);
+    return await this.#waitFor(term).finally(removeListener).finally(warnOfMisspeltTimeout(options));
+  }
+
+  /**
+   * Returns the lease of this name each time that this program gets it. When the body of the loop ends, it releases the lease and contends
+   * again. Leaving the loop releases it, too. It ignores `timeoutMs`, because a standby must go on waiting.
+   *
+   * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until the body has ended.
+   */
+  async *terms(key: string, options: LeaseOptions = {}): AsyncGenerator<HeldLease, void, void> {
+    refuseMisspeltTtl("terms", options);
+    const isOver = () => this.#isClosed || options.signal?.aborted;
+    while (!isOver()) {
+      const [term, removeListener] = this.#startTerm(key, options, Infinity);
+      try {
+        yield await this.#waitFor(term);
+      } catch (error) {
+        if (!isOver()) throw error;
+      } finally {
+        removeListener();
+        await term.release();
+      }
+    }
+  }
+
+  #waitFor(term: Term): Promise<HeldLease> {
+    return term.acquire().finally(this.#limitOutage((reason) => term.abandon(reason)));
+  }
+
+  #startTerm(key: string, options: LeaseOptions, timeoutMs: number): [term: Term, removeListener: () => void] {
+    const { signal } = options;
+    const term = new Term(this, key, options, timeoutMs, this.#terms, this.#lastReads);
+    const interrupt = () => term.interrupt(signal?.reason);
+    if (signal?.aborted) interrupt();
+    // The term detects the reserved key by reading it, but a read does not reveal that a key is too long.
+    const problem = this.#isClosed ? CLOSED : key === ALL_VALUES ? null : keyError(key);
+    if (problem !== null) term.abandon(problem);
+    signal?.addEventListener("abort", interrupt);
+    return [term, () => signal?.removeEventListener("abort", interrupt)];
+  }
+
+  /** Ends all leases without releasing them. */
+  close(): void {
+    this.#isClosed = true;
+    for (const term of this.#terms) term.abandon(CLOSED);
+  }
+
+  /** Closes the client at the end of a block with `using`. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /**
+   * Returns a typed proxy for the cluster's state machine: `client.machine<typeof Stock>()`. A type-only import of the
+   * machine is enough.
+   */
+  machine<Machine extends MachineType>(options: CallOptions = {}): MachineClient<Machine> {
+    return {
+      do: async (name: string, ...argument: readonly unknown[]) => {
+        const outcome = await this.propose(JSON.stringify([name, ...argument]), options);
+        return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
+      },
+      ask: async (name: string, ...argument: readonly unknown[]) => {
+        const key = JSON.stringify([name, ...argument]);
+        const reason = queryTooLong(key);
+        if (reason !== null) return { outcome: "refused", reason, cause: "refused" };
+        const outcome = await this.get({ ...options, key });
+        return outcome.outcome === "value" ? { ...outcome, answer: fromJson(outcome.value ?? "null") } : outcome;
+      },
+    } as MachineClient<Machine>;
+  }
+}

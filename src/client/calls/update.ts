@@ -1,0 +1,65 @@
+// Read-modify-write with compare-and-set retries.
+import { isRefusedByMachine } from "../transport/answers.ts";
+import { writeTimeoutMs } from "../transport/large_writes.ts";
+import { DEFAULT_TIMEOUT_MS, readOptions, type UpdateOptions } from "../api/options.ts";
+import type { UpdateOutcome } from "../api/outcomes.ts";
+import { type ValueCalls, withinOneCluster } from "./same_cluster.ts";
+import { within } from "../../system/platform/within.ts";
+
+/** Fraction of the timeout after which retries stop. A later one could turn a definite `not_chosen` into `unknown`. */
+const LAST_ATTEMPT = 0.75;
+
+/** Returns the new value for the old one. `null` stands for no value. */
+export type ValueChange = (old: string | null) => string | null | Promise<string | null>;
+
+/** Serializes one client's updates per key. Run concurrently, all but one would conflict in every round. */
+export class UpdateQueues {
+  /** Completion of the last queued update, by key. */
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  constructor(readonly client: ValueCalls) {}
+
+  add(change: ValueChange, options: UpdateOptions): Promise<UpdateOutcome> {
+    const { key = "" } = options;
+    const outcome = update(withinOneCluster(this.client), change, options, this.#last.get(key));
+    const ended: Promise<unknown> = outcome.catch(() => {}).then(() =>
+      this.#last.get(key) === ended && this.#last.delete(key)
+    );
+    this.#last.set(key, ended);
+    return outcome;
+  }
+}
+
+async function update(
+  client: ValueCalls,
+  change: ValueChange,
+  options: UpdateOptions,
+  earlier?: Promise<unknown>,
+): Promise<UpdateOutcome> {
+  let { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const beganMs = performance.now();
+  const leftMs = () => Math.ceil(beganMs + timeoutMs - performance.now());
+  if (earlier !== undefined) await within(LAST_ATTEMPT * timeoutMs, earlier);
+  while (true) {
+    const old = await client.get(readOptions(options, leftMs()));
+    if (old.outcome !== "value") {
+      const failure = notTried(`the value cannot be read: ${old.reason}`, isRefusedByMachine(old) ? "refused" : "busy");
+      return { ...failure, ...("denied" in old && { denied: true }) };
+    }
+    const value = await change(old.value);
+    if (value !== null && typeof value !== "string") {
+      throw new TypeError(`the new value has the type ${typeof value}: return a string, or null to delete the value`);
+    }
+    timeoutMs = options.timeoutMs ?? Math.max(timeoutMs, writeTimeoutMs(value));
+    if (leftMs() <= 0) return notTried(`the new value was not ready in ${timeoutMs / 1000} s`, "busy");
+    const condition = old.instanceNumber === null ? { expect: old.value } : { expectInstance: old.instanceNumber };
+    const outcome = await client.propose(value, { ...options, ...condition, timeoutMs: leftMs() });
+    if (outcome.outcome === "chosen") return { ...outcome, value };
+    const hasChanged = outcome.outcome === "not_chosen" && outcome.cause === "condition";
+    if (!hasChanged || performance.now() - beganMs >= LAST_ATTEMPT * timeoutMs) return outcome;
+  }
+}
+
+function notTried(reason: string, cause: "refused" | "busy"): UpdateOutcome {
+  return { outcome: "not_chosen", reason, cause, node: null };
+}

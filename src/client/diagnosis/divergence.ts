@@ -1,0 +1,26 @@
+// Makes the findings about replicas that differ without a majority give one piece of advice.
+import { isDivergence } from "../../node/protocol/diagnostic.ts";
+import { diagnosticsOf } from "./diagnostics.ts";
+import type { NodeReport } from "./reports.ts";
+
+type Divergence = Readonly<{ kind: "diverged"; node: null; text: string; next: string }>;
+
+/** Returns the findings, with one for a divergence in place of each node's view of it. */
+export function withDivergence<F extends Record<"kind" | "text" | "next", string>>(
+  reports: readonly NodeReport[],
+  findings: F[],
+): (F | Divergence)[] {
+  const differences = diagnosticsOf(reports).filter(({ code }) =>
+    code === "diverged" || code === "majority_unknown" || code === "outvoted"
+  );
+  const cause = differences.find(isDivergence) ?? differences.find(({ code }) => code === "majority_unknown");
+  if (cause === undefined) return findings;
+  const [text = "", ...advice] = cause.text.split(": ");
+  const next = advice.join(": ");
+  // Replicas can differ although they agree on every entry, so this is no reason to report a bug.
+  const advised = findings.map((finding) => finding.kind === "agreement_broken" ? { ...finding, next } : finding);
+  if (!isDivergence(cause)) return advised;
+  // One recovery repairs all differences, and advice that counts on a majority would contradict it.
+  const others = advised.filter((finding) => !differences.some((difference) => difference.text === finding.text));
+  return [{ kind: "diverged", node: null, text, next }, ...others];
+}

@@ -1,0 +1,295 @@
+// Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
+import type { AuthFailure } from "../client.ts";
+import { type Diagnostic, type DiagnosticKind, isStall } from "../../node/protocol/diagnostic.ts";
+import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
+import { credentialNotices } from "./credentials.ts";
+import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
+import { withDivergence } from "./divergence.ts";
+import { type Answer, answersOf, brokenLinks, membersOf, type NodeReport, protocolOf, reachedBy } from "./reports.ts";
+import { quoted } from "../../system/platform/shell.ts";
+import { shortageFindingsOf } from "./usage.ts";
+
+export interface Finding {
+  /** Stable identifier, printed by `doctor --json`. */
+  readonly kind:
+    | DiagnosticKind
+    | "not_running"
+    | "unreachable"
+    | "hangs"
+    | "stopped"
+    | "port_in_use"
+    | "full_disk"
+    | "full_store"
+    | "low_capacity"
+    | "shortage"
+    | "volatile_state"
+    | "unwritable_directory"
+    | "damaged_state"
+    | "agreement_broken"
+    | "diverged"
+    | "majority_lost"
+    | "separate_clusters"
+    | "stalled"
+    | "blocked_tcp"
+    | "one_way_connection"
+    | "cut_connection";
+  /** Says what a shortage is of, as in a node's `/status` and metrics. */
+  readonly code?: string;
+  /** The node to repair; `null` if it is unknown. */
+  readonly node: string | null;
+  /** A description, without a full stop. */
+  readonly text: string;
+  readonly next: string;
+}
+
+/** Something to know that is no problem for the cluster yet. It affects no exit code. */
+export type Notice = Omit<Finding, "kind"> & {
+  readonly kind: Finding["kind"] | "credentials" | "unused_segments" | "lasting_locks";
+};
+
+/** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
+export function noticesOf(reports: readonly NodeReport[]): Notice[] {
+  return [...credentialNotices(answersOf(reports)), ...shortageFindingsOf(answersOf(reports), "notice") as Notice[]];
+}
+
+/** Options of the current command that suggested commands must repeat. */
+export type StartOptions = Readonly<Record<string, string | undefined>>;
+
+/** Returns a command line with these options, such as `paxos serve C --config FILE`. */
+export function commandLine(command: string, options: StartOptions): string {
+  const given = Object.entries(options).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, quoted(value)]
+  );
+  return ["paxos", command, ...given].join(" ");
+}
+
+/** Returns all known problems, the most serious first. */
+export function findingsOf(
+  reports: readonly NodeReport[],
+  options: StartOptions,
+  diagnoseUnresponsive: (name: string) => Finding = (name) => unreachable(name, reports),
+): Finding[] {
+  // All other findings assume one cluster, and would blame whichever side is smaller.
+  const split = splitOf(reports);
+  if (split !== null) return [{ kind: "separate_clusters", node: null, text: split.text, next: split.next }];
+  const reported = reportedProblems(reports, options, absentMembers(reports, diagnoseUnresponsive));
+  // A node that its peers ignore also appears partitioned and waiting. Those symptoms are not reported.
+  const outdated = outdatedNodes(reports, options);
+  const incompatible = new Set(
+    [...reported.filter(({ kind }) => MUTUAL.includes(kind)), ...outdated].map(({ node }) => node),
+  );
+  const lost = lostMajority(reports, options);
+  const unresponsive = unresponsiveMembers(reports).map((name) => {
+    const objection = reports.find((report) => report.name === name)?.objection;
+    if (objection) return authFinding(name, objection, reports, options);
+    const seen = diagnoseUnresponsive(name);
+    // To a client, a node with the wrong secret looks hung, so prefer its peers' diagnosis.
+    const isGuess = seen.kind === "hangs" || seen.kind === "port_in_use";
+    return (isGuess && reported.find(({ kind, node }) => kind === "wrong_secret" && node === name)) || seen;
+  });
+  const isDistinct = ({ kind, node }: Finding) =>
+    kind !== "wrong_secret" || !unresponsive.some((one) => one.kind === kind && one.node === node);
+  return withDivergence(reports, [
+    ...disagreements(answersOf(reports).filter(({ outvoted }) => !outvoted)),
+    ...lost,
+    ...outdated,
+    ...unresponsive,
+    ...reported.filter(isDistinct).filter(({ kind, node }) =>
+      kind !== "waiting" || (lost.length === 0 && !incompatible.has(node))
+    )
+      // Waiting is a symptom, so list the causes first.
+      .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
+    // Peers ignore the probes of an empty node until it has the store, and with it the cluster ID.
+    ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
+    ...shortageFindingsOf(answersOf(reports), "warning"),
+  ]);
+}
+
+/** Returns the unresponsive members, or all unresponsive nodes if the membership is unknown. */
+export function unresponsiveMembers(reports: readonly NodeReport[]): string[] {
+  const members = membersOf(reports).map(({ name }) => name);
+  return reports.filter(({ name, status }) => status === null && (members.length === 0 || members.includes(name)))
+    .map(({ name }) => name);
+}
+
+/** Returns the unresponsive members, except those that are known to be running. */
+export function absentMembers(reports: readonly NodeReport[], diagnose: (name: string) => Finding): string[] {
+  return unresponsiveMembers(reports).filter((name) => !["waiting", "blocked_tcp"].includes(diagnose(name).kind));
+}
+
+/** The default finding for an unresponsive node. */
+export function unreachable(name: string, reports: readonly NodeReport[]): Finding {
+  const reached = reachedBy(reports, name);
+  const text = reached.length === 0
+    ? `node ${name} does not answer`
+    : `node ${name} answers ${reached.join(" and ")}, but not this host`;
+  return { kind: "unreachable", node: name, text, next: "paxos doctor" };
+}
+
+/** The finding for a node that reported why it cannot authenticate this client. */
+function authFinding(
+  name: string,
+  { kind, text }: AuthFailure,
+  reports: readonly NodeReport[],
+  options: StartOptions,
+): Finding {
+  const next = kind === "other_configuration"
+    ? `correct the address of node ${name} in the configuration`
+    : answersOf(reports).length > 0
+    ? nextStep({ kind, about: name, text }, name, reports, options, [])
+    : `use the configuration and the secret of node ${name} on this host`;
+  return { kind, node: name, text, next };
+}
+
+/** Nodes at the same instance must have the same value. */
+function disagreements(answers: readonly Answer[]): Finding[] {
+  return answers.flatMap((answer, index): Finding[] => {
+    const { name, nodeInstanceNumber, value } = answer;
+    const other = answers.slice(0, index).find((other) => other.nodeInstanceNumber === nodeInstanceNumber);
+    if (other === undefined || other.value === value) return [];
+    const values = `${JSON.stringify(other.value)} and ${JSON.stringify(value)}`;
+    const text =
+      `${other.name} and ${name} disagree at instance ${nodeInstanceNumber}, with ${values}: agreement is broken`;
+    const next = "stop all nodes, keep their state files, and report this with them: paxos status --json";
+    return [{ kind: "agreement_broken", node: null, text, next }];
+  });
+}
+
+/** Reports the nodes that do not support the cluster's protocol version. Their peers ignore them. */
+function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
+  const names = outdatedNames(reports);
+  // An outdated node has not reached the cluster's version, so only the others can tell it. They may only have voted for it.
+  const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version ?? 1;
+  const used = version === 1 ? "a later protocol version" : `protocol version ${version}`;
+  return [...names].map((name) => ({
+    kind: "other",
+    node: name,
+    text: `node ${name} needs an upgrade: the cluster uses ${used}`,
+    next: `stop ${name} now, install the same version as the other nodes on the host of ${name}, ` +
+      `and start it again: ${startCommand(name, reports, options)}`,
+  }));
+}
+
+function startCommand(name: string, reports: readonly NodeReport[], options: StartOptions): string {
+  const hasMaster = answersOf(reports).some((answer) => answer.name !== name && answer.mode === "master");
+  return `${commandLine(`serve ${name}`, options)}${hasMaster ? " --master" : ""}`;
+}
+
+/** Detects that so many members have a new storage ID that a quorum can never form again. */
+function lostMajority(reports: readonly NodeReport[], options: StartOptions): Finding[] {
+  const members = membersOf(reports);
+  // A restarted node is briefly a non-voter with its state intact, so compare storage IDs too.
+  const waiting = answersOf(reports).filter(({ votes }) => !votes);
+  const lost = members.filter(({ name, memory }) =>
+    memory !== null && waiting.some((node) => node.name === name && node.memory !== memory)
+  ).map(({ name }) => name);
+  if (lost.length === 0 || 2 * (members.length - lost.length) > members.length) return [];
+  const text = `${lost.join(" and ")} have lost their state, so this cluster can never choose a value again`;
+  const recovery = recoverySteps(reports, options);
+  const next = `if their volumes were only not mounted, start them with these; otherwise ${recovery}`;
+  return [{ kind: "majority_lost", node: null, text, next }];
+}
+
+/** Returns how to rebuild the cluster from the node that is furthest ahead, preferring one that is not outvoted. At least one must have answered. */
+export function recoverySteps(reports: readonly NodeReport[], options: StartOptions): string {
+  const { name } = answersOf(reports).sort((a, b) =>
+    +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
+  )[0]!;
+  return `stop all nodes; set "join": true in every configuration (or PAXOS_JOIN=true); on the host of ${name}, run ` +
+    `\`${commandLine(`recover ${name}`, options)}\` and start ${name}; ` +
+    "then take the other nodes one at a time: start each, stop it, move its state file away, and start it again";
+}
+
+/** Returns how to rebuild a cluster of which no state file is left. */
+export function backupSteps(name: string, options: StartOptions): string {
+  return `if all disks are lost, stop all nodes and run this on the host of ${name} only: ` +
+    commandLine(`recover ${name} --from BACKUP`, options);
+}
+
+/** Mismatches that both sides report about each other. The smaller side is blamed. */
+const MUTUAL: readonly Finding["kind"][] = ["other_configuration", "wrong_secret"];
+
+function reportedProblems(reports: readonly NodeReport[], options: StartOptions, absent: readonly string[]): Finding[] {
+  // An outdated node cannot read its peers' messages, and both sides take that for other problems.
+  const outdated = outdatedNames(reports);
+  const reported = diagnosticsOf(reports).filter(({ kind, code, by, about }) =>
+    code !== "outdated_release" && !(MUTUAL.includes(kind) && (outdated.has(by) || outdated.has(about ?? by)))
+  );
+  const complaints = (kind: Finding["kind"], about: string | null) =>
+    reported.filter((problem) => problem.kind === kind && problem.about === about).length;
+  const found = new Map<string, Finding>();
+  for (const problem of reported) {
+    const { about, text, by } = problem;
+    const kind = isStall(problem) ? "stalled" : problem.kind;
+    if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
+    // A node may wait for several reasons, and only it reports them.
+    const subject = kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text;
+    const key = `${kind} ${subject} ${kind === "other" && problem.code}`;
+    if (!found.has(key)) {
+      found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options, absent) });
+    }
+  }
+  return [...found.values()];
+}
+
+function isReceiving(name: string, reports: readonly NodeReport[]): boolean {
+  return reports.some((report) => report.name === name && report.status?.transfer !== undefined);
+}
+
+function nextStep(
+  { kind, code, text }: Diagnostic,
+  name: string,
+  reports: readonly NodeReport[],
+  options: StartOptions,
+  absent: readonly string[],
+): string {
+  const start = startCommand(name, reports, options);
+  if (code === "separate_clusters") return COMPARE_CLUSTERS;
+  if (code === "outvoted") return `stop node ${name} and move its state file away, and the others readmit it: ${start}`;
+  const silent = unresponsiveMembers(reports);
+  switch (kind) {
+    case "waiting":
+      if (isReceiving(name, reports)) {
+        return `keep the other members running, and look again: ${commandLine("status", { config: options.config })}`;
+      }
+      if (code === "waits_for_all") return "start every initial member; a majority is not enough";
+      return absent.length > 0
+        ? "start the other members; a majority of them admits it"
+        : `fix any other problem first, then look again: ${commandLine("doctor", options)}`;
+    case "not_a_member":
+      return silent.length > 0
+        ? `start ${silent.join(" and ")}, and leave ${name} running until then: the members may need its data`
+        : `to make it a member: ${start} --join`;
+    case "other_configuration":
+      return `make the configurations of all nodes agree, then stop ${name} and start it again: ${start}`;
+    case "wrong_secret":
+      return `give all nodes and clients the same secret; if ${name} has none, or does not read it, start it again: ${start}`;
+    case "slow_disk":
+      return `find out what else uses that disk, on the host of ${name}: iostat -x 1`;
+    case "clock_jump":
+      return `find out what sets the clock, on the host of ${name}: timedatectl timesync-status`;
+    case "stood_still":
+      return text.includes("of the state machine")
+        ? "make that call faster, or lower the machine's timeLimitMs"
+        : `find out what keeps the ${text.includes("event loop") ? "application or " : ""}host of ${name} busy: uptime`;
+    case "other":
+      // These diagnostics end with their own advice.
+      return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;
+  }
+}
+
+function linkFindings(reports: readonly NodeReport[]): Finding[] {
+  const broken = brokenLinks(reports);
+  const isBroken = (from: string, to: string) => broken.some((link) => link.from === from && link.to === to);
+  const portOf = (name: string) => membersOf(reports).find((member) => member.name === name)?.address.split(":").at(-1);
+  return broken.flatMap(({ from, to }): Finding[] => {
+    const next = `see whether datagrams arrive, on the host of ${to}: ` +
+      `tcpdump -ni any udp and src port ${portOf(from)} and dst port ${portOf(to)}`;
+    if (!isBroken(to, from)) {
+      const text = `messages from ${from} do not reach ${to}; the other direction works`;
+      return [{ kind: "one_way_connection", node: to, text, next }];
+    }
+    const text = `${from} and ${to} do not reach each other`;
+    return from < to ? [{ kind: "cut_connection", node: to, text, next }] : [];
+  });
+}

@@ -1,0 +1,95 @@
+// Asks nodes for their status, and compares the answers.
+import type { AuthFailure, PaxosClient, StatusResult } from "../client.ts";
+import { REACH_MS } from "../../node/service/health.ts";
+import type { Member } from "../../node/state/members.ts";
+import type { VersionReport } from "../../node/protocol/requests.ts";
+
+/** The status of a node; `null` if it does not answer. */
+export interface NodeReport {
+  readonly name: string;
+  readonly status: StatusResult | null;
+  /** The authentication failure that the node reported instead of its status, if any. */
+  readonly objection?: AuthFailure | null;
+}
+
+export type Answer = StatusResult & { readonly name: string };
+
+/** Queries the named nodes, or all known ones, in parallel. Repeats if that discovers more nodes. */
+export async function askNodes(
+  client: PaxosClient,
+  options: { readonly timeoutMs: number; readonly reach: boolean },
+  names?: readonly string[],
+): Promise<NodeReport[]> {
+  const silent = new Set<string>();
+  for (;;) {
+    const asked = [...new Set(names ?? client.nodes)];
+    const reports = await Promise.all(asked.map(async (name) => {
+      const status = silent.has(name) ? null : await client.status(name, options);
+      return { name, status, objection: status === null ? client.objectionOf(name) : null };
+    }));
+    if (names !== undefined || client.nodes.length <= asked.length) return reports;
+    for (const { name, status } of reports) if (status === null) silent.add(name);
+  }
+}
+
+export function answersOf(reports: readonly NodeReport[]): Answer[] {
+  return reports.flatMap(({ name, status }) => status === null ? [] : [{ ...status, name }]);
+}
+
+/** Returns the members, according to the node that is furthest ahead. */
+export function membersOf(reports: readonly NodeReport[]): readonly Member[] {
+  const [newest] = answersOf(reports).sort((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber);
+  return newest?.members ?? [];
+}
+
+/** Returns the voters that this node can reach, including itself. */
+export function votersOf({ name: self, votes, voters, peers }: Answer, answers: readonly Answer[]): readonly string[] {
+  if (voters !== undefined) return voters;
+  // Protocol version 1 reports only which peers answered, not whether they vote.
+  const mayVote = (name: string) => answers.find((answer) => answer.name === name)?.votes ?? true;
+  const others = peers.filter(({ name, answers }) => answers === true && mayVote(name)).map(({ name }) => name);
+  return votes ? [self, ...others] : others;
+}
+
+/** Returns the report with the highest protocol version, preferring a node that knows the next; `null` if all nodes are too old to send one. */
+export function protocolOf(reports: readonly NodeReport[]): VersionReport | null {
+  const known = answersOf(reports).flatMap(({ rules }) => rules ?? []);
+  return known.sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0))[0] ?? null;
+}
+
+/** Returns the program version of a node that answers. Before 0.5, a node tells it only to its peers. */
+export function programOf(name: string, reports: readonly NodeReport[]): string | null {
+  const answers = answersOf(reports);
+  const own = answers.find((answer) => answer.name === name);
+  return (own &&
+    [own, ...answers].flatMap(({ programs = [] }) => programs).find((one) => one.name === name)?.version) ?? null;
+}
+
+/** A link that drops messages in one direction. */
+export interface BrokenLink {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** All nodes probe their peers at the same time, so a link is broken if nothing arrived from a live peer. */
+export function brokenLinks(reports: readonly NodeReport[]): BrokenLink[] {
+  const statuses = new Map(reports.map(({ name, status }) => [name, status]));
+  return reports.flatMap(({ name: to, status }) =>
+    (status?.peers ?? []).flatMap(({ name: from, answers, heardMs }) => {
+      const sender = statuses.get(from) ?? null;
+      // An unresponsive sender may simply be down. A reply proves that both directions work.
+      const isBroken = answers === false && sender !== null && !hasAnswerOf(sender, to) &&
+        (heardMs === null || heardMs >= REACH_MS);
+      return isBroken ? [{ from, to }] : [];
+    })
+  );
+}
+
+/** Returns the nodes whose probes the named node answered. */
+export function reachedBy(reports: readonly NodeReport[], name: string): string[] {
+  return answersOf(reports).filter((answer) => hasAnswerOf(answer, name)).map((answer) => answer.name);
+}
+
+function hasAnswerOf(status: StatusResult, peer: string): boolean {
+  return status.peers.some(({ name, answers }) => name === peer && answers === true);
+}

@@ -1,0 +1,177 @@
+// Summarizes the status of a cluster in a few sentences.
+import { writeAddress } from "../../system/net/addresses.ts";
+import { builtInConfiguration, type ClusterConfiguration, fileOf } from "../../system/config/configuration.ts";
+import { ENVIRONMENT_SOURCE } from "../../system/config/environment.ts";
+import { splitOf } from "./clusters.ts";
+import { backupSteps } from "./findings.ts";
+import { counted } from "../../system/platform/counted.ts";
+import { secretUses } from "./secret_uses.ts";
+import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
+
+/** Describes the quorum, the master, lagging nodes, versions and secrets. */
+export function summaryOf(reports: readonly NodeReport[]): string[] {
+  const split = splitOf(reports);
+  if (split !== null) return [...split.lines];
+  const answers = answersOf(reports);
+  return [
+    quorum(reports),
+    ...master(answers),
+    ...lags(answers),
+    ...protocolUpgrade(reports),
+    ...secretUses(reports),
+    ...machine(answers),
+  ];
+}
+
+/** Judges the quorum by which members reach each other, not by which ones this client reaches. */
+function quorum(reports: readonly NodeReport[]): string {
+  const members = membersOf(reports).map(({ name }) => name);
+  if (members.length === 0) return "quorum: unknown, no node answers";
+  const needed = Math.floor(members.length / 2) + 1;
+  const answers = answersOf(reports);
+  const reached = Math.max(
+    ...answers.map((answer) => votersOf(answer, answers).filter((name) => members.includes(name)).length),
+  );
+  if (reached === 1 && needed === 1) return "quorum: yes, the only member votes";
+  if (reached >= needed) return `quorum: yes, ${count(reached, members)} and ${needed} are needed`;
+  const unasked = members.filter((name) => !reports.some((report) => report.name === name));
+  if (unasked.length > 0) {
+    return `quorum: unknown, ${unasked.join(" and ")} ${unasked.length === 1 ? "was" : "were"} not asked`;
+  }
+  const voting = answers.filter(({ name, votes }) => votes && members.includes(name)).length;
+  const why = voting >= needed
+    ? `${count(voting, members)}, but none of them reaches a majority`
+    : `${count(voting, members)} and ${needed} are needed`;
+  // The members that this client cannot reach may still reach each other.
+  return answers.length < reports.length
+    ? `quorum: no, as far as ${answers.map(({ name }) => name).join(" and ")} can see: ${why}`
+    : `quorum: no, ${why}, so no value can be chosen`;
+}
+
+function count(voting: number, members: readonly string[]): string {
+  return `${voting} of ${members.length} members ${voting === 1 ? "votes" : "vote"}`;
+}
+
+function master(answers: readonly Answer[]): string[] {
+  if (!answers.some(({ mode }) => mode === "master")) return [];
+  const holder = answers.find(({ name, master }) => name === master);
+  if (holder !== undefined) {
+    return [`master: ${holder.name}, for ${seconds(holder.leaseRemainingMs ?? 0)} unless it renews its lease`];
+  }
+  const waitMs = Math.max(...answers.map(leaseWaitMs));
+  return [waitMs > 0 ? `master: none, and none can be elected for ${seconds(waitMs)}` : "master: none yet"];
+}
+
+/** Returns how long this node will not vote for a new master, in milliseconds. */
+function leaseWaitMs({ leaseWaitMs, leaseRemainingMs }: Answer): number {
+  return Math.max(leaseWaitMs, leaseRemainingMs ?? 0);
+}
+
+function lags(answers: readonly Answer[]): string[] {
+  const newest = Math.max(...answers.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
+  return answers.flatMap(({ name, nodeInstanceNumber, transfer }) => {
+    const behind = newest - nodeInstanceNumber;
+    // A node that receives the store reports its own progress.
+    return behind === 0 || transfer !== undefined ? [] : [`${name} is ${counted(behind, "instance")} behind`];
+  });
+}
+
+/** Describes a pending protocol upgrade, and the members that block it. */
+function protocolUpgrade(reports: readonly NodeReport[]): string[] {
+  const report = protocolOf(reports);
+  if (report === null || report.next === null) return [];
+  // An initial member that has never started needs no upgrade.
+  const admitted = membersOf(reports).filter(({ memory }) => memory !== null).map(({ name }) => name);
+  const names = report.lacking.filter((name) => admitted.includes(name));
+  if (names.length === 0) return [];
+  const who = `${names.join(" and ")} ${names.length === 1 ? "has" : "have"}`;
+  return [`rules: protocol version ${report.version}; version ${report.next} takes effect once ${who} been upgraded`];
+}
+
+/** Describes the state machine version. Only an upgraded node knows which peers lack the new one. */
+function machine(answers: readonly Answer[]): string[] {
+  const [report] = answers.flatMap(({ machine, votes }) => votes && machine ? [machine] : [])
+    .sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0));
+  if (report === undefined) return [];
+  const { name, version, next, lacking } = report;
+  const runs = `machine: ${name}, version ${version}`;
+  if (lacking.length === 0) return [runs];
+  const who = `${lacking.join(" and ")} ${lacking.length === 1 ? "has" : "have"}`;
+  return [`${runs}; version ${next} takes effect once ${who} the new file`];
+}
+
+/** Returns why there is no outcome yet, as far as the nodes know. */
+export function reasonsToWait(reports: readonly NodeReport[]): string[] {
+  const silent = reports.filter(({ status }) => status === null).map(({ name }) => name);
+  const answers = answersOf(reports);
+  const silence = `${silent.length} of ${reports.length} nodes ${silent.length === 1 ? "does" : "do"} not answer`;
+  const reasons = silent.length === 0 ? [] : [`waiting: ${silence} (${silent.join(", ")})`];
+  const members = membersOf(reports);
+  if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
+    reasons.push("waiting: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");
+  }
+  reasons.push(...new Set(reports.flatMap(({ objection }) => objection ? [`waiting: ${objection.text}`] : [])));
+  if (answers.some(({ name, master }) => name === master)) return reasons;
+  for (const { name, master, leaseRemainingMs, leaseWaitMs, troubles } of answers) {
+    if (leaseWaitMs > 0) {
+      reasons.push(
+        `waiting ${seconds(leaseWaitMs)}: a lease may still be valid (node ${name} was restarted or has caught up)`,
+      );
+    } else if (master !== null && silent.includes(master)) {
+      reasons.push(
+        `waiting ${seconds(leaseRemainingMs ?? 0)}: the lease of ${master}, which does not answer, is still valid`,
+      );
+    }
+    reasons.push(...troubles.filter(({ kind }) => kind === "waiting").map(({ text }) => `waiting: ${text}`));
+  }
+  return reasons;
+}
+
+/** Returns a hint if no configuration file was found and the default nodes do not respond. */
+export function missingConfiguration(reports: readonly NodeReport[], { source }: ClusterConfiguration): string | null {
+  if (source !== builtInConfiguration.source || answersOf(reports).length > 0) return null;
+  return "found no configuration (--config, $PAXOS_CONFIG, or paxos.json in this directory), so it asked for nodes " +
+    "A, B and C on this host; set PAXOS_NODES, or name the file of your cluster with --config FILE";
+}
+
+/** Suggests edits that bring the configuration file in line with the current membership. */
+export function adviceOf(reports: readonly NodeReport[], configuration: ClusterConfiguration): string[] {
+  const { source, nodes, join, http } = configuration;
+  if (http) return [];
+  const [list, renew, setJoin] = source === ENVIRONMENT_SOURCE
+    ? ["PAXOS_NODES", "change PAXOS_CLUSTER and unset PAXOS_JOIN", "set PAXOS_JOIN=true on all hosts"]
+    : [
+      source,
+      `give ${source} a new "cluster" and no "join"`,
+      `put "join": true into ${source}, the same file for all hosts`,
+    ];
+  const answers = answersOf(reports);
+  const members = membersOf(reports);
+  // A single member is a development cluster, which no configuration can describe.
+  if (members.length <= 1 || source === builtInConfiguration.source || splitOf(reports) !== null) return [];
+  const waiting = answers.filter(({ troubles }) => troubles.some(({ kind }) => kind === "waiting"));
+  if (waiting.length === reports.length) {
+    if (!join || members.some(({ memory }) => memory !== null)) return [];
+    const fromBackup = backupSteps(answers[0]!.name, { config: fileOf(configuration) });
+    return [
+      `no node has any data: start them with their volumes; ${fromBackup}`,
+      `all nodes wait to be admitted; to bootstrap a new cluster, ${renew}`,
+    ];
+  }
+  const differences = [
+    ...members.filter(({ name }) => !nodes.has(name)).map(({ name, address }) => `${name} (${address}) is missing`),
+    ...members.flatMap(({ name, address }) => {
+      const written = nodes.get(name);
+      return written === undefined || writeAddress(written) === address ? [] : [`${name} is at ${address} now`];
+    }),
+    ...[...nodes.keys()].filter((name) => !members.some((member) => member.name === name))
+      .map((name) => `${name} is not a member`),
+  ];
+  const outdated = differences.length === 0 ? [] : [`${list} is out of date: ${differences.join(", ")}`];
+  const isBootstrapped = members.every(({ memory }) => memory !== null);
+  return isBootstrapped && !join ? [...outdated, `all members are known: ${setJoin}`] : outdated;
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1000).toFixed(1)} s`;
+}

@@ -1,0 +1,46 @@
+// Reports how full the store is, for `status` and `doctor`.
+import type { ShortageReport } from "../../node/protocol/diagnostic.ts";
+import type { StoreUsage } from "../../node/protocol/requests.ts";
+import { fullness } from "../../node/service/capacity.ts";
+import { type ShortageFinding, shortageFindings } from "../../node/service/shortages.ts";
+import { counted } from "../../system/platform/counted.ts";
+import type { Answer } from "./reports.ts";
+
+/** Returns the usage according to the node that is furthest ahead. */
+function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
+  return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find(({ usage }) => usage)?.usage;
+}
+
+/** Describes the store, unless it is empty. A custom state machine has no keys to count. */
+export function usageSummary(answers: readonly Answer[]): string[] {
+  const { bytes = 0, maxBytes = 1, keys = 0, leases = 0 } = usageOf(answers) ?? {};
+  const counts = keys + leases === 0 ? "" : `, ${counted(keys, "key")}, ${counted(leases, "lease")}`;
+  return bytes + leases === 0 ? [] : [`store: ${fullness(bytes, maxBytes)}${counts}`];
+}
+
+/** Returns what the nodes lack. The store is judged by the node that is furthest ahead. */
+export function shortages(answers: readonly Answer[]): (ShortageFinding & { readonly node: string | null })[] {
+  const [usage, noRoom] = [usageOf(answers), answers.find(({ noRoom }) => noRoom)?.noRoom];
+  const store = { ...(usage && { usage }), ...(noRoom && { noRoom }) };
+  const own = answers.flatMap((answer) =>
+    shortageFindings(answer.name, { ...answer, ...store }).filter(({ source }) => source !== "store")
+      .map((finding) => ({ ...finding, node: answer.name }))
+  );
+  return [...own, ...shortageFindings("", store).map((finding) => ({ ...finding, node: null }))];
+}
+
+const KINDS = {
+  store: "full_store",
+  host: "low_capacity",
+  "file system": "volatile_state",
+  refusals: "shortage",
+} as const;
+
+/** Returns the shortages of one level, with the kinds that `doctor --json` prints. */
+export function shortageFindingsOf(
+  answers: readonly Answer[],
+  wanted: ShortageFinding["level"],
+): (ShortageReport & { kind: typeof KINDS[keyof typeof KINDS]; node: string | null })[] {
+  return shortages(answers).filter(({ level }) => level === wanted)
+    .map(({ source, level: _, node, ...finding }) => ({ kind: KINDS[source], node, ...finding }));
+}

@@ -1,0 +1,292 @@
+import type { ProposeOutcome } from "../client.ts";
+import { type Claim, type ClaimRead, fingerprintOf } from "../leases/claim.ts";
+import { type Contender, ELECT_EXIT, MIN_READ_TIMEOUT_MS, type Step } from "./contender.ts";
+import { DISPLACED, Election, type Lease, RELEASE_MS, renewalMs } from "../leases/election.ts";
+import type { JobOptions } from "./job_options.ts";
+import { belongsToOtherJob, type LastRead } from "./last_read.ts";
+import {
+  clearingNotice,
+  futureRunNotice,
+  keyOfServiceNotice,
+  lostRunNotice,
+  otherJobNotice,
+  silenceNotice,
+} from "./notices.ts";
+import { ResultWriter } from "./result_writer.ts";
+import { formatRecord, formatTime, type JobRecord, parseRecord } from "./record.ts";
+import { RunClassifier } from "./run_classifier.ts";
+
+const SIGTERM = 15;
+
+/** Election logic for a cron job that is started on every host and must run on only one. */
+export class Job implements Contender {
+  readonly #election: Election;
+  readonly #classifier: RunClassifier;
+  #isRunning = false;
+  /** Set once the command has exited. */
+  #resultWriter: ResultWriter | null = null;
+  #code: number | null = null;
+  #lastRead: LastRead | null = null;
+  /** Due time of the run that this host claimed. */
+  #claimedMs = 0;
+  /** The previous run, if its host is presumed dead. */
+  #lost: JobRecord | null = null;
+  /** The instance of this host's last confirmed write. */
+  #instance: number | null = null;
+  /** Whether a read is needed to learn the outcome of the last write. */
+  #needsRead = false;
+  /** A probe write checks that the holder's missed renewals are not caused by a cluster outage. */
+  #probe: "needed" | "sent" | "passed" = "needed";
+  /** Deadline for starting the command. */
+  #untilMs: number;
+  /** Set if the command may no longer start, and this host stays only to free the key of a dead holder. */
+  #isClearing = false;
+  #reason = "";
+  #wasRefused = false;
+
+  constructor(readonly options: JobOptions) {
+    this.#election = new Election(options.ttlMs, renewalMs(options.ttlMs));
+    this.#classifier = new RunClassifier(options);
+    this.#untilMs = options.waitMs;
+  }
+
+  get lease(): Lease | null {
+    return this.#election.lease;
+  }
+
+  next(nowMs: number): Step {
+    if (this.#resultWriter !== null) return this.#resultWriter.next(nowMs) ?? { kind: "exit", code: this.#code ?? 0 };
+    if (this.#code !== null) return { kind: "exit", code: this.#code };
+    const step = this.#election.next(nowMs);
+    const { lease } = this.#election;
+    if (this.#isRunning) {
+      if (lease === null) return { kind: "stop" };
+    } else if (lease !== null && this.#election.isFresh(nowMs)) {
+      this.#isRunning = true;
+      this.#logStart(lease);
+      return { kind: "start", lease, run: formatTime(this.#claimedMs) };
+    } else if (lease === null && nowMs >= this.#untilMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
+      if (!this.#election.mustOutstay(this.#untilMs, nowMs)) return { kind: "exit", code: this.#giveUp(nowMs) };
+      this.#isClearing = !this.options.stretchesWait;
+    }
+    if (this.#needsProbe(nowMs)) {
+      this.#probe = "sent";
+      // The value never equals the bare token, so this write goes through consensus but changes nothing.
+      const { token, ttlMs } = this.options;
+      return { kind: "write", value: token, condition: { expect: token }, timeoutMs: ttlMs };
+    }
+    if (step.kind === "wait") return step;
+    if (step.kind === "look" || this.#needsRead) {
+      const leftMs = this.#isRunning ? lease!.stopAtMs - nowMs : Math.max(this.#untilMs - nowMs, MIN_READ_TIMEOUT_MS);
+      return { kind: "read", timeoutMs: Math.min(leftMs, this.options.ttlMs) };
+    }
+    if (this.#isClearing) {
+      const { record } = this.#lastRead!;
+      return { ...step, kind: "write", value: record && formatRecord({ ...record, state: "failed" }) };
+    }
+    if (this.#instance === null) this.#claim(nowMs);
+    const { name, token, ttlMs, identity } = this.options;
+    const value = formatRecord({ state: "running", ageMs: nowMs, name, run: { dueMs: this.#claimedMs, token } });
+    const claim: Claim = { ttlMs, fingerprint: fingerprintOf(identity, token) };
+    return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs, claim };
+  }
+
+  onRead(found: ClaimRead, nowMs: number): void {
+    if (this.#resultWriter !== null) return void this.#resultWriter.onRead(found, nowMs);
+    if (found.outcome !== "value") {
+      this.#fail(`cannot read the value: ${found.reason}`);
+      this.#lastRead = null;
+      // The holder could not renew during the outage either, so restart its timeout.
+      if (this.lease === null) this.#election.forget();
+      return this.#election.notObserved(nowMs);
+    }
+    const { value, instanceNumber } = found;
+    const record = value === null ? null : parseRecord(value);
+    this.#needsRead = false;
+    if (record?.run?.token === this.options.token) {
+      this.#instance = instanceNumber;
+      if (this.lease !== null) this.#election.follow(instanceNumber!);
+      else this.#election.observed(instanceNumber, nowMs, true);
+      return;
+    }
+    this.#instance = null;
+    if (!this.#isRunning) return this.#contend(found, record, nowMs);
+    this.#reason = `${record?.name ?? "another host"} has taken over`;
+    if (nowMs < (this.lease?.stopAtMs ?? 0)) this.#reason += `; ${DISPLACED}`;
+    this.#election.lose();
+  }
+
+  onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
+    if (this.#resultWriter !== null) return this.#resultWriter.onWrite(outcome, nowMs);
+    if (this.#probe === "sent") return this.#probed(outcome, nowMs);
+    if (outcome.outcome !== "unknown") this.#wasRefused = false;
+    if (outcome.outcome === "chosen" && this.#isClearing) {
+      this.#code = ELECT_EXIT.notStarted;
+      return this.options.log(clearingNotice(this.#lastRead!.record?.name ?? "the holder"), true);
+    }
+    if (outcome.outcome === "chosen") {
+      this.#instance = outcome.instanceNumber;
+      const advice = this.#election.adviceOn(nowMs - sentAtMs);
+      if (advice !== null) this.options.log(advice, true);
+      return this.#election.tried(outcome, sentAtMs, nowMs);
+    }
+    this.#fail(`cannot write the value: ${outcome.reason}`);
+    this.#wasRefused ||= outcome.outcome === "not_chosen" && outcome.cause === "no_room";
+    this.#needsRead = true;
+    this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
+  }
+
+  onExit(code: number | null, nowMs: number): void {
+    const { retries, waitMs, ttlMs, log } = this.options;
+    if (code === null) {
+      const next = retries ? ". Another host may run it again" : "";
+      log(`the command was stopped, because the lease expired${this.#reason && `: ${this.#reason}`}${next}`, true);
+    }
+    this.#code = code ?? ELECT_EXIT.signal + SIGTERM;
+    this.#end(this.#code !== 0 && retries, nowMs, Math.max(waitMs, ttlMs));
+  }
+
+  onSignal(signal: number, nowMs: number): void {
+    if (this.#isRunning && this.#resultWriter === null) return;
+    if (this.#resultWriter !== null) {
+      this.#resultWriter.warnIfUnrecorded();
+      this.#resultWriter = null;
+      return;
+    }
+    this.#code = ELECT_EXIT.signal + signal;
+    // The command has not started, so another host may take the job immediately.
+    if (this.lease !== null) this.#end(true, nowMs, RELEASE_MS);
+  }
+
+  /** A cluster may serve reads while writes are stalled, including the holder's write of its result. */
+  #needsProbe(nowMs: number): boolean {
+    const isSuspect = this.#instance === null && this.lease === null && this.#lastRead?.status.kind === "busy" &&
+      nowMs >= this.#election.takeAtMs - this.options.ttlMs / 2;
+    if (!isSuspect) this.#probe = "needed";
+    return isSuspect && this.#probe === "needed";
+  }
+
+  #probed({ outcome }: ProposeOutcome, nowMs: number): void {
+    this.#probe = outcome === "unknown" ? "needed" : "passed";
+    if (outcome === "unknown") this.#election.forget();
+    else this.#election.spare(nowMs + this.options.ttlMs / 3);
+  }
+
+  /** Whether a last claim is allowed although the start deadline has passed. */
+  #mayClaim(step: string): boolean {
+    return step === "try" && !this.#needsRead && !this.#isClearing;
+  }
+
+  #claim(nowMs: number): void {
+    const { status, record } = this.#lastRead!;
+    const isRetry = status.kind === "busy" && status.isOurs;
+    const dueMs = status.kind === "free" ? status.dueMs : isRetry ? record?.run?.dueMs : null;
+    this.#claimedMs = dueMs ?? this.#classifier.newRun(nowMs);
+    this.#lost = status.kind === "busy" ? record : null;
+  }
+
+  #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
+    const { value, instanceNumber, claim } = found;
+    const { ttlMs, waitMs, log, key, name, isNameAmbiguous, keyAdvice } = this.options;
+    const isOtherJob = belongsToOtherJob(record, claim, this.options);
+    const isService = record === null && claim !== undefined;
+    const status = this.#classifier.classify(value, instanceNumber, nowMs);
+    const before = this.#lastRead;
+    this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
+    if (isService && !before?.isService) log(keyOfServiceNotice(key, value!), true);
+    if (status.kind === "done") {
+      // Releases up to 0.4 leave no fingerprint.
+      const isDoubtful = isNameAmbiguous && claim?.fingerprint === undefined && record!.name !== name;
+      if (isOtherJob) log(otherJobNotice("was skipped", record!.name, this.options), true);
+      else log(`${record!.name} has the job${isDoubtful ? `, or a different one. ${keyAdvice}` : ""}`, false);
+      // Only the holder's host warns, to avoid duplicate cron mail.
+      if (record!.run !== null && record!.name === name) this.#warnIfSkipped(record!.run.dueMs);
+      this.#code = 0;
+      return;
+    }
+    if (status.kind === "ahead") {
+      log(futureRunNotice(record!, instanceNumber, nowMs, this.options), true);
+      // Going on risks a duplicate run.
+      if (!this.options.retries) return void (this.#code = ELECT_EXIT.notStarted);
+    }
+    if (isOtherJob && !before?.isOtherJob && (status.kind === "busy" || (status.kind === "free" && status.dueMs))) {
+      log(otherJobNotice(status.kind === "busy" ? "must wait" : "counts as a retry", record!.name, this.options), true);
+    }
+    if (status.kind !== "busy") {
+      this.#reason = "no host is running the job";
+      log(`candidate: ${this.#reason}`, false);
+      return this.#election.observed(instanceNumber, nowMs, true);
+    }
+    // Stay on standby while the holder keeps renewing, in case it dies.
+    if (status.isOurs && before?.instanceNumber !== instanceNumber) this.#untilMs = nowMs + waitMs;
+    this.#isClearing &&= nowMs >= this.#untilMs;
+    // Time in which this host was suspended or could not read does not count against the holder.
+    if (before !== null && nowMs - before.atMs > Math.max(ttlMs, claim?.ttlMs ?? 0) / 2) this.#election.forget();
+    else if (before !== null) this.#election.excuse(nowMs - before.atMs);
+    this.#election.observed(instanceNumber, nowMs, false, claim);
+    const [holder, isOverdue] = [record?.name ?? value!, this.#election.isOverdue];
+    const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
+    this.#reason = isOverdue
+      ? silenceNotice(holder, instanceNumber, this.#election, this.options)
+      : `${holder} runs ${isService ? "a service" : what}`;
+    log(`candidate: ${this.#reason}`, isOverdue);
+  }
+
+  /** Logs why the command did not start in time, and returns the exit code. */
+  #giveUp(nowMs: number): number {
+    const { name, configHint, log } = this.options;
+    const { record = null, instanceNumber = null, status, isOtherJob } = this.#lastRead ?? {};
+    const { isSuspect, isOverdue, holderTtlMs } = this.#election;
+    if (status?.kind === "busy" && record !== null) {
+      if (isOtherJob) log(otherJobNotice("was skipped", record.name, this.options), true);
+      // A short wait sees no silence, but the record shows its age.
+      if (!isOverdue && (isSuspect || this.#classifier.isOlderThan(record, holderTtlMs, nowMs))) {
+        log(`giving up: ${silenceNotice(record.name, instanceNumber, this.#election, this.options)}`, true);
+      }
+      if (status.isOurs && !this.#needsRead && !isOverdue) return 0;
+    }
+    // If the previous run overran, only its host warns, to avoid duplicate cron mail.
+    const isElsewhere = !this.#needsRead && record !== null && record.name !== name;
+    const where = this.#lastRead === null ? `; ${configHint}` : "";
+    log(`the command was not started in time: ${this.#reason}${where}`, !isElsewhere);
+    return ELECT_EXIT.notStarted;
+  }
+
+  #logStart({ fence }: Lease): void {
+    const { log } = this.options;
+    this.#reason = "";
+    log(`elected: running the command, fencing token ${fence}`, false);
+    this.#warnIfSkipped(this.#claimedMs);
+    if (this.#lost !== null) log(lostRunNotice(this.#lost, this.#claimedMs), true);
+  }
+
+  /** Warns if this invocation's run was merged into a later one, as happens after an outage. */
+  #warnIfSkipped(runMs: number): void {
+    const { dueMs } = this.#classifier;
+    if (runMs < dueMs + this.options.onceMs) return;
+    this.options.log(
+      `the run of ${formatTime(dueMs)} could not start in time: the run of ${formatTime(runMs)} takes its place`,
+      true,
+    );
+  }
+
+  #end(isFailed: boolean, nowMs: number, timeoutMs: number): void {
+    // Another host has taken over, so there is no result to record.
+    if (this.#instance === null) return;
+    const { token, identity } = this.options;
+    const result = this.#isRunning && { exitCode: this.#code! };
+    const claim: Claim = { ttlMs: 0, fingerprint: fingerprintOf(identity, token), ...result };
+    const run = { dueMs: this.#claimedMs, token };
+    const untilMs = nowMs + timeoutMs;
+    this.#resultWriter = new ResultWriter(
+      { ...this.options, run, claim, isFailed, instanceNumber: this.#instance, untilMs },
+      nowMs,
+    );
+  }
+
+  #fail(reason: string): void {
+    // The last request before the lease expires has no time left, and its timeout must not hide a refusal.
+    if (!this.#wasRefused || !this.#isRunning) this.#reason = reason;
+    this.options.log(reason, false);
+  }
+}

@@ -1,0 +1,118 @@
+// Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or re-created.
+import type { NodeAddress } from "../../system/net/addresses.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import { platform } from "../../system/platform/platform.ts";
+import type { BestResponse, Verdict } from "../transport/failover.ts";
+import type { NodeList } from "./node_list.ts";
+import { hasQuorum } from "../transport/quorum.ts";
+
+/** Timeout of a survey, and the minimum pause between two. The first one waits too, so one-shot commands need none. */
+export const SURVEY_MS = 2000;
+/** How often a client in use refreshes the members' addresses without a reason for doubt. */
+const REFRESH_MS = 30_000;
+
+export interface TrackerOptions {
+  readonly nodes: NodeList;
+  /** Returns the currently configured addresses. */
+  readonly locate: (() => Readonly<Record<string, NodeAddress>>) | undefined;
+  /** Asks nodes for their status, including which peers they reach. */
+  readonly ask: <T>(
+    nodes: readonly string[],
+    judge: (response: ClientResponse) => Verdict<T>,
+  ) => Promise<BestResponse<T> | null>;
+  /** Whether any call is waiting for an answer. */
+  readonly isWaiting: () => boolean;
+  /** Called when another cluster has taken the place of the known one. */
+  readonly replaced: () => void;
+}
+
+/** Keeps the first cluster ID that it sees, until no quorum has that ID and a quorum has another. */
+export class ClusterTracker {
+  /** `undefined` before the first answer, and for clusters below protocol version 3. */
+  id: string | undefined;
+  /** How often the cluster was replaced. Instance numbers and sessions are valid within one epoch only. */
+  epoch = 0;
+  #surveyedAtMs = performance.now();
+  hasSurveyed = false;
+  #hasDoubt = false;
+  #isBusy = false;
+  #isClosed = false;
+  #stopTimer: (() => void) | null = null;
+
+  constructor(private readonly options: TrackerOptions) {}
+
+  /** Returns whether a response may come from the tracked cluster. */
+  accepts(response: ClientResponse): boolean {
+    const { result, clusterId } = response;
+    // These come from any node, also from a leftover of an earlier cluster.
+    const provesNothing = result === "status" || result === "refused" || (result === "opened" && response.stale);
+    if (!provesNothing) this.id ??= clusterId;
+    if (result === "refused") {
+      // Nodes of 0.1 and 0.2 refuse the key itself, as an invalid request.
+      const isUnknownKey = clusterId === undefined && response.reason.includes("clusterId");
+      if (response.cause !== "other_cluster" && !isUnknownKey) return true;
+    } else if (this.id === undefined || clusterId === this.id) return true;
+    if (result === "status") return false;
+    if (this.hasSurveyed) this.doubt();
+    else this.#run();
+    return false;
+  }
+
+  /** Schedules a survey, because a node did not answer. */
+  doubt(): void {
+    this.#hasDoubt = true;
+    if (this.#isBusy) return;
+    const delayMs = Math.max(this.#surveyedAtMs + SURVEY_MS - performance.now(), 0);
+    this.#stopTimer ??= platform.startTimer(delayMs, () => this.#run());
+  }
+
+  /** Call this after each answered request. */
+  refresh(): void {
+    if (!this.#isBusy && performance.now() - this.#surveyedAtMs > REFRESH_MS) this.doubt();
+  }
+
+  /** Returns whether a node (by default, any) reaches a quorum of the tracked cluster, and learns the members' addresses from it. */
+  async survey(node?: string): Promise<boolean> {
+    const { nodes, ask, replaced } = this.options;
+    const found = await ask(nodes.candidates(node), (response): Verdict<(ClientResponse & StatusResult) | null> => {
+      if (response.result !== "status" || !hasQuorum(response)) return { kind: "refusal", value: null };
+      if (this.accepts(response)) return { kind: "final", value: response };
+      // A cluster that is still bootstrapping is about to choose an ID.
+      const isUnfinished = response.clusterId === undefined && Boolean(response.rules?.next);
+      return isUnfinished ? { kind: "refusal", value: null } : { kind: "inconclusive", value: response };
+    });
+    const status = found?.value;
+    if (!status) return false;
+    if (!this.accepts(status)) {
+      // One node cannot show that the tracked cluster is gone.
+      if (node !== undefined) return false;
+      this.id = status.clusterId;
+      this.epoch++;
+      replaced();
+    }
+    this.id ??= status.clusterId;
+    for (const { name, address } of status.members) nodes.learn(name, address);
+    return true;
+  }
+
+  close(): void {
+    this.#isBusy = this.#isClosed = true;
+    this.#stopTimer?.();
+  }
+
+  async #run(): Promise<void> {
+    if (this.#isBusy) return;
+    this.#stopTimer?.();
+    this.#stopTimer = null;
+    this.#isBusy = this.hasSurveyed = true;
+    this.#hasDoubt = false;
+    // The calls themselves report errors such as a missing permission.
+    const isFound = await this.survey().catch(() => false);
+    // The file may be half written. The next survey reads it again.
+    if (!isFound) ignoreErrors(() => this.options.nodes.configure(this.options.locate?.() ?? {}));
+    this.#surveyedAtMs = performance.now();
+    this.#isBusy = this.#isClosed;
+    if (this.#hasDoubt || (!isFound && this.options.isWaiting())) this.doubt();
+  }
+}

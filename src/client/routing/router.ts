@@ -1,0 +1,197 @@
+import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import { resolveAddress } from "../../system/net/addresses.ts";
+import { lazySocket, openSocket } from "../../system/net/datagram_socket.ts";
+import { OVER_BUDGET } from "../../node/protocol/responses.ts";
+import { MessageSecurity } from "../../system/security/message_security.ts";
+import { randomClientName } from "../../system/security/secret.ts";
+import { SecretFile } from "../../system/security/secret_file.ts";
+import { ANY_CLUSTER } from "../../node/wire/datagram.ts";
+import { localAddress } from "../transport/answers.ts";
+import { pause } from "../transport/call_timers.ts";
+import { ClusterTracker, SURVEY_MS } from "./cluster_tracker.ts";
+import type { FormerOptions } from "../api/deprecated.ts";
+import { Exchange, type Question } from "../transport/exchange.ts";
+import { askWithFailover, type BestResponse, type Verdict } from "../transport/failover.ts";
+import { LongTask } from "../transport/long_task.ts";
+import { NodeList } from "./node_list.ts";
+import type { ClientOptions, UrlOptions } from "../api/options.ts";
+import { isLongPoll } from "../transport/retry_timing.ts";
+import { SessionPool } from "./sessions.ts";
+import { SocketLink } from "../transport/socket_link.ts";
+import type { Link, Pending } from "../transport/link.ts";
+
+/** How long to look for a node that is not in the configuration, in milliseconds. */
+const DISCOVERY_MS = 1000;
+/** How long another node that has answered is preferred to the local one. Each return to a slow node delays some calls. */
+const AWAY_MS = 2000;
+/** A node renews its budget for large answers this often. */
+const BUDGET_MS = 50;
+const STATUS: Question = { operation: "status", reach: false };
+const SURVEY: Question = { operation: "status", reach: true };
+
+/** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
+export class Router {
+  readonly exchange: Exchange;
+  readonly tracker: ClusterTracker;
+  /** Discarded when the cluster is replaced. */
+  readonly sessions: SessionPool = new SessionPool();
+  /** The node that has last reported an update as chosen. It will hardly redirect the next one. */
+  lastWriter: string | null = null;
+  #returnAtMs = 0;
+  #task: LongTask | null = null;
+
+  static async open(options: FormerOptions | UrlOptions): Promise<Router> {
+    // Programs for earlier releases may pass an object that has `urls` of its own.
+    const router =
+      await ("nodes" in options && options.nodes ? Router.#atNodes(options) : Router.#atUrls(options as UrlOptions));
+    const { taskTimeoutMs } = options;
+    if (taskTimeoutMs !== undefined) router.#task = new LongTask(taskTimeoutMs, () => router.tracker.survey());
+    return router;
+  }
+
+  static async #atUrls(options: UrlOptions): Promise<Router> {
+    const { Endpoints, HttpLink } = await import("../transport/https/http_link.ts");
+    const list = new NodeList({});
+    const endpoints = await Endpoints.open(options, list);
+    return new Router(list, {}, (exchange) => new HttpLink(exchange, endpoints));
+  }
+
+  static async #atNodes(options: FormerOptions): Promise<Router> {
+    const { cluster = ANY_CLUSTER, nodes, secretFile, localNode } = options;
+    const list = new NodeList(nodes);
+    if (localNode) list.preferred = localNode.name;
+    const { book } = list;
+    const hostname = localNode?.hostname;
+    const names = hostname ? [] : list.names;
+    for (const name of names) book.addressesOf(name);
+    await book.settled();
+    const addresses = names.flatMap((name) => book.addressesOf(name).slice(0, 1));
+    // An unresolvable host is treated as a node that is down. If none resolves, throw the lookup error.
+    if (addresses.length === 0 && names.length > 0) await resolveAddress(nodes[names[0]!]!);
+    const security = secretFile === undefined
+      ? null
+      : await MessageSecurity.create(randomClientName(), await SecretFile.open(secretFile));
+    book.from = localAddress(hostname ? [{ hostname }] : addresses);
+    const socket = (hostname ? lazySocket : openSocket)({ hostname: book.from, port: 0 });
+    const linkOf = (exchange: Exchange) => new SocketLink(exchange, { ...exchange.options, socket, cluster, security });
+    return new Router(list, options, linkOf);
+  }
+
+  constructor(
+    readonly nodes: NodeList,
+    { locate, localNode }: Pick<ClientOptions, "locate" | "localNode">,
+    connect: (exchange: Exchange) => Link,
+  ) {
+    this.tracker = new ClusterTracker({
+      nodes,
+      locate,
+      ask: (nodes, judge) =>
+        askWithFailover(this.exchange, SURVEY, { nodes, timeoutMs: SURVEY_MS, redirected: () => {} }, judge),
+      isWaiting: () => this.exchange.isWaiting,
+      replaced: () => {
+        this.sessions.clear();
+        this.exchange.endClusterRequests();
+      },
+    });
+    this.exchange = new Exchange({ book: nodes.book, local: localNode, tracker: this.tracker }, connect);
+  }
+
+  close(): void {
+    this.tracker.close();
+    this.exchange.close();
+  }
+
+  /** Returns the nodes to ask. If the name is unknown, looks for it in the list of members. */
+  async candidates(node?: string, hint?: string): Promise<readonly string[]> {
+    if (node !== undefined && !this.nodes.has(node)) {
+      const judge = (response: ClientResponse): Verdict<null> => {
+        this.learnMembers(response);
+        return { kind: this.nodes.has(node) ? "final" : "refusal", value: null };
+      };
+      await this.ask(this.nodes.candidates(), STATUS, performance.now() + DISCOVERY_MS, judge);
+    }
+    return this.nodes.candidates(node, hint);
+  }
+
+  /** Returns the response if it is a status, and records the addresses of its members. */
+  learnMembers(response: ClientResponse): StatusResult | null {
+    if (response.result !== "status") return null;
+    if (!this.tracker.accepts(response)) return response;
+    for (const { name, address } of response.members) this.nodes.learn(name, address);
+    return response;
+  }
+
+  /** Asks the nodes with failover. The one that gives a final response is asked first next time. */
+  async ask<T>(
+    nodes: readonly string[],
+    request: Question,
+    untilMs: number,
+    judge: (response: ClientResponse) => Verdict<T>,
+    signal?: AbortSignal,
+  ): Promise<BestResponse<T> | null> {
+    const ask = (request: Question, untilMs: number, signal?: AbortSignal) =>
+      askWithFailover(this.exchange, request, {
+        nodes,
+        timeoutMs: untilMs - performance.now(),
+        redirected: ({ master, address }) => this.nodes.learn(master, address),
+        ...(signal && { signal }),
+      }, judge);
+    const found =
+      await (this.#task === null || signal ? ask(request, untilMs, signal) : this.#task.ask(request, untilMs, ask));
+    if (found?.kind === "final" && this.nodes.has(found.node)) {
+      this.nodes.preferred = this.#nextChoice(found.node, nodes[0]);
+    }
+    if (!isLongPoll(request) && found?.node !== nodes[0]) this.tracker.doubt();
+    else this.tracker.refresh();
+    return found;
+  }
+
+  /** Repeats a read that the nodes have throttled, while time remains. A few values of 1 MB are enough to use up a node's budget. */
+  async askWithinBudget<T>(
+    nodes: readonly string[],
+    request: Question,
+    untilMs: number,
+    judge: (response: ClientResponse) => Verdict<T>,
+    signal?: AbortSignal,
+  ): Promise<BestResponse<T> | null> {
+    while (true) {
+      let isThrottled = false;
+      const found = await this.ask(nodes, request, untilMs, (response) => {
+        if (response.result !== "refused" || response.reason !== OVER_BUDGET) return judge(response);
+        isThrottled = true;
+        // Another node may be down, and this one will soon answer.
+        return { ...judge(response), graceMs: 2 * BUDGET_MS };
+      }, signal);
+      if (!isThrottled || found?.kind !== "refusal" || untilMs - performance.now() < 4 * BUDGET_MS) return found;
+      await pause(BUDGET_MS * (1 + Math.random()));
+    }
+  }
+
+  /** Asks one member for another client, which does its own failover. */
+  relay(
+    { name, address }: { name: string; address: string },
+    request: Question,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<ClientResponse | null> {
+    if (!this.nodes.has(name)) this.nodes.learn(name, address);
+    const copies: Pending[] = [];
+    signal.addEventListener("abort", () => copies[0]?.finish(null));
+    return this.exchange.ask(name, request, { timeoutMs, copies, isRelayed: true });
+  }
+
+  /** Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. */
+  waitedMs(timeoutMs: number, untilMs: number): number {
+    const overtimeMs = this.#task?.isUnderWay ? performance.now() - untilMs : 0;
+    return timeoutMs + 100 * Math.round(overtimeMs / 100);
+  }
+
+  /** Returns the node to ask first from now on: the one that has answered, unless it is time to return to the local node. */
+  #nextChoice(answered: string, askedFirst: string | undefined): string {
+    const { local } = this.exchange.options;
+    if (local === undefined || answered === local.name) return answered;
+    const nowMs = performance.now();
+    if (askedFirst === local.name) this.#returnAtMs = nowMs + AWAY_MS;
+    return nowMs >= this.#returnAtMs && local.isInTouch() ? local.name : answered;
+  }
+}

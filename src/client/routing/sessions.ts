@@ -1,0 +1,65 @@
+// The sessions of a client. Each can have one outstanding update.
+import type { SessionTag } from "../../node/state/entry.ts";
+import { platform } from "../../system/platform/platform.ts";
+
+/** Maximum number of in-flight updates per client. Each needs a session, and every save writes all sessions. */
+export const MAX_OUTSTANDING = 64;
+
+/**
+ * Maximum idle time of a reusable session. After that the nodes may have evicted it, which would make the outcome of
+ * its next update unknown.
+ */
+const MAX_IDLE_MS = 10_000;
+
+export class SessionPool {
+  /** The most recently used session is last. */
+  #idle: { readonly tag: SessionTag; readonly usedAtMs: number }[] = [];
+  #outstanding = 0;
+  #waiting = new Map<(granted: boolean) => void, { readonly untilMs: number; readonly timeoutMs: number }>();
+
+  /** Waits for an in-flight slot, which the caller must `release`. Returns `false` on timeout. */
+  async acquire(timeoutMs: number): Promise<boolean> {
+    if (this.#outstanding < MAX_OUTSTANDING) {
+      this.#outstanding++;
+      return true;
+    }
+    return await new Promise((resolve) => {
+      const finish = (granted: boolean) => {
+        stopTimer();
+        this.#waiting.delete(finish);
+        resolve(granted);
+      };
+      const stopTimer = platform.startTimer(timeoutMs, () => finish(false));
+      this.#waiting.set(finish, { untilMs: performance.now() + timeoutMs, timeoutMs });
+    });
+  }
+
+  /** Takes an idle session and increments its sequence number; `null` if a new session is needed. */
+  next(): SessionTag | null {
+    const session = this.#idle.pop();
+    if (session !== undefined && performance.now() - session.usedAtMs <= MAX_IDLE_MS) {
+      const [openedAt, id, sequence] = session.tag;
+      return [openedAt, id, sequence + 1];
+    }
+    // The other sessions have been idle for even longer.
+    this.#idle = [];
+    return null;
+  }
+
+  /** Discards the idle sessions. */
+  clear(): void {
+    this.#idle = [];
+  }
+
+  /** Frees a slot, and returns the session to the pool unless `tag` is `null`. */
+  release(tag: SessionTag | null, tookMs: number): void {
+    if (tag !== null) this.#idle.push({ tag, usedAtMs: performance.now() });
+    for (const [finish, { untilMs, timeoutMs }] of this.#waiting) {
+      // An update sent just before its deadline would end as unknown. Failing it here gives a definite "not chosen".
+      const hasTime = untilMs - performance.now() > Math.min(Math.max(3 * tookMs, timeoutMs / 5), timeoutMs / 2);
+      finish(hasTime);
+      if (hasTime) return;
+    }
+    this.#outstanding--;
+  }
+}

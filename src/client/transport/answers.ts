@@ -1,0 +1,160 @@
+// Converts node responses and timeouts into client outcomes.
+import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../node/protocol/requests.ts";
+import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
+import { causeOfResult } from "../../node/state/refusals.ts";
+import { ASK_OVER_TCP } from "../../node/wire/large_answers.ts";
+import { isDenial } from "./link.ts";
+import type { GetOutcome, ProposeOutcome, RefusalCause } from "../api/outcomes.ts";
+import type { BestResponse, Verdict } from "./failover.ts";
+
+/** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
+const MAX_ANSWER_MARGIN_MS = 100;
+
+/** A query that throws on one node will throw on the others, so one that is down must not delay the refusal. */
+const THROWN_GRACE_MS = 200;
+
+/** Nodes before 0.4 refuse a long key as a malformed request. */
+const LONG_KEY = /^the datagram\S*\.key (must be a text of 0 to 200 |is invalid: .*, and 200 is the limit)/;
+const USE_SHORTER_KEY = "the key has more than 200 UTF-16 code units: use a shorter one, or upgrade all nodes";
+
+export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
+  const { node } = response;
+  if (response.result !== "proposed") {
+    const value = notChosen(response);
+    return { kind: "refusal", value, isClusterWide: value.cause === "too_large" || value.unsupported === true };
+  }
+  const { outcome, instanceNumber, text, revision, replaced, deletedCount, failedStep, failure } = response;
+  if (outcome === "chosen" && instanceNumber !== null) {
+    const version = { ...(revision !== undefined && { revision }), ...(replaced && { replaced }) };
+    const count = deletedCount !== undefined && { deletedCount };
+    return { kind: "final", value: { outcome, instanceNumber, result: text, node, ...version, ...count } };
+  }
+  if (outcome === "not_chosen") {
+    const reason = text ?? "the state machine has refused it";
+    const refusedBy = instanceNumber !== null && { instanceNumber };
+    const step = failedStep !== undefined && failure !== undefined && { failedStep, failure };
+    const cause = causeOf(response) ?? "refused";
+    return { kind: "final", value: { outcome, reason, cause, ...refusedBy, ...step, node } };
+  }
+  return { kind: "inconclusive", value: { outcome: "unknown", reason: text ?? "the node does not know", node } };
+}
+
+type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
+
+/** An invalid request must not count as `busy`, which invites retries. */
+function notChosen(response: ClientResponse): NotChosen {
+  const cause = causeOf(response) ?? (codeOf(response) === undefined ? "busy" : "refused");
+  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...permanentCause(response) };
+}
+
+function permanentCause(response: ClientResponse): { cause: "refused"; unsupported?: true; denied?: true } | null {
+  if (isDenial(response)) return { cause: "refused", denied: true };
+  return codeOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
+}
+
+function codeOf(response: ClientResponse): string | undefined {
+  return "cause" in response ? response.cause : legacyCauseOf(response);
+}
+
+/** Returns a response's error code, ignoring unknown ones from newer nodes. */
+function causeOf(response: ClientResponse): RefusalCause | undefined {
+  const code = codeOf(response);
+  return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
+}
+
+/** Interprets any response other than the result that a read expects. */
+export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcome, { outcome: "refused" }>> {
+  const cause = codeOf(response) === "invalid" ? "refused" : causeOf(response);
+  const value = {
+    outcome: "refused",
+    reason: reasonOf(response),
+    ...(cause && { cause }),
+    ...permanentCause(response),
+  } as const;
+  const grace = codeOf(response) === "refused" && { graceMs: THROWN_GRACE_MS };
+  return { kind: "refusal", value, isClusterWide: value.unsupported === true, ...grace };
+}
+
+export function judgeValue(response: ClientResponse): Verdict<GetOutcome> {
+  if (response.result !== "value") return refusedRead(response);
+  const { value, instanceNumber, nodeInstanceNumber, node, read } = response;
+  return { kind: "final", value: { outcome: "value", value, instanceNumber, nodeInstanceNumber, node, read } };
+}
+
+/** Returns whether the state machine rejected a read, in which case retrying is pointless. */
+export function isRefusedByMachine(found: GetOutcome): boolean {
+  return found.outcome === "refused" && found.cause === "refused";
+}
+
+/** Returns the session, or the reason why none was opened. A stale node's session is the last resort, because it may have expired. */
+export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | NotChosen> {
+  return response.result === "opened"
+    ? { kind: response.stale ? "inconclusive" : "final", value: response.session }
+    : { kind: "refusal", value: notChosen(response) };
+}
+
+/** Returns the updates or a refusal's reason. A gap is inconclusive, because another node may have a longer history. */
+export function judgeUpdates(response: ClientResponse, from: number | null): Verdict<UpdatesResult | string> {
+  if (response.result !== "updates") return { kind: "refusal", value: reasonOf(response) };
+  return { kind: from === null || response.from <= from ? "final" : "inconclusive", value: response };
+}
+
+/** Returns how the instance was decided. Another node may know it if this one does not. */
+export function judgeExplained(response: ClientResponse): Verdict<ExplainedResult | null> {
+  if (response.result !== "explained") return { kind: "refusal", value: null };
+  return { kind: response.decision === null ? "inconclusive" : "final", value: response };
+}
+
+function reasonOf(response: ClientResponse): string {
+  if (response.result === "refused") return LONG_KEY.test(response.reason) ? USE_SHORTER_KEY : response.reason;
+  if (response.result !== "redirected") return `node ${response.node} sent an unexpected type of response`;
+  return `node ${response.node} redirected to master ${response.master}, which refused the request`;
+}
+
+/** Formats the reason for a timeout. */
+export function noAnswer(nodes: readonly string[], timeoutMs: number): string {
+  return `no answer from ${nodes.toSorted().join(", ")} in ${Math.round(timeoutMs) / 1000} s`;
+}
+
+/** Returns a proposal's outcome. A refusal is final only if every contacted node refused. */
+export function outcomeOf(
+  found: BestResponse<ProposeOutcome> | null,
+  nodes: readonly string[],
+  timeoutMs: number,
+  caveat: string,
+): ProposeOutcome {
+  if (found === null) return timeoutOutcome(nodes, timeoutMs, caveat);
+  if (found.kind !== "refusal" || found.allRefused || found.value.outcome === "chosen") return found.value;
+  const reason = `node ${found.node} refused: ${found.value.reason}; not every node answered, so ${caveat}`;
+  return { outcome: "unknown", reason, node: null };
+}
+
+/** The outcome when no node responds. `caveat` says what may still happen. */
+export function timeoutOutcome(nodes: readonly string[], timeoutMs: number, caveat: string): ProposeOutcome {
+  return { outcome: "unknown", reason: `${noAnswer(nodes, timeoutMs)}; ${caveat}`, node: null };
+}
+
+/** Returns how long the node may try: a little less than the client waits. */
+export function nodeTimeoutMs(clientTimeoutMs: number): number {
+  return Math.max(Math.floor(clientTimeoutMs - Math.min(MAX_ANSWER_MARGIN_MS, clientTimeoutMs / 4)), 1);
+}
+
+/** Returns the address to bind: loopback if all nodes are on this host, otherwise the wildcard address. */
+export function localAddress(addresses: readonly { readonly hostname: string }[]): string {
+  const ips = addresses.map(({ hostname }) => hostname);
+  const local = ips.every(isLoopback);
+  if (ips.some(isIpv6)) return local ? "::1" : "::";
+  return local ? "127.0.0.1" : "0.0.0.0";
+}
+
+/** Infers the error code from the wording of a response, for nodes of 0.1 and 0.2, which send no `cause`. */
+export function legacyCauseOf(response: ClientResponse): string | undefined {
+  if (response.result === "proposed") {
+    return response.text?.startsWith("too many clients are at work ") ? "busy" : causeOfResult(response.text ?? "");
+  }
+  if (response.result !== "refused") return undefined;
+  if (response.reason === ASK_OVER_TCP) return "use_tcp";
+  if (response.reason.startsWith("the state machine cannot read ")) return "refused";
+  if (/^the datagram|^node \S+ (belongs to cluster|cannot be removed:) /.test(response.reason)) return "invalid";
+  return /^the (value|answer) takes \d+ bytes /.test(response.reason) ? "too_large" : undefined;
+}

@@ -1,0 +1,149 @@
+// Retransmits requests until they are answered or time out.
+import { type ClientRequest, type ClientResponse, OPEN_ID } from "../../node/protocol/requests.ts";
+import { clientRequest } from "../../node/wire/client_shapes.ts";
+import { CallTimers } from "./call_timers.ts";
+import { Downloads } from "./downloads.ts";
+import { InFlightMap } from "../../node/state/in_flight_map.ts";
+import type { ExchangeOptions, Link, Pending } from "./link.ts";
+import { isLongPoll, RetryTiming, workOf } from "./retry_timing.ts";
+import { isInFlightOverTcp } from "./transmitter.ts";
+
+/** A request that takes this long suggests that the cluster has moved. */
+const LATE_MS = 1000;
+
+/** A request without its ID. */
+export type Question = ClientRequest extends infer R ? R extends ClientRequest ? Omit<R, "requestId"> : never : never;
+
+export interface AskOptions {
+  readonly timeoutMs: number;
+  /** Holds the open requests of one call, so that it can end them. An `AbortSignal` would cost more than a local node's answer. */
+  readonly copies?: Pending[];
+  /** Whether the request is so large that only one of its copies may be on its way. */
+  readonly isUpload?: boolean;
+  /** See `Pending.isRelayed`. */
+  readonly isRelayed?: boolean;
+}
+
+/** Matches responses to requests. Request IDs are random, so an off-path sender cannot forge a response. */
+export class Exchange {
+  readonly timing: RetryTiming = new RetryTiming();
+  readonly timers: CallTimers = new CallTimers();
+  readonly pending: InFlightMap<string, Pending> = new InFlightMap();
+  readonly downloads: Downloads = new Downloads(this.pending);
+  /** The size of the large writes that wait for an outcome. They share the links. */
+  writingBytes = 0;
+  readonly link: Link;
+  #closed = false;
+
+  constructor(readonly options: ExchangeOptions, connect: (exchange: Exchange) => Link) {
+    this.link = connect(this);
+  }
+
+  /** Asks a node; returns `null` if there is no answer in time. All copies of the request have the same ID. */
+  ask(
+    node: string,
+    question: Question,
+    { timeoutMs, copies = [], isUpload, isRelayed = false }: AskOptions,
+  ): Promise<ClientResponse | null> {
+    if (this.#closed) return Promise.resolve(null);
+    const requestId = `${OPEN_ID}${crypto.randomUUID()}`;
+    const request: ClientRequest = { ...question, requestId };
+    // Requests share datagrams, and one invalid request would make a node discard them all.
+    const problem = clientRequest(request);
+    if (problem !== null) {
+      return Promise.resolve({
+        result: "refused",
+        reason: `the request is not valid: ${problem}`,
+        cause: "invalid",
+        requestId,
+        node,
+      });
+    }
+    const work = workOf(question);
+    const beganMs = performance.now();
+    const deadlineMs = beganMs + timeoutMs;
+    return new Promise((resolve, fail) => {
+      let stopTimer = () => {};
+      const finish = (response: ClientResponse | null) => {
+        stopTimer();
+        if (this.pending.delete(requestId)) copies.splice(copies.indexOf(pending), 1);
+        this.link.ended?.(pending);
+        if (response !== null && !pending.hasBypassed) {
+          this.timing.answered(node, work, response, performance.now() - beganMs, pending.sent > 1);
+        }
+        resolve(response);
+      };
+      const abort = () => finish(null);
+      const pending: Pending = {
+        node,
+        request,
+        copies,
+        deadlineMs,
+        finish,
+        fail,
+        sent: 0,
+        connection: null,
+        isRelayed,
+      };
+      const send = (nowMs = performance.now()) => {
+        const leftMs = deadlineMs - nowMs;
+        if (leftMs <= 0) return finish(null);
+        pending.resume = undefined;
+        if (isLongPoll(request) && this.link.parks?.(pending)) {
+          stopTimer = this.timers.start(leftMs, abort);
+          pending.resume = () => {
+            stopTimer();
+            send();
+          };
+          return;
+        }
+        // Watches are silent by design, and surveys must not cause further surveys.
+        const isLate = nowMs - beganMs >= LATE_MS && !isLongPoll(request) &&
+          request.operation !== "status";
+        if (isLate) this.options.tracker.doubt();
+        const mustWait = isUpload
+          ? copies.some((copy) => copy !== pending && !copy.isStalled && isInFlightOverTcp(copy))
+          : this.downloads.isAnsweredElsewhere(pending);
+        if (!mustWait) this.link.send(pending);
+        // Cap the delay, so that even a slow node gets a retry before the deadline.
+        const retryDelayMs = this.timing.retryDelayMs(node, work, pending.sent + 1, timeoutMs / 2);
+        stopTimer = this.timers.start(Math.min(retryDelayMs, leftMs), () => send(), nowMs);
+      };
+      copies.push(pending);
+      this.pending.set(requestId, pending);
+      send(beganMs);
+    });
+  }
+
+  get closed(): boolean {
+    return this.#closed;
+  }
+
+  get isWaiting(): boolean {
+    return this.pending.size > 0;
+  }
+
+  /** Ends the requests that name a session or an instance, because they must not reach another cluster. */
+  endClusterRequests(): void {
+    for (const { request, finish } of [...this.pending.values()]) {
+      if (["watch", "changes"].includes(request.operation) || workOf(request) === "write") finish(null);
+    }
+  }
+
+  /** Ends all waiting requests, and closes the link. */
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.timers.close();
+    this.link.close();
+    for (const { finish } of [...this.pending.values()]) finish(null);
+  }
+
+  /** Returns whether the response is from the tracked cluster. The status of another cluster ends its request anyway. */
+  accepts(pending: Pending, response: ClientResponse): boolean {
+    if (pending.isRelayed) return true;
+    const isAccepted = this.options.tracker.accepts(response);
+    if (!isAccepted && response.result === "status") pending.finish(response);
+    return isAccepted;
+  }
+}

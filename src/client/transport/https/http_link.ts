@@ -1,0 +1,158 @@
+import type { ClientResult } from "../../../node/protocol/requests.ts";
+import type { AuthFailure } from "../../../system/security/auth_failures.ts";
+import { HOLD_MS } from "../../../node/wire/relay.ts";
+import type { Exchange } from "../exchange.ts";
+import { largeBytesOf, slowWriteMs } from "../large_writes.ts";
+import { isLongPoll } from "../retry_timing.ts";
+import { type Link, type Pending, withClusterId } from "../link.ts";
+import { type Endpoint, Endpoints, isAboutRequest } from "./endpoints.ts";
+import { Lane } from "./lane.ts";
+import type { Failure } from "./poster.ts";
+
+export { Endpoints };
+
+/** After this much unexpected silence, a request is also sent on another connection. The time doubles with each open one. */
+const STALL_MS = 1000;
+/** How long an answer that is no longer needed may take. Cancelling it costs the connection, and so a TLS handshake. */
+const LINGER_MS = 250;
+/** A new token does not reach all nodes at once, and a load balancer hides how many there are. */
+const MIN_TOKEN_TRIES = 4;
+const TOKEN_RETRY_MS = 50;
+
+/** The HTTP requests that carry one `Pending`. */
+interface Delivery {
+  readonly open: Set<AbortController>;
+  isQueued?: boolean;
+  /** Where it was sent since the last answer. */
+  tried: Endpoint[];
+  /** When the open requests count as stalled. */
+  dueMs: number;
+  /** When a partly received response counts as stalled, unless more of it arrives. */
+  arrivesUntilMs: number;
+}
+
+/** Reaches the nodes through `POST /rpc`. A failed HTTP request counts as a lost datagram, unless it was refused for good. */
+export class HttpLink implements Link {
+  readonly #deliveries = new Map<Pending, Delivery>();
+  readonly #lanes = new Map<string, Lane>();
+  readonly #open = new Set<AbortController>();
+  /** For each update, the number of HTTP requests that may have reached a node. */
+  readonly #liveCopies = new WeakMap<object, number>();
+
+  constructor(private readonly exchange: Exchange, private readonly endpoints: Endpoints) {}
+
+  get readableKey(): string | undefined {
+    return this.endpoints.readableKey;
+  }
+
+  send(pending: Pending): void {
+    pending.sent++;
+    const nowMs = performance.now();
+    const delivery = this.#deliveries.get(pending) ?? { open: new Set(), tried: [], dueMs: 0, arrivesUntilMs: 0 };
+    this.#deliveries.set(pending, delivery);
+    if (delivery.isQueued || (delivery.open.size > 0 && nowMs < delivery.dueMs)) return;
+    if (pending.copies.some((copy) => this.#isProgressing(copy))) return;
+    // A repetition must not wait in line behind requests that are stuck like the first.
+    delivery.isQueued = delivery.open.size === 0 && !isLongPoll(pending.request);
+    const post = () => this.#post(pending, delivery).catch(pending.fail);
+    if (delivery.isQueued) this.#laneOf(pending.node).run(post);
+    else post();
+  }
+
+  ended(pending: Pending): void {
+    const open = this.#deliveries.get(pending)?.open;
+    this.#deliveries.delete(pending);
+    if (!open?.size || this.exchange.closed) return;
+    const lingerMs = isLongPoll(pending.request) ? STALL_MS : LINGER_MS;
+    this.exchange.timers.start(lingerMs, () => open.forEach((request) => request.abort()));
+  }
+
+  authFailureOf(): AuthFailure | null {
+    const text = this.endpoints.problem;
+    return text === null ? null : { kind: "other_configuration", text };
+  }
+
+  close(): void {
+    for (const request of this.#open) request.abort();
+    this.endpoints.close();
+  }
+
+  #laneOf(node: string): Lane {
+    if (!this.#lanes.has(node)) this.#lanes.set(node, new Lane());
+    return this.#lanes.get(node)!;
+  }
+
+  /** Another copy would only lengthen the lines, or compete with a large answer. */
+  #isProgressing(pending: Pending): boolean {
+    const { isQueued, arrivesUntilMs = 0 } = this.#deliveries.get(pending) ?? {};
+    return isQueued ? this.#laneOf(pending.node).isMoving : performance.now() < arrivesUntilMs;
+  }
+
+  async #post(pending: Pending, delivery: Delivery): Promise<void> {
+    delivery.isQueued = false;
+    if (!this.#deliveries.has(pending)) return;
+    const { exchange, endpoints } = this;
+    const { node, request } = pending;
+    const endpoint = endpoints.choose(node, delivery.tried);
+    const [cancel, beganMs] = [new AbortController(), performance.now()];
+    const usualMs = "update" in request ? slowWriteMs(largeBytesOf(request.update)) : isLongPoll(request) ? HOLD_MS : 0;
+    const patienceMs = STALL_MS * 2 ** delivery.open.size;
+    const begin = (): string | null => {
+      if (!this.#deliveries.has(pending)) return null;
+      this.#countCopies(pending, 1);
+      delivery.dueMs = performance.now() + usualMs + patienceMs;
+      // A long poll that outlasts its call would have to be cancelled.
+      const leftMs = Math.max(Math.ceil(pending.deadlineMs - performance.now()), 1);
+      const limit = isLongPoll(request) && "timeoutMs" in request && { timeoutMs: Math.min(request.timeoutMs, leftMs) };
+      return JSON.stringify({ ...withClusterId(pending, exchange.options), ...limit });
+    };
+    delivery.dueMs = beganMs + patienceMs;
+    delivery.tried.push(endpoint);
+    delivery.open.add(cancel);
+    this.#open.add(cancel);
+    pending.isPosted = true;
+    const result = await endpoints.post(endpoint, {
+      node: endpoints.urls.includes(node) ? null : node,
+      begin,
+      isLongPoll: isLongPoll(request),
+      signal: cancel.signal,
+      progressed: () => delivery.arrivesUntilMs = performance.now() + STALL_MS,
+    });
+    delivery.open.delete(cancel);
+    this.#open.delete(cancel);
+    delivery.arrivesUntilMs = 0;
+    pending.isPosted = delivery.open.size > 0;
+    if ("via" in result) this.#laneOf(node).answered();
+    if (!this.#deliveries.has(pending)) return;
+    if ("kind" in result) {
+      // A proxy may have repeated the request, so only a refusal that every repetition gets rules this copy out.
+      if (isAboutRequest(result)) this.#countCopies(pending, -1);
+      const isFinal = isAboutRequest(result) ||
+        (result.kind === "unauthorized" && delivery.tried.length >= Math.max(endpoints.urls.length, MIN_TOKEN_TRIES));
+      if (isFinal) pending.finish({ ...this.#refusal(pending, result), requestId: request.requestId, node });
+      else if (result.kind === "unauthorized") {
+        exchange.timers.start(TOKEN_RETRY_MS, () => this.#deliveries.has(pending) && this.send(pending));
+      }
+    } else if (result.response !== null) {
+      if (exchange.accepts(pending, result.response)) pending.finish(result.response);
+    } else if (isLongPoll(request) && performance.now() - beganMs > STALL_MS) {
+      delivery.tried = [];
+      this.send(pending);
+    }
+  }
+
+  /** Unlike a node's refusal, that of an HTTP request says nothing about earlier copies: the token may have been valid then. */
+  #refusal(pending: Pending, { kind, reason }: Failure): ClientResult {
+    const cause = kind === "unauthorized" ? "denied" : kind;
+    if (this.#countCopies(pending, 0) === 0) return { result: "refused", reason, cause };
+    const text = `${reason}; an earlier attempt may have reached a node, so the value may still be chosen`;
+    return { result: "proposed", outcome: "unknown", instanceNumber: null, text };
+  }
+
+  #countCopies({ request }: Pending, change: number): number {
+    if (request.operation !== "propose") return 0;
+    const count = (this.#liveCopies.get(request.update) ?? 0) + change;
+    this.#liveCopies.set(request.update, count);
+    return count;
+  }
+}

@@ -1,0 +1,36 @@
+// How long a write may take because of its size.
+import { jsonBytes } from "../../node/state/limits.ts";
+import { DEFAULT_TIMEOUT_MS } from "../api/options.ts";
+
+/** A smaller write crosses a link of 5 Mbit/s before it would be repeated. */
+export const LARGE_BYTES = 30_000;
+/** At 5 Mbit/s, 1 MB takes up to 3 s to reach a node, if it is binary and encrypted, and twice that to reach the node's peers. */
+const SLOWEST_BYTES_PER_MS = 100;
+/** JSON needs up to this many bytes for a UTF-16 code unit. */
+const MAX_UNIT_BYTES = 6;
+
+/** Returns the size of a large update, or of its value or steps, as JSON; 0 for a small one, which is not encoded for that. */
+export function largeBytesOf(written: unknown): number {
+  const bytes = MAX_UNIT_BYTES * unitsOf(written) < LARGE_BYTES ? 0 : jsonBytes(written);
+  return bytes < LARGE_BYTES ? 0 : bytes;
+}
+
+/** The depth reaches the fields of an update's steps. A JavaScript caller may pass anything, even a cycle. */
+function unitsOf(value: unknown, depth = 3): number {
+  if (typeof value === "string") return value.length;
+  if (typeof value !== "object" || value === null || depth === 0) return 1;
+  let units = 1;
+  if (Array.isArray(value)) { for (const item of value) units += 1 + unitsOf(item, depth - 1); }
+  else for (const name in value) units += 1 + unitsOf(value[name as keyof object], depth - 1);
+  return units;
+}
+
+/** Returns how long a healthy cluster on slow links may need for writes of this size. */
+export function slowWriteMs(bytes: number): number {
+  return bytes / SLOWEST_BYTES_PER_MS;
+}
+
+/** Returns the default timeout for writing a value or steps, in whole seconds because messages show it. */
+export function writeTimeoutMs(written: unknown): number {
+  return DEFAULT_TIMEOUT_MS + 1000 * Math.floor(slowWriteMs(largeBytesOf(written)) / 1000);
+}

@@ -1,0 +1,60 @@
+import { platform } from "../../system/platform/platform.ts";
+import { nodeTimeoutMs } from "./answers.ts";
+import type { Question } from "./exchange.ts";
+import type { BestResponse } from "./failover.ts";
+import { isLongPoll } from "./retry_timing.ts";
+
+/** How many timeouts a request may take without a sign of a quorum, and in total. */
+const [SILENT_TIMEOUTS, MAX_TIMEOUTS] = [2, 12];
+/** Nodes refuse a longer timeout. */
+const MAX_WAIT_MS = 86_400_000;
+/** The pause between two checks for a quorum, as a fraction of the timeout. */
+const CHECK_INTERVAL = 1 / 5;
+
+type Ask<T> = (request: Question, untilMs: number, signal?: AbortSignal) => Promise<BestResponse<T> | null>;
+
+/**
+ * Keeps a task of many requests, such as a restore, from ending at one slow answer. Once the task is under way, a request outlasts its
+ * timeout while the cluster has a quorum. It remains the same request, so nothing is sent or applied twice.
+ */
+export class LongTask {
+  /** Until then, there is no work to lose, and a timeout reports the node's own reason. */
+  isUnderWay = false;
+
+  constructor(private readonly timeoutMs: number, private readonly hasQuorum: () => Promise<boolean>) {}
+
+  async ask<T>(request: Question, untilMs: number, ask: Ask<T>): Promise<BestResponse<T> | null> {
+    if (isLongPoll(request)) return await ask(request, untilMs);
+    const found = await (this.isUnderWay ? this.#askWhileLive(request, ask) : ask(request, untilMs));
+    this.isUnderWay ||= found?.kind === "final" && !["open", "status"].includes(request.operation);
+    return found;
+  }
+
+  async #askWhileLive<T>(request: Question, ask: Ask<T>): Promise<BestResponse<T> | null> {
+    const end = new AbortController();
+    const giveUpLater = () => platform.startTimer(SILENT_TIMEOUTS * this.timeoutMs, () => end.abort());
+    const checkLater = (): () => void =>
+      platform.startTimer(CHECK_INTERVAL * this.timeoutMs, async () => {
+        // The request itself reports errors such as a missing permission.
+        const isLive = await this.hasQuorum().catch(() => false);
+        if (end.signal.aborted) return;
+        stopCheck = checkLater();
+        if (!isLive) return;
+        stopGiveUp();
+        stopGiveUp = giveUpLater();
+      });
+    let [stopGiveUp, stopCheck] = [giveUpLater(), checkLater()];
+    const waitMs = Math.min(MAX_TIMEOUTS * this.timeoutMs, MAX_WAIT_MS);
+    // A timeout of 0 asks for changes without waiting.
+    const longer = "timeoutMs" in request && request.timeoutMs > 0
+      ? { ...request, timeoutMs: nodeTimeoutMs(waitMs) }
+      : request;
+    try {
+      return await ask(longer, performance.now() + waitMs, end.signal);
+    } finally {
+      end.abort();
+      stopGiveUp();
+      stopCheck();
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+
+/** Minimum retransmission delay. */
+const MIN_RETRY_MS = 50;
+/** Cap on the exponential backoff, unless the measured latency is higher. */
+const MAX_RETRY_MS = 500;
+/** Consecutive late responses that reset the latency estimate. Fewer are attributed to packet loss. */
+const LATE_ANSWERS = 4;
+/** Cap on a first sample that needed retransmission, since it may include the node's startup time. */
+const MAX_GUESS_MS = 1000;
+
+/** A node that replicates less than 1 MB a second must show that it is still working. */
+const SIZE_PER_MS = 1000;
+
+/** The quorum operation that a node performs before it responds. */
+export type Work = "nothing" | "read" | "write";
+
+/** Round trips per request without a master, including the client's own. */
+const ROUND_TRIPS: Readonly<Record<Work, number>> = { nothing: 1, read: 2, write: 3 };
+
+export function workOf(
+  { operation, local, reach }: Pick<ClientRequest, "operation"> & { local?: boolean; reach?: boolean },
+): Work {
+  if (operation === "propose" || operation === "remove") return "write";
+  return local === false || reach === true || operation === "leases" ? "read" : "nothing";
+}
+
+/** Returns whether the node stays silent until something changes. */
+export function isLongPoll(
+  { operation, timeoutMs }: Pick<ClientRequest, "operation"> & { timeoutMs?: number },
+): boolean {
+  return operation === "watch" || (operation === "changes" && timeoutMs !== 0);
+}
+
+/** Smoothed latency and its variation for one kind of request. Source: RFC 6298, section 2. */
+class Estimate {
+  #smoothedMs: number;
+  #variationMs = 0;
+  #isGuess: boolean;
+  #lateMs: number[] = [];
+
+  constructor(tookMs: number, wasResent: boolean) {
+    this.#smoothedMs = wasResent ? Math.min(tookMs, MAX_GUESS_MS) : tookMs;
+    this.#isGuess = wasResent;
+  }
+
+  /** The retransmission timeout. */
+  get timeoutMs(): number {
+    return this.#smoothedMs + Math.max(4 * this.#variationMs, this.#smoothedMs / 2);
+  }
+
+  add(tookMs: number, wasResent: boolean): void {
+    if (wasResent) {
+      // The response may belong to any transmission (Karn), so this sample is only an upper bound.
+      if (this.#lateMs.push(tookMs) === LATE_ANSWERS) this.#reset(Math.min(...this.#lateMs), true);
+    } else if (this.#isGuess) this.#reset(tookMs, false);
+    else {
+      this.#variationMs += (Math.abs(tookMs - this.#smoothedMs) - this.#variationMs) / 4;
+      this.#smoothedMs += (tookMs - this.#smoothedMs) / 8;
+      this.#lateMs.length = 0;
+    }
+  }
+
+  #reset(smoothedMs: number, isGuess: boolean): void {
+    this.#smoothedMs = smoothedMs;
+    this.#variationMs = 0;
+    this.#isGuess = isGuess;
+    this.#lateMs.length = 0;
+  }
+}
+
+type Estimates = Partial<Record<Work, Estimate>>;
+
+/** Derives retransmission and failover delays from each node's measured latency. */
+export class RetryTiming {
+  readonly #byNode = new Map<string, Estimates>();
+  /** Estimates for the node that responded last, used as defaults for unmeasured nodes. */
+  #latest: Estimates = {};
+  /** Nodes that have not responded since a request to them timed out. */
+  readonly #timedOut = new Set<string>();
+
+  /** Records a latency sample. `tookMs` is measured from the first transmission. */
+  answered(node: string, work: Work, response: ClientResponse, tookMs: number, wasResent: boolean): void {
+    this.#timedOut.delete(node);
+    // Long polls and timeouts do not measure latency.
+    if (["updates", "changes", "gap"].includes(response.result)) return;
+    if (response.result === "proposed" && response.outcome === "unknown") return;
+    if (response.result === "status" && response.peers.some(({ answers }) => answers === false)) return;
+    const done = response.result === "redirected" || response.result === "refused" ? "nothing" : work;
+    const estimates = this.#latest = this.#byNode.get(node) ?? {};
+    this.#byNode.set(node, estimates);
+    if (estimates[done] === undefined) estimates[done] = new Estimate(tookMs, wasResent);
+    else estimates[done].add(tookMs, wasResent);
+  }
+
+  /** Records that a request timed out. */
+  unanswered(node: string): void {
+    this.#timedOut.add(node);
+  }
+
+  /** Returns the backoff after `attempts` transmissions. `capMs` limits a delay derived from measured latency. */
+  retryDelayMs(node: string, work: Work, attempts = 1, capMs = Infinity): number {
+    const own = this.#byNode.get(node) ?? {};
+    const roundTripMs = (own.nothing ?? this.#latest.nothing)?.timeoutMs ?? 0;
+    const estimateMs = (own[work] ?? this.#latest[work])?.timeoutMs ?? ROUND_TRIPS[work] * roundTripMs;
+    const firstMs = Math.max(estimateMs, MIN_RETRY_MS);
+    return Math.min(firstMs * 2 ** (attempts - 1), Math.max(Math.min(firstMs, capMs), MAX_RETRY_MS));
+  }
+
+  /**
+   * Returns the delay before the next node is tried. Two nodes proposing the same update would duel, so this node gets
+   * time for two transmissions, but at most half of the remaining time. Latency is measured mostly on small requests, so a
+   * write of `size` bytes gets time to replicate them too.
+   */
+  failoverDelayMs(node: string, work: Work, leftMs: number, size = 0): number {
+    const usualMs = 2 * this.retryDelayMs(node, work) + (work === "write" ? Math.floor(size / SIZE_PER_MS) : 0);
+    const failoverDelayMs = this.#timedOut.has(node) ? 0 : Math.min(usualMs, leftMs / 2);
+    return Math.min(Math.max(failoverDelayMs, 2 * MIN_RETRY_MS), Math.max(leftMs, 0));
+  }
+}

@@ -1,0 +1,154 @@
+import type { Connection } from "../../system/net/connection.ts";
+import { receiveAll } from "../../system/net/datagram_socket.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { type AuthFailure, parseAuthFailure, parsePlaintextRefusal } from "../../system/security/auth_failures.ts";
+import { fingerprintIn, PLAIN, type Protection } from "../../system/security/message_security.ts";
+import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
+import { decodeDatagram } from "../../node/wire/datagram.ts";
+import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
+import { noTcp } from "../../system/net/addresses.ts";
+import { legacyCauseOf } from "./answers.ts";
+import type { Exchange } from "./exchange.ts";
+import type { Link, Pending } from "./link.ts";
+import { type SocketOptions, Transmitter } from "./transmitter.ts";
+
+/** How long an authentication failure is reported as the reason for a node's silence. */
+const AUTH_FAILURE_MS = 3000;
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Reaches the nodes at their own UDP and TCP ports, with the cluster's secret if it has one. */
+export class SocketLink implements Link {
+  readonly #transmitter: Transmitter;
+  /** The last authentication failure of each node that has not responded since. */
+  readonly #authFailures = new Map<string, { readonly failure: AuthFailure | null; readonly atMs: number }>();
+  /** How the last requests were protected. */
+  #protection: Protection = PLAIN;
+  #stopSecretsTimer: (() => void) | null = null;
+
+  /** Starts receiving on the socket. */
+  constructor(private readonly exchange: Exchange, private readonly options: SocketOptions) {
+    this.#transmitter = new Transmitter(options, {
+      sending: (batch) => this.#reloadSecrets(batch),
+      received: (line, connection) => this.#receivedLine(line, connection),
+      receivedPart: (connection, bytes) => this.exchange.downloads.progressed(connection, bytes),
+      closed: (connection) => {
+        this.exchange.downloads.ended(connection);
+        this.#resumeWatches(connection);
+      },
+      receivedLocally: (response) => {
+        const pending = this.exchange.pending.get(response.requestId);
+        if (pending !== undefined && this.exchange.accepts(pending, response)) pending.finish(response);
+      },
+    });
+    receiveAll(options.socket, (bytes, from) => this.#received(bytes, from, false)).catch(() => exchange.close());
+  }
+
+  send(pending: Pending): void {
+    this.#transmitter.sendSoon(pending);
+  }
+
+  parks({ connection, isRelayed, node, sent }: Pending): boolean {
+    // There may be thousands, and their own clients repeat them.
+    if (isRelayed && node === this.options.local?.name) return sent > 0;
+    if (connection?.isClosed !== false) return false;
+    this.#watchSecrets();
+    return true;
+  }
+
+  authFailureOf(node: string): AuthFailure | null {
+    const last = this.#authFailures.get(node);
+    return last !== undefined && performance.now() - last.atMs < AUTH_FAILURE_MS ? last.failure : null;
+  }
+
+  close(): void {
+    this.#stopSecretsTimer?.();
+    this.options.socket.close();
+    this.#transmitter.connections.close();
+  }
+
+  /** Resends pending requests after negotiation shows that the node could not decrypt them. */
+  #resendTo(node: string): void {
+    for (const pending of this.exchange.pending.values()) {
+      if (pending.node === node) this.#transmitter.sendSoon(pending);
+    }
+  }
+
+  /** Reloads the secret file, sooner when retransmitting, because a rotated secret may be the cause. */
+  #reloadSecrets(batch: readonly Pending[]): void {
+    const { security } = this.options;
+    if (security === null) return;
+    security.refresh(batch.some(({ sent }) => sent > 0) ? MIN_RELOAD_INTERVAL_MS : RELOAD_INTERVAL_MS);
+    if (security.protection === this.#protection) return;
+    this.#protection = security.protection;
+    // Responses use the secret of their request, which is being retired, so resend over TCP with the new one.
+    for (const pending of this.exchange.pending.values()) pending.connection = null;
+    this.#resumeWatches(null);
+  }
+
+  /** Parked watches send nothing, so they need a timer to notice a rotation. */
+  #watchSecrets(): void {
+    if (this.options.security === null) return;
+    this.#stopSecretsTimer ??= platform.startTimer(RELOAD_INTERVAL_MS / 2, () => {
+      this.#stopSecretsTimer = null;
+      this.#reloadSecrets([]);
+      if ([...this.exchange.pending.values()].some(({ resume }) => resume)) this.#watchSecrets();
+    });
+  }
+
+  #resumeWatches(connection: Connection | null): void {
+    if (this.exchange.closed) return;
+    for (const pending of this.exchange.pending.values()) {
+      if (pending.connection !== connection) continue;
+      if (connection !== null) this.options.tracker.doubt();
+      pending.resume?.();
+    }
+  }
+
+  #receivedLine(line: Uint8Array, connection: Connection): void {
+    this.exchange.downloads.ended(connection);
+    const refusal = parsePlaintextRefusal(line);
+    if (refusal === null) return this.#received(line, connection.stream.address, true);
+    const { connections } = this.#transmitter;
+    const node = [...this.exchange.pending.values()].find(({ node }) => connections.to(node) === connection)?.node;
+    if (node === undefined) return;
+    const fingerprint = this.#protection === PLAIN ? null : fingerprintIn(this.#protection);
+    const failure = parseAuthFailure(refusal, node, fingerprint);
+    this.#authFailures.set(node, { failure, atMs: performance.now() });
+  }
+
+  #received(bytes: Uint8Array, from: Deno.NetAddr, isConnected: boolean): void {
+    const { security } = this.options;
+    const opened = security === null ? { sender: null, payload: bytes, protection: PLAIN } : security.open(bytes);
+    if ("refused" in opened) return;
+    const { sender, payload, protection } = opened;
+    const decoded = decodeDatagram(decoder.decode(payload));
+    if (decoded.kind !== "responses") return;
+    if (sender !== null) this.#transmitter.negotiation?.heard(sender, protection);
+    for (const response of decoded.responses) {
+      if (sender !== null && this.#transmitter.negotiation?.refused(sender, response.requestId)) this.#resendTo(sender);
+      const pending = this.exchange.pending.get(response.requestId.replace(TCP_ID_SUFFIX, ""));
+      if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
+      this.#authFailures.delete(pending.node);
+      if (!this.exchange.accepts(pending, response)) {
+        // Ignore the route too: the node of the right cluster may be at another address.
+        pending.connection = null;
+        if (isConnected && response.result !== "status") pending.resume?.();
+        continue;
+      }
+      const cause = "cause" in response ? response.cause : response.result === "refused" && legacyCauseOf(response);
+      if (cause === "use_tcp") {
+        if (this.exchange.downloads.isAnsweredElsewhere(pending)) continue;
+        const reason = `the answer of node ${pending.node} is too large for UDP, and ${noTcp([from])}`;
+        const why = "text" in response ? { text: `${response.text}: ${reason}` } : { reason, cause };
+        this.#transmitter.switchToTcp(pending, () => pending.finish({ ...response, ...why }));
+        continue;
+      }
+      // Sending later updates both ways at once would fetch their results twice.
+      if (response.result !== "proposed" || !pending.onNoTcp) {
+        this.#transmitter.answered(pending.node, bytes, from, isConnected);
+      }
+      pending.finish(response);
+    }
+  }
+}

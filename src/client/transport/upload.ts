@@ -1,0 +1,125 @@
+import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
+import { noTcp } from "../../system/net/addresses.ts";
+import type { Exchange, Question } from "./exchange.ts";
+import { slowWriteMs } from "./large_writes.ts";
+import { hasQuorum } from "./quorum.ts";
+import { isInFlightOverTcp } from "./transmitter.ts";
+import type { Pending } from "./link.ts";
+
+/** How long a node with a large write has to report its status. That request queues behind the write. */
+const PROBE_MS = 1500;
+/** The fraction of its timeout that a large write leaves to the other nodes. */
+const RESERVE = 1 / 4;
+
+/**
+ * The copies of one large write. A second one would compete with the first, on the client's link and between the nodes, so status
+ * requests decide whether it is needed, and where.
+ */
+export class Upload {
+  readonly #beganMs = performance.now();
+  readonly #queuedBytes: number;
+  readonly #probes: Pending[] = [];
+  /** Until when each copy may still be on its way to its node, or to the node's peers. */
+  readonly #dueMs = new Map<Pending, number>();
+  readonly #asked = new Set<string>();
+  /** The unanswered copies whose nodes had a quorum at their last probe. */
+  readonly #healthy = new Map<string, Pending>();
+  #clusterId: string | undefined;
+  #isEnded = false;
+
+  constructor(
+    private readonly exchange: Exchange,
+    private readonly bytes: number,
+    private readonly timeoutMs: number,
+    private readonly copies: Pending[],
+  ) {
+    this.#queuedBytes = exchange.writingBytes += bytes;
+  }
+
+  /** Like `Exchange.ask`, but takes a redirect from the node's status. `later` means that the node cannot use the write yet. */
+  async ask(node: string, request: Question): Promise<ClientResponse | "later" | null> {
+    if (this.#asked.size > 0) {
+      const status = await this.#status(node, this.#leftMs);
+      if (status !== null && status.master !== node) {
+        const { master, members, mode, requestId } = status;
+        const address = members.find(({ name }) => name === master)?.address ?? "";
+        if (master !== null) return { result: "redirected", master, address, node, requestId };
+        // It would redirect to the winner of the election, or once more to a peer that has a quorum.
+        if (hasQuorum(status) ? mode === "master" : this.#asked.has(node)) return "later";
+      }
+      // The silence of the earlier nodes may have been an outage of the client's own link.
+      const probeMs = 2 * this.exchange.timing.retryDelayMs(node, "nothing");
+      await Promise.all(this.copies.filter(({ isStalled }) => isStalled).map((copy) => this.#review(copy, probeMs)));
+    }
+    // The write's session means nothing to a cluster that has replaced the first one meanwhile.
+    const { id } = this.exchange.options.tracker;
+    this.#clusterId ??= id;
+    if (this.#isEnded || id !== this.#clusterId) return null;
+    this.#asked.add(node);
+    const options = { timeoutMs: this.#leftMs, copies: this.copies, isUpload: true };
+    const response = await this.exchange.ask(node, request, options);
+    if (response !== null) this.#healthy.delete(node);
+    return response;
+  }
+
+  /** Returns whether a node is receiving or replicating the write, and is able to get it chosen. */
+  async isUnderWay(): Promise<boolean> {
+    const local = this.exchange.options.local?.name;
+    const active = this.copies.find((copy) => !copy.isStalled && (copy.node === local || isInFlightOverTcp(copy)));
+    if (active !== undefined) return await this.#review(active, PROBE_MS);
+    // These probes only serve to explain a timeout.
+    for (const copy of this.copies) {
+      if (!this.#probes.some(({ node }) => node === copy.node)) this.#probe(copy, PROBE_MS);
+    }
+    return false;
+  }
+
+  /** Explains a timeout if a healthy node has left only this write unanswered. */
+  explain(): ClientResponse | null {
+    const copy = [...this.#healthy.values()].find(({ isConnecting }) => isConnecting !== undefined);
+    if (copy === undefined) return null;
+    const { node, connection, request: { requestId } } = copy;
+    const seconds = Math.round((performance.now() - this.#beganMs) / 100) / 10;
+    const cause = connection === null
+      ? noTcp(this.exchange.options.book.addressesOf(node))
+      : "check whether TCP to it is blocked or slow";
+    const text = `node ${node} is up, but has not answered a write of ${Math.round(this.bytes / 1000)} kB ` +
+      `in ${seconds} s: ${cause}; the value may still be chosen`;
+    return { result: "proposed", outcome: "unknown", instanceNumber: null, text, node, requestId };
+  }
+
+  end(): void {
+    this.#isEnded = true;
+    this.exchange.writingBytes -= this.bytes;
+    while (this.#probes.length > 0) this.#probes[0]!.finish(null);
+  }
+
+  get #leftMs(): number {
+    return this.#beganMs + this.timeoutMs - performance.now();
+  }
+
+  /** Decides whether the other copies must go on waiting for this one. */
+  async #review(copy: Pending, probeMs: number): Promise<boolean> {
+    const dueMs = this.#dueMs.get(copy) ?? performance.now() + slowWriteMs(this.#queuedBytes);
+    if (!copy.isConnecting) this.#dueMs.set(copy, dueMs);
+    const waitMs = Math.min(probeMs, dueMs - performance.now(), this.#leftMs - RESERVE * this.timeoutMs);
+    copy.isStalled = waitMs <= 0 || !await this.#probe(copy, waitMs);
+    return !copy.isStalled;
+  }
+
+  async #probe(copy: Pending, timeoutMs: number): Promise<boolean> {
+    const status = await this.#status(copy.node, timeoutMs);
+    const isHealthy = status !== null && hasQuorum(status);
+    if (isHealthy && this.copies.includes(copy)) this.#healthy.set(copy.node, copy);
+    else this.#healthy.delete(copy.node);
+    return isHealthy;
+  }
+
+  async #status(node: string, timeoutMs: number): Promise<(ClientResponse & StatusResult) | null> {
+    if (this.#isEnded) return null;
+    const options = { timeoutMs, copies: this.#probes };
+    // The write itself reports errors such as a missing permission.
+    const response = await this.exchange.ask(node, { operation: "status", reach: false }, options).catch(() => null);
+    return response?.result === "status" ? response : null;
+  }
+}

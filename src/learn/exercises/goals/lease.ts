@@ -1,0 +1,232 @@
+import type { Random } from "../../../machine/random.ts";
+import { LEASE_MS, NODES } from "../exercise_chain.ts";
+import { forParts, type Goal } from "../goal.ts";
+import { WITH_LEASE } from "../parts.ts";
+import { after, crash, isolate, MASTER, pause, type Plan, planOf, request, requests, seeded, stall } from "../plan.ts";
+import type { Step } from "../plan.ts";
+import type { Problem, Run, RunEvent } from "../run.ts";
+import { storm } from "../storms.ts";
+import { describeTime, MARKS } from "../wording.ts";
+import { late, MINUTE_MS, needless, sentSince, slowest, tally, unlearned } from "./shared.ts";
+
+/** As the starter file states it. */
+const MAX_DRIFT = 0.025;
+/** By then there is a master, even if all nodes wait out a lease after they start. */
+const ELECTED_MS = 2 * LEASE_MS;
+const FAILOVER_MS = 7000;
+const STORM_SPAN_MS = 4 * LEASE_MS;
+
+const clockRates = (random: Random) => NODES.map(() => 1 + random.pick([-MAX_DRIFT, MAX_DRIFT]));
+
+function leaseStorm(random: Random, untilMs: number): Plan {
+  const plan = storm(random, { spanMs: STORM_SPAN_MS, targets: [MASTER, ...NODES], untilMs });
+  const steps = plan.steps.map((step) => step.kind === "request" ? { ...step, node: MASTER } : step);
+  return { ...plan, steps, clockRates: clockRates(random) };
+}
+
+/** The master is cut off, so it cannot hear of its successor. Meanwhile the others may forget its lease, or never learn of it. */
+function usurpation(random: Random): Plan {
+  const cutMs = ELECTED_MS + random.below(LEASE_MS);
+  const steps = [isolate(MASTER, cutMs, 3 * LEASE_MS)];
+  const node = random.pick(NODES);
+  const variant = random.below(3);
+  if (variant === 1) steps.push(crash(node, cutMs + random.below(500), 1 + random.below(100)));
+  if (variant === 2) steps.unshift(isolate(node, cutMs - LEASE_MS - random.below(LEASE_MS), 1.5 * LEASE_MS));
+  const latencyMs = random.pick([1, 5, 5, 300]);
+  return planOf(cutMs + 2 * LEASE_MS, steps, { latencyMs, clockRates: clockRates(random), isStorm: true });
+}
+
+/** Ways to lose the master just after the first accept from `fromMs` on. Each message takes 1 ms. */
+function cutsAfterAccept(master: string, others: readonly string[], fromMs: number): Step[][] {
+  const cutAfter = (delayMs: number, forMs = 3 * LEASE_MS) => after("accept", delayMs, isolate(master, fromMs, forMs));
+  const stallFor = (forMs: number) => after("accept", 0, stall(master, fromMs, forMs));
+  return [
+    [cutAfter(4.5)],
+    // The master hears of the decision long after the others: from the votes, from a snapshot, or after a restart.
+    [stallFor(3000), cutAfter(1.5)],
+    [stallFor(1500), cutAfter(0.5, 2), cutAfter(1000)],
+    [stallFor(1.8 * LEASE_MS), after("accept", 0.5, crash(master, fromMs, 0.5)), cutAfter(1.5)],
+    // The master sleeps through the end of its lease, or wakes up to the votes for a lease that has ended.
+    ...[4.5, 0.5].map((delayMs) => [after("accept", delayMs, pause(master, fromMs, 1.8 * LEASE_MS))]),
+    // A node forgets the decision in a restart, or skips it with a snapshot.
+    ...others.map((name) => [after("accept", 5, crash(name, fromMs, 1)), cutAfter(4.5)]),
+    ...others.map((name) => [isolate(name, Math.max(0, fromMs - 4000), 4000), cutAfter(4.5)]),
+  ];
+}
+
+/** A node returns after more than a lease, just as the master is cut off. */
+function comebacks(others: readonly string[]): Step[][] {
+  const [awayMs, backMs] = [1.5 * LEASE_MS, ELECTED_MS + 1.5 * LEASE_MS];
+  const cut = isolate(MASTER, backMs, 2 * LEASE_MS);
+  return [
+    // It is the old master, and a client still waits there.
+    [isolate(MASTER, ELECTED_MS, awayMs), request(0, MASTER, ELECTED_MS), cut],
+    // It is a candidate, which catches up and then restarts.
+    ...others.map((name) => [isolate(name, ELECTED_MS, awayMs), cut, after("snapshot", 2, crash(name, backMs, 1))]),
+  ];
+}
+
+/** The worst moments to lose a slow master, while the others have fast clocks. */
+function* narrowUsurpations(): Iterable<Plan> {
+  const write = request(0, MASTER, ELECTED_MS + 500);
+  for (const slow of NODES) {
+    const others = NODES.filter((name) => name !== slow);
+    const clockRates = NODES.map((name) => name === slow ? 1 - MAX_DRIFT : 1 + MAX_DRIFT);
+    // The fast nodes start late, or one of them would win the first election.
+    const lateStart = others.map((name) => crash(name, 0, 600));
+    const variants = [
+      // The accept is for a renewal, for the first lease, or for a client's value.
+      ...cutsAfterAccept(MASTER, others, ELECTED_MS),
+      ...cutsAfterAccept(slow, others, 0),
+      ...cutsAfterAccept(MASTER, others, write.atMs).map((steps) => [...steps, write]),
+      ...comebacks(others),
+    ];
+    for (const steps of variants) {
+      const more = { latencyMs: 1, clockRates, isStorm: true };
+      yield* seeded(4, () => planOf(ELECTED_MS + 3 * LEASE_MS, [...lateStart, ...steps], more));
+    }
+  }
+}
+
+const masterOf = (run: Run) => run.masters.at(-1)?.node ?? null;
+
+/** Says when the old and the new master could have begun to count, and starts the story there. */
+function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
+  // A stale read has its own hint, and only one master.
+  if (violation.hint !== undefined) return violation;
+  const learning = (holder: string) => (event: RunEvent) =>
+    event.notes.some((note) => note.startsWith(`learns a lease for ${holder}`));
+  // After a pause, the node with the older lease may be the second to become master.
+  const [learned, newer] = masters.slice(-2)
+    .flatMap(({ node }) => events.findLast((event) => event.node === node && learning(node)(event)) ?? [])
+    .sort((a, b) => a.instanceNumber! - b.instanceNumber!);
+  if (learned === undefined || newer === undefined) return violation;
+  const [old, next] = [learned.node, newer.node];
+  let proposed = learned;
+  while (proposed.kind === "message") proposed = events[proposed.sentBy]!;
+  const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.startsWith("catches up"));
+  const heard = events.findLast((event) =>
+    event.node === next && (event.kind === "restart" || isSnapshot(event) || learning(old)(event))
+  );
+  const at = ({ atMs }: RunEvent) => `at ${Math.round(atMs)} ms`;
+  const news = heard && isSnapshot(heard) ? "caught up from a snapshot" : `last learned a lease for ${old}`;
+  const lastHeard = heard ? `${next} ${heard.kind === "restart" ? "restarted" : news} ${at(heard)}. ` : "";
+  const outage = events.findLast((event) => event.node === old && event.kind === "note");
+  const isAsleep = outage?.kind === "note" &&
+    [MARKS.pause[0], MARKS["late timers"][0]].some((mark) => mark === outage.label);
+  return {
+    ...(isAsleep &&
+      { hint: `${old}'s timers could not fire, but its clock ran on. Does isMaster turn false in time without them?` }),
+    text: `${old} learned its last lease ${at(learned)}. ${lastHeard}${violation.text}`,
+    causes: [
+      learned.index,
+      ...isAsleep ? [outage.index] : [],
+      ...heard ? [heard.index] : [],
+      ...violation.causes ?? [],
+    ],
+    fromMs: Math.min(proposed.atMs, heard?.atMs ?? Infinity),
+  };
+}
+
+function masterless(run: Run): Problem | null {
+  if (masterOf(run) !== null) return null;
+  const sinceMs = run.masters.at(-1)?.event.atMs ?? 0;
+  const text = `No node was master from ${describeTime(sinceMs)} to ${describeTime(run.nowMs)}.`;
+  return { text, fromMs: sinceMs - LEASE_MS / 2 };
+}
+
+/** Returns the time from the crash to the next master. */
+function failoverMs({ masters }: Run): number {
+  const gone = masters.findIndex(({ event }) => event.kind === "crash");
+  return gone === -1 ? Infinity : (masters[gone + 1]?.event.atMs ?? Infinity) - masters[gone]!.event.atMs;
+}
+
+export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
+  {
+    name: "one master",
+    rule: "never two masters, under clock drift, partitions, pauses and restarts",
+    hint:
+      "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
+    plans: narrowUsurpations,
+    *storms(seed) {
+      yield* seeded(150, usurpation, seed);
+      yield* seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed);
+    },
+    explain: explainOverlap,
+  },
+  {
+    name: "finishes",
+    rule: "after a storm there is a master again, and every node catches up",
+    hint: "When a lease ends, no message arrives. Which timer wakes the node, also after a restart or a snapshot?",
+    storms: (seed) => seeded(60, (random) => leaseStorm(random, 3 * MINUTE_MS), seed),
+    isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null && run.lagging.length === 0,
+    problem(run) {
+      const behind = unlearned(run);
+      return masterless(run) ??
+        (behind && { ...behind, hint: "Does the chain still get every decision and every snapshot?" });
+    },
+  },
+  {
+    name: "recovers in time",
+    rule: `a crashed master has a successor in ${FAILOVER_MS / 1000} s`,
+    hint: "The others need to wait for one lease, and no longer.",
+    plans: () =>
+      seeded(20, (random) => {
+        const steps = [crash(MASTER, ELECTED_MS + random.below(LEASE_MS))];
+        return planOf(MINUTE_MS, steps, { clockRates: clockRates(random) });
+      }),
+    isOver: (run) => failoverMs(run) < Infinity,
+    problem: (run) =>
+      failoverMs(run) <= FAILOVER_MS ? null : masterless(run) ?? {
+        text: failoverMs(run) === Infinity
+          ? `No node was master ${describeTime(ELECTED_MS)} after the start.`
+          : `The next master came ${describeTime(failoverMs(run))} after the crash.`,
+        fromMs: run.events.find(({ kind }) => kind === "crash")?.atMs ?? 0,
+      },
+    cost: { of: failoverMs, describe: describeTime },
+  },
+  {
+    name: "stays master",
+    rule: "no gap in a minute: idle, busy, or cut off for a second",
+    hint: "Did the lease run out, or did the master give it up? It must renew early, even while clients keep it busy.",
+    *plans() {
+      const plan = (steps: readonly Step[], latencyMs = 5) => planOf(MINUTE_MS, steps, { latencyMs });
+      yield plan([]);
+      // Each value takes 100 ms, so the queue never empties.
+      yield plan(requests(100, [MASTER], ELECTED_MS, 50), 50);
+      for (let step = 0; step < 10; step++) yield plan([isolate(MASTER, ELECTED_MS + step * LEASE_MS / 10, 1000)]);
+    },
+    problem({ masters: [first, second] }) {
+      if (first === undefined) return { text: "No node became master in a minute." };
+      if (second === undefined) return null;
+      const { atMs } = second.event;
+      const text = `${first.node} did not crash, yet it was no longer master at ${describeTime(atMs)}.`;
+      return { text, causes: [second.event.index], fromMs: atMs - LEASE_MS, untilMs: atMs };
+    },
+  },
+  {
+    name: "one round trip",
+    rule: "a write at the master takes one round trip, or two behind a renewal",
+    hint: "While its lease is fresh, the master proposes what super.nextEntry() returns.",
+    plans: () => [planOf(ELECTED_MS + 5000, requests(20, [MASTER], ELECTED_MS, 200))],
+    problem(run) {
+      const problem = masterless(run) ?? late(run, 20);
+      return problem && { fromMs: run.requests.find(({ tookMs }) => (tookMs ?? Infinity) > 20)?.atMs ?? 0, ...problem };
+    },
+    cost: { of: (run) => masterless(run) ? Infinity : slowest(run), describe: describeTime },
+  },
+  {
+    name: "quiet when idle",
+    rule: "at most 600 messages a minute",
+    hint: "Each renewal is a decision, and costs 8 messages. Only the master needs to propose.",
+    plans: () => [planOf(ELECTED_MS + MINUTE_MS, [])],
+    problem(run) {
+      const sent = sentSince(run, ELECTED_MS);
+      return masterless(run) ?? (sent.length <= 600 ? null : needless(`An idle minute had ${tally(sent)}.`, sent, 0));
+    },
+    cost: {
+      of: (run) => masterless(run) ? Infinity : sentSince(run, ELECTED_MS).length,
+      describe: (count) => `${count} a minute`,
+    },
+  },
+]);

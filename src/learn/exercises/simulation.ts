@@ -1,0 +1,272 @@
+// Runs standalone chains through a plan, in virtual time. The server's simulator needs the server's chain.
+import { Random } from "../../machine/random.ts";
+import { EventQueue } from "../../sim/world/event_queue.ts";
+import { Miscount } from "./counter.ts";
+import type { Response } from "./exercise_chain.ts";
+import { Host, type HostEnvironment } from "./host.ts";
+import type { NodeClass } from "./parts.ts";
+import { MASTER, type MessageStep, type OutageStep, type Plan, type RequestStep } from "./plan.ts";
+import { Referee } from "./referee.ts";
+import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } from "./run.ts";
+import { describeEffect, describeEntry, describeTime, MARKS } from "./wording.ts";
+
+/** About ten times what the longest plan takes with the shipped strategies. */
+const [MAX_EVENTS, MAX_WORK] = [20_000, 500_000];
+/** How often a client looks for a master. */
+const CLIENT_RETRY_MS = 100;
+/** The clocks differ by hours, so that an answer cannot compare the readings of two of them. */
+const CLOCK_OFFSETS_MS = [7_200_000, 0, 3_600_000, 14_400_000, 10_800_000];
+
+export interface Candidate {
+  readonly Node: NodeClass;
+  /** Returns what the answer has printed since the last call. */
+  readonly takeOutput: () => readonly string[];
+}
+
+export class Simulation implements Run {
+  nowMs = 0;
+  readonly events: RunEvent[] = [];
+  readonly sendings: Sending[] = [];
+  readonly requests: Request[] = [];
+  readonly masters: { node: string | null; event: RunEvent }[] = [];
+  thrown: { error: unknown } | null = null;
+  readonly #referee = new Referee();
+  readonly #queue = new EventQueue<() => void>();
+  readonly #hosts: ReadonlyMap<string, Host>;
+  readonly #messageFaults = new Map<string, MessageStep>();
+  readonly #sentCounts = new Map<string, number>();
+  /** When each node's latest outage of each kind ends. */
+  readonly #outageEndsMs = new Map<string, Partial<Record<OutageStep["kind"], number>>>();
+  readonly #awaitingMessage = new Set<OutageStep>();
+  /** The first instance after all those that a client has been told about. */
+  #answeredInstances = 0;
+
+  constructor(readonly plan: Plan, readonly candidate: Candidate) {
+    this.#hosts = new Map(plan.nodes.map((name, index) => {
+      const [random, rate] = [new Random(plan.seed, index + 1), plan.clockRates?.[index] ?? 1];
+      const env = { now: () => CLOCK_OFFSETS_MS[index]! + this.nowMs * rate, random: () => random.unit() };
+      return [name, new Host(name, env, this.#hostEnvironment(name, rate), plan)];
+    }));
+    for (const name of plan.nodes) this.#after(0, () => this.#start(name, { kind: "note", label: "start" }));
+    for (const step of plan.steps) {
+      if ("nth" in step) this.#messageFaults.set(`${step.from} ${step.to} ${step.type} ${step.nth}`, step);
+      else if (step.kind === "request") this.#after(step.atMs, () => this.#request(step));
+      else if (step.after === undefined) this.#after(step.atMs, () => this.#beginOutage(step));
+      else this.#after(step.atMs, () => this.#awaitingMessage.add(step));
+    }
+  }
+
+  get violation(): Problem | null {
+    return this.#referee.violation;
+  }
+
+  get wrongStep(): Problem | null {
+    return this.#referee.wrongStep;
+  }
+
+  get work(): number {
+    let work = this.events.length;
+    for (const host of this.#hosts.values()) work += host.work;
+    return work;
+  }
+
+  get chosenCount(): number {
+    return this.#referee.chosen.size;
+  }
+
+  get lagging(): string[] {
+    return this.plan.nodes.filter((name) =>
+      (this.#hosts.get(name)!.node?.instanceNumber ?? Infinity) < this.chosenCount
+    );
+  }
+
+  /** Runs to the end of the plan, a violation or an error, or until `isOver` holds. */
+  run(isOver?: (run: Run) => boolean): this {
+    while ((this.#queue.nextMs ?? Infinity) <= this.plan.untilMs) {
+      this.nowMs = this.#queue.nextMs!;
+      this.#queue.take()!();
+      if (this.violation !== null || this.thrown !== null || isOver?.(this)) return this;
+    }
+    this.nowMs = this.plan.untilMs;
+    this.#dispatch(this.plan.nodes[0]!, { kind: "note", label: "end" }, () => {});
+    return this;
+  }
+
+  #after(delayMs: number, action: () => void): void {
+    this.#queue.add(this.nowMs + delayMs, action);
+  }
+
+  get #event(): RunEvent {
+    return this.events.at(-1)!;
+  }
+
+  /** Records an event, lets the node handle it, and checks the result. */
+  #dispatch(name: string, occurrence: Occurrence, handle: (host: Host) => void): void {
+    const host = this.#hosts.get(name)!;
+    const before = host.node?.instanceNumber;
+    const place = {
+      index: this.events.length,
+      atMs: this.nowMs,
+      node: name,
+      instanceNumber: before,
+      sent: [],
+      notes: [],
+    };
+    const event: RunEvent = Object.assign(place, occurrence);
+    this.events.push(event);
+    try {
+      this.#checkMasters();
+      handle(host);
+      if (before !== undefined && host.node !== null && host.node.instanceNumber !== before) {
+        this.#referee.advanced(host.node, event);
+      }
+      this.#checkMasters();
+    } catch (error) {
+      // The chain's own checks catch some wrong votes before the referee sees them.
+      const [, rule] = error instanceof Error && /^invariant violated: (.*?)\. /.exec(error.message) || [];
+      if (error instanceof Miscount) this.#referee.miscounted(error, this.events);
+      else if (rule === undefined) this.thrown = { error };
+      else this.#referee.violate(`The chain stopped ${name}, which broke this rule: ${rule}.`, event);
+    }
+    for (const line of this.candidate.takeOutput()) event.notes.push(`prints: ${line}`);
+    if (this.events.length < MAX_EVENTS && this.sendings.length < MAX_EVENTS && this.work < MAX_WORK) return;
+    const activity = `${this.events.length} events and ${this.sendings.length} messages`;
+    const text = `The nodes never come to rest: ${activity} in ${describeTime(this.nowMs)}.`;
+    this.#referee.violate(text, event, { causes: [] });
+  }
+
+  // Steps of the plan.
+
+  #start(name: string, occurrence: Occurrence): void {
+    this.#dispatch(name, occurrence, (host) => host.start(this.candidate.Node));
+  }
+
+  #find(name: string): string | undefined {
+    return name === MASTER ? this.plan.nodes.find((one) => this.#hosts.get(one)!.isMaster) : name;
+  }
+
+  #request(step: RequestStep): void {
+    const [name, { value }] = [this.#find(step.node), step];
+    if (name === undefined || this.#hosts.get(name)!.node === null || this.#remainingMs(name, "pause") > 0) {
+      return this.#after(CLIENT_RETRY_MS, () => this.#request(step));
+    }
+    const from = String(this.requests.length);
+    this.requests.push({ value, node: name, atMs: this.nowMs, tookMs: null, isAbandoned: false });
+    const occurrence = { kind: "request", label: `client: ${describeEntry(value)}` } as const;
+    this.#dispatch(name, occurrence, (host) => host.push({ kind: "request", from, request: value }));
+  }
+
+  #beginOutage({ kind, node, forMs }: OutageStep): void {
+    const name = this.#find(node);
+    if (name === undefined || this.#hosts.get(name)!.node === null) return;
+    if (this.#remainingMs(name, kind, "isolate", "pause") > 0) return;
+    if (kind !== "crash") {
+      this.#outageEndsMs.set(name, { ...this.#outageEndsMs.get(name), [kind]: this.nowMs + forMs });
+      if (kind === "stall") return;
+      const mark = (label: string) => this.#dispatch(name, { kind: "note", label }, () => {});
+      mark(MARKS[kind][0]);
+      return this.#after(forMs, () => mark(MARKS[kind][1]));
+    }
+    this.#dispatch(name, { kind: "crash", label: "crash" }, (host) => host.crash(this.plan.seed % 2 === 1));
+    for (const request of this.requests) request.isAbandoned ||= request.node === name && request.tookMs === null;
+    this.#after(forMs, () => this.#start(name, { kind: "restart", label: "restart" }));
+  }
+
+  /** Returns how much longer the node suffers an outage of one of these kinds. */
+  #remainingMs(name: string, ...kinds: OutageStep["kind"][]): number {
+    const endsMs = this.#outageEndsMs.get(name);
+    return endsMs === undefined ? 0 : Math.max(0, ...kinds.map((kind) => (endsMs[kind] ?? 0) - this.nowMs));
+  }
+
+  /** Schedules an input of a node. Outages of these kinds hold it back. */
+  #input(name: string, delayMs: number, kinds: OutageStep["kind"][], action: () => void): void {
+    this.#after(delayMs, () => {
+      const heldMs = this.#remainingMs(name, ...kinds);
+      if (heldMs > 0) this.#input(name, heldMs, kinds, action);
+      else action();
+    });
+  }
+
+  // What the nodes do.
+
+  #hostEnvironment(name: string, clockRate: number): HostEnvironment {
+    /** The event loop ignores an outdated timer too, but it must not count as an event. */
+    const timers = new Map<string, () => void>();
+    return {
+      observe: (node, message) => {
+        if (this.#event.sent.at(-1) === message) return;
+        this.#event.sent.push(message);
+        this.#referee.sent(node, message, this.#event);
+      },
+      send: (to, message) => this.#send(name, to, message as Message),
+      respond: (client, given) => {
+        const [request, response] = [this.requests[Number(client)]!, given as Response];
+        if (response.result !== "chosen") return void (request.isAbandoned = true);
+        request.tookMs = this.nowMs - request.atMs;
+        this.#answeredInstances = Math.max(this.#answeredInstances, response.instanceNumber + 1);
+        this.#event.notes.push("answers its client");
+      },
+      setTimer: (timer, delayMs, fire) => {
+        timers.set(timer, fire);
+        // Like a real timer, it takes at least a millisecond.
+        this.#input(name, Math.max(delayMs / clockRate, 1), ["pause", "late timers"], () => {
+          if (timers.get(timer) !== fire) return;
+          this.#dispatch(name, { kind: "timer", label: `timer "${timer}"` }, (host) => host.handle(fire));
+        });
+      },
+      cancelTimer: (timer) => void timers.delete(timer),
+      announce: (effect) => void this.#event.notes.push(describeEffect(effect)),
+      stopped() {},
+    };
+  }
+
+  #send(from: string, to: string, sent: Message): void {
+    const link = `${from} ${to} ${sent.type}`;
+    const nth = this.#sentCounts.get(link) ?? 0;
+    this.#sentCounts.set(link, nth + 1);
+    const origin = { from, sentBy: this.#event.index, sentMs: this.nowMs };
+    this.sendings.push({ atMs: this.nowMs, type: sent.type, sentBy: origin.sentBy });
+    for (const step of this.#awaitingMessage) {
+      if (step.after?.type !== sent.type) continue;
+      this.#awaitingMessage.delete(step);
+      this.#after(step.after.delayMs, () => this.#beginOutage(step));
+    }
+    const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ??
+      this.#messageFaults.get(`${link} all`) ?? {};
+    const isCut = this.#remainingMs(from, "isolate") + this.#remainingMs(to, "isolate") > 0;
+    const text = JSON.stringify(sent);
+    const deliver = (delayMs: number, lateness: "late" | "duplicate" = "late") =>
+      this.#input(to, this.plan.latencyMs + delayMs, ["pause"], () => {
+        const message: Message = JSON.parse(text);
+        const isLost = fate === "lose" || isCut || this.#hosts.get(to)!.node === null;
+        const isLate = delayMs > 0 || (this.nowMs > origin.sentMs + this.plan.latencyMs && sent.type !== "sync");
+        const fault = fate === "lose" ? "lost" : isLate && !isLost ? lateness : null;
+        this.#dispatch(to, { kind: "message", ...origin, message, isLost, fault }, (host) => {
+          if (!isLost) host.push({ kind: "message", from, message });
+        });
+      });
+    deliver(fate === "delay" ? byMs : this.#remainingMs(to, "stall"));
+    if (fate === "duplicate") deliver(byMs, fate);
+  }
+
+  /**
+   * A lease can end between events, but it begins only in one. So checking before and after each event misses no overlap.
+   * A paused node is asked too: it could resume at any moment, and serve a read before its timers fire.
+   */
+  #checkMasters(): void {
+    const [event, last] = [this.#event, this.masters.at(-1)];
+    const masters = this.plan.nodes.filter((name) => this.#hosts.get(name)!.isMaster);
+    const node = masters.find((name) => name !== last?.node) ?? masters[0] ?? null;
+    if (node !== (last?.node ?? null)) {
+      this.masters.push({ node, event });
+      const [name, verb] = node === null ? [last!.node, "is no longer master"] : [node, "is master"];
+      if (event.kind !== "crash") event.notes.push(name === event.node ? verb : `${name} ${verb}`);
+    }
+    if (masters.length > 1) {
+      return this.#referee.violate(`${masters.join(" and ")} are both master at ${Math.round(this.nowMs)} ms.`, event);
+    }
+    if (node === null || this.#hosts.get(node)!.node!.instanceNumber >= this.#answeredInstances) return;
+    const text = `A client was told that its value is chosen, but the master, ${node}, would still read the old one.`;
+    this.#referee.violate(text, event, { hint: "Who proposed that value, and was it master then?" });
+  }
+}

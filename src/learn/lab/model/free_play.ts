@@ -1,0 +1,43 @@
+// Changes the nodes of a run in free play: their strategies, or the rule that they lack.
+import { findBug } from "../../../sim/bugs/index.ts";
+import { MasterNode } from "../../../mod.ts";
+import { Run } from "./run.ts";
+import { CHAIN_START, DEFAULT_START, type Start, STRATEGIES, strategiesOf, type Strategy } from "./start.ts";
+
+/** Textbook Multi-Paxos, which most planted bugs build on. */
+const TEXTBOOK: readonly Strategy[] = ["Resolution", "Synchronization"];
+
+export const FREE_PLAY: Start = { ...CHAIN_START, strategies: TEXTBOOK };
+
+/** Returns the strategies that are always at work. Ready-made nodes without a master also skip phase 1, but only under load. */
+export function switchedOn(start: Start): readonly Strategy[] {
+  return strategiesOf(start) ?? (start.master ? STRATEGIES : TEXTBOOK);
+}
+
+/** Switches a strategy, and MasterLease with those that it needs. A planted bug brings its own nodes, so all rules are on again. */
+export function withStrategy(start: Start, strategy: Strategy, isOn: boolean): Start {
+  const master = isOn && strategy === "MasterLease";
+  const isKept = (name: Strategy) => name !== "MasterLease" && switchedOn(start).includes(name);
+  const strategies = STRATEGIES.filter((name) => master || (name === strategy ? isOn : isKept(name)));
+  const { nodes, seed, firstNumber } = start;
+  return { ...DEFAULT_START, ...(firstNumber && { firstNumber }), nodes, seed, master, strategies };
+}
+
+/** Takes a rule away, or restores all with `null`. The strategies become those of the planted bug. */
+export function withRule(start: Start, rule: string | null): Start {
+  if (rule === null) return { ...start, rule };
+  const master = findBug(rule)!.control.nodeClass === MasterNode;
+  const slowDisks = start.slowDisks || rule === "speak-before-save";
+  return { ...start, rule, master, slowDisks, strategies: master ? STRATEGIES : TEXTBOOK };
+}
+
+/** Repeats the events up to moment `index` on other nodes. If their messages have too little in common, the new run is empty. */
+export function repeatWith(run: Run, index: number, start: Start): Run {
+  const { master, nodes, slowDisks, model } = run.start;
+  const isAlike = start.master === master && start.nodes === nodes && start.slowDisks === slowDisks &&
+    start.model === model;
+  if (!isAlike) return new Run(start);
+  // These nodes would schedule other events by themselves, so a link must list each one.
+  const events = run.events.slice(0, index).map((event) => ({ ...event, isAutomatic: false }));
+  return new Run(start, run.isRecorded ? run.schedule : undefined).replay(events);
+}

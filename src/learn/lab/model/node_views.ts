@@ -1,0 +1,134 @@
+// Derives the displayed state of a node from its simulated host.
+import { wholeStateOf } from "../../../sim/world/logging.ts";
+import type { Entry } from "../../../node/state/entry.ts";
+import type { NodeState } from "../../../node/replica/node_state.ts";
+import type { NamedValue } from "../../../node/state/values.ts";
+import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
+import type { Host } from "../../../sim/world/host.ts";
+import { leaseOf } from "../../../sim/faults/targeted_faults.ts";
+import type { Decided, DiskView, Drink, LeaseBar, NodeView, Tally } from "./moment.ts";
+
+/** Returns the new value of an entry, given the state `before`; `null` if it writes nothing. */
+export function drinkOf(entry: Entry | null, before: string | null): string | null {
+  let written: string | null = null;
+  for (const { expect, value } of entry?.updates ?? []) {
+    if (expect === undefined || expect === (written ?? before)) written = value;
+  }
+  return written;
+}
+
+export function isOnlyLease({ lease, updates = [], members = [] }: Entry): boolean {
+  return lease !== undefined && updates.length === 0 && members.length === 0;
+}
+
+/** Returns the most recently written value in a snapshot of the key-value store. */
+export function valueOf(state: Pick<NodeState, "snapshot">): string | null {
+  return latestWrite(state)?.[1] ?? null;
+}
+
+function latestWrite({ snapshot: { machine } }: Pick<NodeState, "snapshot">): NamedValue | undefined {
+  // Storms write several keys, but a card has room for only one value.
+  return Array.isArray(machine) ? (machine as readonly NamedValue[]).toSorted((a, b) => b[2] - a[2])[0] : undefined;
+}
+
+/** Returns the value accepted in the current instance, or else the last learned value. */
+export function drinkIn(state: Pick<NodeState, "snapshot" | "acceptor">): Drink | null {
+  const chosen = latestWrite(state);
+  const { acceptedId, acceptedValue } = state.acceptor;
+  const accepted = drinkOf(acceptedValue, chosen?.[1] ?? null);
+  if (accepted !== null) return { value: accepted, chosenBy: null, id: acceptedId && formatProposalId(acceptedId) };
+  return chosen === undefined ? null : { value: chosen[1], chosenBy: chosen[2], id: null };
+}
+
+/** Returns the current state of a node. `off` says why it is down. */
+export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: string): NodeView {
+  const { name, node, paused, refusal, retired } = host;
+  const state = node && wholeStateOf(node);
+  const whyDown = retired ? "has left" : refusal !== null ? "refuses to start" : off;
+  const trouble = node === null ? whyDown : paused ? "paused" : null;
+  return {
+    name,
+    trouble,
+    isDown: node === null,
+    drink: state && drinkIn(state),
+    was: null,
+    promised: state && idIn(state),
+    disk: diskOf(host),
+    tally: tallyOf(host),
+    retry: timers.has("backoff") ? "backoff" : timers.has("retransmit") ? "retransmit" : null,
+    lease: leaseBarOf(host),
+    instanceNumber: state?.instanceNumber ?? 0,
+    reached: state?.instanceNumber ?? null,
+    known: [],
+    state,
+    hasVote: node?.voter.hasVote ?? false,
+  };
+}
+
+/** Continues the chain that a node had before an event. `skippable` are the decisions so far, if the event is a snapshot's arrival. */
+export function chainAfter(
+  before: NodeView | undefined,
+  { state, trouble, instanceNumber: reached }: NodeView,
+  skippable: readonly Decided[],
+): Pick<NodeView, "reached" | "known"> {
+  if (trouble === "disk lost") return { reached: 0, known: [] };
+  const known = before?.known ?? [];
+  if (state === null) return { reached: before?.reached ?? null, known };
+  const [, value, chosenBy] = latestWrite(state) ?? [];
+  if (chosenBy === undefined || known.some((old) => old.instanceNumber === chosenBy && old.value === value)) {
+    return { reached, known };
+  }
+  const skipped = skippable
+    .filter(({ instanceNumber: at, drink }) => drink !== null && at >= (before?.reached ?? 0) && at < chosenBy)
+    .map(({ instanceNumber }) => ({ instanceNumber, value: null }));
+  return { reached, known: [...known, ...skipped, { instanceNumber: chosenBy, value: value! }] };
+}
+
+function idIn({ acceptor: { promisedId } }: NodeState): string | null {
+  return promisedId === null ? null : formatProposalId(promisedId);
+}
+
+function diskOf(host: Host): DiskView {
+  const { disk, node, options } = host;
+  const durable = disk.rotten ? "damaged" : disk.durable === null ? "empty" : textOf(host.copyOfDisk!);
+  // A node takes no step while it saves.
+  const writing = disk.writing && textOf(options.logsChanges ? JSON.stringify(wholeStateOf(node!)) : disk.writing.text);
+  return { text: durable, writing: writing === durable ? null : writing };
+}
+
+const texts = new Map<string, string>();
+
+/** Describes a state file. The result is cached. */
+function textOf(file: string): string {
+  let text = texts.get(file);
+  if (text !== undefined) return text;
+  const state = JSON.parse(file) as NodeState;
+  const [drink, promised] = [drinkIn(state), idIn(state)];
+  const value = drink && (drink.id === null ? drink.value : `${drink.value} ${drink.id}`);
+  // A learned value needs no promise, and an accepted one contains its own.
+  const isPromised = promised !== null && drink?.id !== promised && (drink === null || drink.chosenBy === null);
+  text = [isPromised && `promised ${promised}`, value].filter(Boolean).join(", ") || "nothing yet";
+  if (texts.size > 2000) texts.clear();
+  texts.set(file, text);
+  return text;
+}
+
+function tallyOf({ node }: Host): Tally | null {
+  if (node === null) return null;
+  const { proposer, acceptor, learner } = node.paxos;
+  const { proposalId, accept, promises } = proposer;
+  const wanted = accept?.value ?? proposer.proposedValue ?? acceptor.acceptedValue;
+  if (proposalId === null || drinkOf(wanted, valueOf({ snapshot: node.state.save() })) === null) return null;
+  // One of the planted bugs counts promises under special names.
+  const yes = accept === null
+    ? [...promises.keys()].map((name) => name.split(",")[0]!)
+    : learner.acceptedBy(proposalId);
+  const asksFor = accept === null ? "promises" : "votes";
+  return { id: formatProposalId(proposalId), asksFor, yes: [...new Set(yes)].sort() };
+}
+
+function leaseBarOf({ node }: Host): LeaseBar | null {
+  const lease = leaseOf(node);
+  if (node === null || lease === null || !node.isMaster) return null;
+  return { left: Math.min(lease.remainingMs(node.env.now()) / lease.masterWindowMs, 1) };
+}

@@ -1,0 +1,109 @@
+import { type Chart, isStop } from "../../diagram/chart.ts";
+import { layOut, type Row } from "../../diagram/layout.ts";
+import { drawFocus, drawLayout } from "./diagram_svg.ts";
+import { fill, h, s, set } from "../../../../server/ui/dom.ts";
+
+/** The size of the text in the units of the layout, which are pixels while a rem has 16. */
+const FONT_SIZE = 12.5;
+
+/** A space-time diagram. To the keyboard and to screen readers it is a list of events, of which one is selected. */
+export class Diagram {
+  readonly element: HTMLElement;
+  /** The line above the lanes, for the owner's words and buttons. */
+  readonly heading: HTMLElement = h("figcaption");
+  #names = s("svg", { class: "names", "aria-hidden": "true" });
+  #svg = s("svg", { role: "none", "font-size": FONT_SIZE });
+  #focus = s("g", { class: "focus" });
+  #list: HTMLElement;
+  #context = h("canvas").getContext("2d")!;
+  #chart: Chart | null = null;
+  #current: number | null = null;
+  #since = -1;
+  #rows: readonly Row[] = [];
+  /** Identifies what is drawn, because most moments of a run add nothing. */
+  #drawn = "";
+
+  /** `pick` gets the ID of the event that the user selects, or `null` for the end. */
+  constructor(readonly pick: (id: number | null) => void) {
+    this.#list = h(
+      "div",
+      {
+        class: "events",
+        role: "listbox",
+        tabindex: 0,
+        "aria-label": "Space-time diagram. The up and down arrow keys move through its events.",
+        onclick: (event: MouseEvent) => this.#click(event),
+        onkeydown: (event: KeyboardEvent) => this.#press(event),
+      },
+      this.#names,
+      this.#svg,
+    );
+    this.element = h("figure", { class: "diagram" }, this.heading, this.#list);
+    new ResizeObserver(() => this.#draw()).observe(this.#list);
+  }
+
+  /** Shows a chart, and fades the events after the ID `current`, unless that is `null`, and those up to the ID `since`. */
+  show(chart: Chart, current: number | null, since = -1): void {
+    const hasMoved = current !== this.#current || since !== this.#since;
+    [this.#chart, this.#current, this.#since] = [chart, current, since];
+    if (!this.#draw() && hasMoved) this.#select();
+  }
+
+  /** Returns whether anything has changed. */
+  #draw(): boolean {
+    const { clientWidth, clientHeight } = this.#list;
+    const key = JSON.stringify([this.#chart, clientWidth, clientHeight]);
+    if (this.#chart === null || clientWidth === 0 || key === this.#drawn) return false;
+    this.#drawn = key;
+    const { fontSize, fontFamily } = getComputedStyle(document.documentElement);
+    const scale = parseFloat(fontSize) / 16;
+    const width = clientWidth / scale;
+    this.#context.font = `${FONT_SIZE}px ${fontFamily}`;
+    const layout = layOut(this.#chart, width, (text) => this.#context.measureText(text).width);
+    set(this.#names, { viewBox: `0 0 ${width} 30` });
+    fill(this.#names, ...layout.lanes.map(({ node, x }) => s("text", { x, y: 15 }, node)));
+    // The lanes reach the bottom even while there are few events.
+    const height = Math.max(layout.height, clientHeight / scale - 31);
+    set(this.#svg, { viewBox: `0 0 ${width} ${height}` });
+    fill(this.#svg, ...drawLayout(layout, width, height), this.#focus);
+    this.#rows = layout.rows;
+    this.#select();
+    return true;
+  }
+
+  /** The position of the selected event; -1 if the current moment is before the first one. */
+  get #selected(): number {
+    return this.#rows.findLastIndex(({ event }) => isStop(event) && event.id! <= (this.#current ?? Infinity));
+  }
+
+  #select(): void {
+    const [selected, current, list] = [this.#selected, this.#current, this.#list];
+    for (const stop of this.#svg.querySelectorAll(".stop")) stop.ariaSelected = String(stop.id === `event-${selected}`);
+    const row = this.#rows[selected] ?? null;
+    const first = current === null && this.#rows.find(({ event }) => (event.id ?? Infinity) > this.#since);
+    const { width } = this.#svg.viewBox.baseVal;
+    const veiledBefore = first && first !== this.#rows[0] ? first : null;
+    const veiledAfter = current === null ? null : row ?? { y: -15 };
+    fill(this.#focus, ...drawFocus(veiledBefore, row, veiledAfter, width));
+    set(list, { "aria-activedescendant": selected >= 0 && `event-${selected}`, "data-rewound": current !== null });
+    // Only the diagram scrolls. `scrollIntoView` would move the page too.
+    const scale = this.#svg.clientWidth / width;
+    const [y, room] = [(row?.y ?? 0) * scale, list.clientHeight];
+    if (current === null) list.scrollTop = list.scrollHeight;
+    else if (y < list.scrollTop + room * 0.05 || y > list.scrollTop + room * 0.85) list.scrollTop = y - room / 2;
+  }
+
+  #click({ target }: MouseEvent): void {
+    const at = (target as Element).closest<SVGElement>("[data-row]")?.dataset.row;
+    if (at !== undefined) this.pick(this.#rows[Number(at)]!.event.id);
+  }
+
+  #press(event: KeyboardEvent): void {
+    const stops = this.#rows.map((row) => row.event).filter(isStop);
+    const at = stops.indexOf(this.#rows[this.#selected]?.event!);
+    const to = { ArrowUp: Math.max(at - 1, 0), ArrowDown: at + 1, Home: 0, End: Infinity, Escape: Infinity }[event.key];
+    if (to === undefined || event.ctrlKey || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    this.pick(stops[to]?.id ?? null);
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * The page. Every lesson, puzzle and run has its own address.
+ *
+ * @module
+ */
+import { CHALLENGES } from "../lessons/challenges.ts";
+import { LESSONS } from "../lessons/index.ts";
+import { h } from "../../../server/ui/dom.ts";
+import { HomeView } from "./views/home_view.ts";
+import { keepFocus } from "./keys.ts";
+import { LessonView } from "./views/lesson_view.ts";
+import { LiveView } from "./views/live_view.ts";
+import { MOVED } from "./places.ts";
+import { PlayView } from "./views/play_view.ts";
+import { PUZZLE_NAMES } from "../puzzles/names.ts";
+import { decodeMoves, decodeRun, decodeRunOrStory, playMoves } from "../link.ts";
+import { PUZZLES } from "../puzzles/puzzles.ts";
+import { QuizView } from "./views/quiz_view.ts";
+import { PuzzleView } from "./views/puzzle_view.ts";
+import { StoryView } from "./views/story_view.ts";
+import type { View } from "./views/view.ts";
+import { WatchView } from "./views/watch_view.ts";
+
+async function viewFor(hash: string): Promise<View> {
+  if (hash === "#live") return new LiveView();
+  if (hash === "#play") return new PlayView();
+  if (hash === "#hold") return new QuizView();
+  const [, kind, text = ""] = /^#(play|run|moves|puzzle)=(.*)$/.exec(hash) ?? [];
+  if (kind !== undefined) return await shared(kind, text);
+  const [, place, name] = /^#(lesson|puzzle)-([\w-]+)$/.exec(hash) ?? [];
+  const number = PUZZLE_NAMES.indexOf(name!) + 1;
+  const lesson = LESSONS.find(({ id }) => id === name) ?? LESSONS[Number(name) - 1];
+  const challenge = CHALLENGES[number - PUZZLES.length - 1];
+  if (place === "lesson" && lesson) return new LessonView(lesson, "lesson", LESSONS.indexOf(lesson) + 1);
+  if (place === "puzzle" && challenge) return new LessonView(challenge, "puzzle", number);
+  if (place === "puzzle" && PUZZLES[number - 1]) return new PuzzleView(number);
+  return new HomeView();
+}
+
+/** Returns the view for a shared link. */
+async function shared(kind: string, text: string): Promise<View> {
+  try {
+    if (kind === "play") return new PlayView(await decodeRun(text));
+    if (kind === "run") {
+      const shared = await decodeRunOrStory(text);
+      return "verdict" in shared ? new StoryView(shared) : new WatchView(shared);
+    }
+    return kind === "moves" ? new WatchView(playMoves(text)) : new PuzzleView(decodeMoves(text));
+  } catch {
+    return new PlayView(undefined, "This link cannot be shown: it is damaged, or from another version of the lab.");
+  }
+}
+
+let view: View | null = null;
+
+async function show(): Promise<void> {
+  const { hash } = location;
+  const next = await viewFor(MOVED.get(hash) ?? hash);
+  if (hash !== location.hash) return next.leave();
+  const isFirst = view === null;
+  view?.leave();
+  view = next;
+  document.title = view.title;
+  const isHome = view instanceof HomeView;
+  const home = h("header", {}, h("a", { href: "#" }, "Paxos lab"));
+  document.body.replaceChildren(...(isHome ? [] : [home]), view.element);
+  scrollTo(0, 0);
+  // Keyboard and screen reader users continue from the new title.
+  const heading = view.element.querySelector("h1")!;
+  heading.tabIndex = -1;
+  if (!isFirst) heading.focus({ preventScroll: true });
+}
+
+keepFocus();
+addEventListener("hashchange", () => void show());
+void show();

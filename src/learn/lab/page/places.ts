@@ -1,0 +1,58 @@
+// The addresses of lessons and puzzles, and the links between them.
+import { LESSONS } from "../lessons/index.ts";
+import { PATH } from "../lessons/path.ts";
+import { NUMBERED_PUZZLES, PUZZLE_NAMES } from "../puzzles/names.ts";
+import { type Choice, goTo } from "./drawing/caption.ts";
+import { h } from "../../../server/ui/dom.ts";
+import { finished } from "./progress.ts";
+
+export const PUZZLE_COUNT: number = PUZZLE_NAMES.length;
+
+/** Addresses of releases before 0.4, each with the place that has the same subject now. */
+export const MOVED: ReadonlyMap<string, string> = new Map([
+  ["#lesson-7", "#lesson-chain"],
+  ["#lesson-8", "#lesson-leases"],
+  ["#make", "#play"],
+  ...NUMBERED_PUZZLES.map((name, index) => [`#puzzle-${index + 1}`, `#puzzle-${name}`] as const),
+  ...[13, 10, 4, 14, 15, 1, 2, 12].map((puzzle, index) =>
+    [`#challenge-${index + 1}`, `#puzzle-${NUMBERED_PUZZLES[puzzle - 1]}`] as const
+  ),
+]);
+
+/** Returns the address of a lesson, counted from 1. It has a name, so that links survive a new order. */
+export function lessonHash(number: number): string {
+  return `#lesson-${LESSONS[number - 1]!.id}`;
+}
+
+/** Returns the address of a puzzle, counted from 1. */
+export function puzzleHash(number: number): string {
+  return `#puzzle-${PUZZLE_NAMES[number - 1]}`;
+}
+
+/** Returns the button that follows a finished lesson or puzzle. */
+export function onward(kind: "lesson" | "puzzle", number: number): Choice {
+  if (kind === "puzzle") {
+    return number < PUZZLE_COUNT ? goTo("Next puzzle", puzzleHash(number + 1)) : goTo("Next: the final quiz", "#hold");
+  }
+  if (number === LESSONS.length) return goTo("Next: break Paxos", puzzleHash(1));
+  return goTo(`Next: lesson ${number + 1}`, lessonHash(number + 1));
+}
+
+/** Returns links to all puzzles. */
+export function puzzleIndex(current: number | null): HTMLElement {
+  const done = finished("puzzle");
+  const links = Array.from({ length: PUZZLE_COUNT }, (_, index) => index + 1).map((number) => {
+    const label = `Puzzle ${number}${done.has(number) ? ", solved" : ""}`;
+    const props = { href: puzzleHash(number), "aria-label": label, "aria-current": number === current && "page" };
+    return h("a", { ...props, "data-done": done.has(number) }, String(number));
+  });
+  return h("nav", { class: "numbers", "aria-label": "Puzzles" }, ...links, h("a", { href: "#hold" }, "Final quiz"));
+}
+
+/** Returns what to do after the lab. */
+export function pathList(): HTMLElement {
+  const items = PATH.map(({ title, text, code }) =>
+    h("li", {}, h("b", {}, `${title}. `), `${text} `, code !== undefined && h("code", {}, code))
+  );
+  return h("ol", { class: "path", "aria-label": "After the lab" }, ...items);
+}

@@ -1,0 +1,62 @@
+import { h } from "../../../../server/ui/dom.ts";
+import { Caption } from "../drawing/caption.ts";
+import { Stage, type Taps } from "../drawing/stage.ts";
+import { Player } from "../player.ts";
+import { listen } from "../keys.ts";
+
+/** The content of the page at one address. */
+export interface View {
+  readonly element: HTMLElement;
+  /** The title of the browser tab. */
+  readonly title: string;
+  /** Stops animations and listeners when the user navigates away. */
+  leave(): void;
+}
+
+/** A view with the caption on one side and the stage on the other. */
+export abstract class StageView implements View {
+  readonly element: HTMLElement;
+  protected readonly stage: Stage;
+  protected readonly player: Player;
+  protected readonly caption: Caption;
+  /** The column of the stage. */
+  protected readonly side: HTMLElement;
+  protected hasLeft = false;
+  #ignoreKeys = () => {};
+
+  /** `place`, such as "Lesson 1 of 13", precedes the title in the heading. `label` is the accessible name of the caption. */
+  constructor(place: string, public title: string, label: string, taps: Taps = {}) {
+    this.stage = new Stage(taps);
+    this.player = new Player(this.stage);
+    this.caption = new Caption(label);
+    this.side = h("div", { class: "side" }, this.stage.element, legend());
+    const [name = "", ...rest] = place.split(/(?= of )/);
+    const h1 = h("h1", {}, place !== "" && h("span", {}, name, h("i", {}, ...rest)), place !== "" && " ", title);
+    this.element = h("main", { class: "scene" }, h("div", { class: "words" }, h1, this.caption.element), this.side);
+  }
+
+  leave(): void {
+    this.hasLeft = true;
+    this.#ignoreKeys();
+    this.player.skip();
+  }
+
+  /** Lets the keys press the buttons of the caption. */
+  protected listenToKeys(back: () => void = () => {}): void {
+    const { caption } = this;
+    this.#ignoreKeys = listen({ onward: () => caption.pressMain(), back, choose: (number) => caption.press(number) });
+  }
+}
+
+/** Explains the states of a card, and the band that joins a quorum. */
+function legend(): HTMLElement {
+  const item = (state: string, text: string) => h("li", { class: state }, h("b", {}, state), ` ${text}`);
+  return h(
+    "ul",
+    { class: "legend", "aria-label": "Legend" },
+    item("promised", "refuses older IDs"),
+    item("accepted", "its own vote"),
+    item("chosen", "a quorum accepted one proposal"),
+    item("learned", "knows what is chosen"),
+  );
+}

@@ -1,0 +1,292 @@
+import { setBounded } from "../replica/bounded_map.ts";
+import type { Chain } from "../replica/chain.ts";
+import { type Links, SMALL_BYTES } from "../replica/links.ts";
+import { randomId } from "../replica/storage_id.ts";
+import type { Ack, Chunk, Flow, StreamKind } from "../protocol/chunks.ts";
+import type { PeerMessage } from "../protocol/messages.ts";
+import type { Update } from "../state/entry.ts";
+import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
+import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
+import { abridge, expand } from "./abridgment.ts";
+import { LargeUpdates } from "./large_updates.ts";
+import { Link, type LinkHost, PACKET_BYTES } from "./link.ts";
+import { classify, isGreeting } from "./messages.ts";
+import { Reassembly } from "./reassembly.ts";
+import { fromStreamText, toStreamText } from "./stream_text.ts";
+
+/** The share of the window that an entry may fill, and from which a single update is large. */
+const [ENTRY_SHARE, LARGE_SHARE] = [0.9, 0.5];
+/** Maximum number of messages of one kind that wait for a link. */
+const MAX_QUEUED = 8;
+/** A stream without a chunk for this long no longer counts as arriving. The sender of a slice may have to give up TCP first. */
+const ARRIVING_MS = { proposal: 300, slice: 1500 };
+/** How long the delay of chunks counts for the timeouts of the node, and the most that does. */
+const CONGESTED_MS = 800;
+
+const validUpdate = updateShape("keep");
+
+export interface FlowHost {
+  /** Returns the size of a message on the wire, in bytes. */
+  sizeOf(message: PeerMessage): number;
+  send(to: string, message: PeerMessage): void;
+  /** Reports a message that travels in chunks or abridged, so that the network does not see it whole. */
+  report(direction: "sent" | "received", peer: string, message: PeerMessage): void;
+  drop(reason: string): void;
+}
+
+/**
+ * Keeps large messages from holding up small ones. It stands between a node and the network, and sees messages only after the save.
+ *
+ * A message is sent as it is if it fits in a chunk and repeats no other. Otherwise it becomes a stream, and its repetitions are dropped
+ * while that is on its way. Peers of earlier releases get every message as it is.
+ */
+export class FlowControl implements Links {
+  readonly #links = new Map<string, Link>();
+  readonly #large: LargeUpdates;
+  readonly #reassembly = new Reassembly();
+  /** By peer and type, the key of the last message that was sent as it is, but needs TCP. */
+  readonly #lastKeys = new Map<string, string>();
+  /** Each peer's latest message that names an update which has not arrived. */
+  readonly #held = new Map<string, unknown>();
+  #lastStream: { readonly content: unknown; readonly text: string } | null = null;
+  #reviewedInInstance = -1;
+  #activeAtMs = -Infinity;
+  /** When a part of a proposal with large outputs last arrived; `null` unless one is arriving. A prepare would have it sent again. */
+  #outputsAtMs: number | null = null;
+  /** Whether `review` has work that should not wait for the timer. */
+  needsReview = false;
+
+  constructor(private readonly node: Chain, private readonly host: FlowHost) {
+    this.#large = new LargeUpdates(node, this.#links);
+  }
+
+  // What the node asks.
+
+  get entryBytes(): number | null {
+    const { heartbeats, peers } = this.node;
+    if (peers.some((name) => !this.#links.has(name) && heartbeats.of(name) !== null)) return null;
+    const window = this.#quorumWindow;
+    return window === null ? null : Math.max(ENTRY_SHARE * window, SMALL_BYTES);
+  }
+
+  get roundTripMs(): number {
+    const { env, peers, quorumSize } = this.node;
+    if (env.now() - this.#activeAtMs > CONGESTED_MS) return 0;
+    const timesMs = peers.flatMap((name) => this.#links.get(name)?.roundTripMs(CONGESTED_MS) ?? []);
+    return timesMs.sort((a, b) => a - b)[quorumSize - 2] ?? 0;
+  }
+
+  get silentPeers(): readonly string[] {
+    return this.node.peers.filter((name) => this.#links.get(name)?.isSilent && this.#links.get(name)!.isActive);
+  }
+
+  mayPropose(update: Update, bytes: number): boolean {
+    if (this.#outputsAtMs !== null) return false;
+    if (bytes <= SMALL_BYTES) return true;
+    // The window may have grown while the update was queued.
+    if ((this.#large.of(update)?.phase ?? "queued") === "queued" && !this.#isLarge(bytes)) {
+      this.#large.release(update);
+      return true;
+    }
+    const large = this.#large.intern(update, bytes);
+    // A decision makes room for the next update.
+    this.needsReview ||= large.phase === "kept" || this.#reviewedInInstance !== this.node.instanceNumber;
+    if (large.phase === "kept") large.phase = "queued";
+    return large.phase === "ready";
+  }
+
+  /** The narrowest window of the fastest majority; `null` if none has flow control, or this node is one by itself. */
+  get #quorumWindow(): number | null {
+    const { peers, quorumSize } = this.node;
+    const links = peers.flatMap((name) => this.#links.get(name) ?? []);
+    return links.map((link) => link.isSilent ? 0 : link.windowUnits).sort((a, b) => b - a)[quorumSize - 2] ?? null;
+  }
+
+  #isLarge(bytes: number): boolean {
+    const window = this.#quorumWindow;
+    return window !== null && bytes > Math.min(LARGE_SHARE * window, MAX_DATAGRAM_BYTES);
+  }
+
+  // Sending.
+
+  send(to: string, given: PeerMessage): void {
+    const message = isGreeting(given) ? { ...given, has: given.fetch ? this.#large.undecidedIds : [] } : given;
+    const link = this.#links.get(to);
+    if (link === undefined) return this.host.send(to, message);
+    const content = abridge(message, this.#large, link.peerHas);
+    // The list holds for one answer, because the peer may restart.
+    if (link.peerHas.length > 0 && classify(message)[0] === "slice") link.peerHas = [];
+    const whole = content === message ? message : this.#wrap({ abridged: content });
+    const bytes = this.host.sizeOf(whole);
+    const isStreamed = bytes > PACKET_BYTES && this.#needsStream(to, link, message, bytes);
+    if (isStreamed || whole !== message) this.host.report("sent", to, message);
+    if (!isStreamed) return this.host.send(to, whole);
+    const [kind, key] = classify(message);
+    if (this.isOnItsWay(link, key)) return;
+    // A broadcast passes the same object for every peer.
+    if (this.#lastStream?.content !== content) this.#lastStream = { content, text: toStreamText(content) };
+    const { text } = this.#lastStream!;
+    if (text.length > MAX_STREAM_UNITS) return this.host.drop(`${message.type}: too large to send`);
+    // The oldest is under way, and the newest matter most.
+    const queued = link.streams.filter((stream) => stream.kind === kind);
+    if (queued.length >= MAX_QUEUED) link.cancel((stream) => stream === queued[1]);
+    link.add({ id: randomId(this.node.env), kind, key, text });
+  }
+
+  protected isOnItsWay(link: Link, key: string): boolean {
+    return link.find(key) !== undefined;
+  }
+
+  #needsStream(to: string, link: Link, message: PeerMessage, bytes: number): boolean {
+    // Acknowledgments may be all that gets lost, as with a host of another cluster.
+    if (link.isDown) return bytes > MAX_DATAGRAM_BYTES;
+    if (bytes > link.chunkUnits || link.isCongested || message.type === "snapshot") return true;
+    const [slot, [, key]] = [`${to} ${message.type}`, classify(message)];
+    if (this.#lastKeys.get(slot) === key || link.find(key) !== undefined) return true;
+    setBounded(this.#lastKeys, slot, key);
+    return false;
+  }
+
+  #wrap(flow: Flow): PeerMessage {
+    const { clusterId } = this.node.state;
+    return { type: "sync", instanceNumber: 0, flow, ...(clusterId !== undefined && { clusterId }) };
+  }
+
+  // Receiving.
+
+  /** Returns the messages for the node. */
+  receive(from: string, message: PeerMessage): readonly PeerMessage[] {
+    if (message.type !== "sync" || message.flow === undefined) return [this.#noteSender(from, message)];
+    const { chunk, ack, abridged, wants } = message.flow;
+    if (!this.#links.has(from)) this.#connect(from);
+    if (ack !== undefined) this.#receiveAck(from, ack);
+    const wanted = wants === undefined ? undefined : this.#large.withId(wants);
+    if (wanted !== undefined) {
+      wanted.holders.delete(from);
+      this.#large.sendTo([from], wanted);
+    }
+    const content = chunk === undefined ? abridged : this.#receiveChunk(from, chunk);
+    return content === undefined ? [] : this.#expand(from, content);
+  }
+
+  /** Learns whether the peer has flow control. */
+  #noteSender(from: string, message: PeerMessage): PeerMessage {
+    this.#links.get(from)?.heard();
+    const hello = message.type === "sync" ? message.hello : undefined;
+    if (!isGreeting(message)) {
+      // A first heartbeat does not tell, and a peer that was rolled back would ignore all chunks until its next one.
+      const known = this.#links.get(from)?.peerProgram;
+      if (hello !== undefined && known !== undefined && hello.program !== known) this.#links.delete(from);
+      return message;
+    }
+    const nowMs = this.node.env.now();
+    this.#reassembly.expire(nowMs);
+    if (message.has === undefined || this.#isProtocolV1) this.#links.delete(from);
+    else {
+      const link = this.#links.get(from) ?? this.#connect(from)!;
+      if (hello !== undefined) link.peerProgram = hello.program;
+      if (message.fetch !== undefined) link.peerHas = message.has;
+      // The stamps are rounded.
+      else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
+    }
+    return message;
+  }
+
+  /** A peer may then be downgraded to a release without heartbeats. */
+  get #isProtocolV1(): boolean {
+    return this.node.state.version === 1 && this.node.instanceNumber > 0;
+  }
+
+  #connect(peer: string): Link | null {
+    if (this.#isProtocolV1) return null;
+    const { env } = this.node;
+    const link = this.createLink({
+      links: this.#links,
+      now: () => env.now(),
+      sizeOf: (chunk) => this.host.sizeOf(this.#wrap({ chunk })),
+      send: (chunk) => {
+        this.#activeAtMs = env.now();
+        this.host.send(peer, this.#wrap({ chunk }));
+      },
+    });
+    setBounded(this.#links, peer, link);
+    // This tells the peer about this node's flow control before the next heartbeat does.
+    link.probe(false);
+    return link;
+  }
+
+  protected createLink(host: LinkHost): Link {
+    return new Link(host);
+  }
+
+  #receiveAck(from: string, ack: Ack): void {
+    const complete = this.#links.get(from)?.receive(ack);
+    if (complete?.kind !== "update") return;
+    this.#large.withId(complete.id)?.holders.add(from);
+    this.needsReview = true;
+  }
+
+  /** Returns the content of the message that the chunk completes, if any. */
+  #receiveChunk(from: string, chunk: Chunk): unknown {
+    const { id, kind, length, offset, sentAtMs, tcp } = chunk;
+    const { upTo, text } = this.#large.withId(id) ? { upTo: length } : this.#reassembly.add(chunk, this.node.env.now());
+    this.host.send(from, this.#wrap({ ack: { id, offset, upTo, sentAtMs, tcp } }));
+    if (kind === "proposal" && length > MAX_DATAGRAM_BYTES && this.node.state.runner.wantsTime) {
+      this.#outputsAtMs = upTo < length ? this.node.env.now() : null;
+    }
+    if (text === undefined) return undefined;
+    const content = fromStreamText(text);
+    if (kind !== "update") return content;
+    if (validUpdate(content) !== null) return void this.host.drop("a malformed update");
+    this.#large.add(id, content as Update, length).holders.add(from);
+    const held = this.#held.get(from);
+    this.#held.delete(from);
+    return held;
+  }
+
+  /** Fills in the large updates. If one is missing, it holds the message and asks the sender. */
+  #expand(from: string, content: unknown): readonly PeerMessage[] {
+    const { message, missing } = expand(content, this.#large) as { message: PeerMessage; missing: string[] };
+    if (peerMessage(message) !== null) {
+      this.host.drop("a message that is malformed, or names a forgotten update");
+      return [];
+    }
+    const { instanceNumber, peers } = this.node;
+    const isForwarded = message.type === "sync" && message.piece === undefined;
+    const isCurrent = "proposalId" in message && [0, 1].includes(message.instanceNumber - instanceNumber);
+    if (missing.length > 0 && (isForwarded || isCurrent) && peers.includes(from)) {
+      if (isCurrent) this.#held.set(from, content);
+      for (const wants of missing.slice(0, MAX_NAMED)) this.host.send(from, this.#wrap({ wants }));
+    }
+    // A forwarded update comes again, but an entry or a slice must be whole.
+    if (missing.length > 0 && !isForwarded) return [];
+    this.host.report("received", from, message);
+    return [this.#noteSender(from, message)];
+  }
+
+  // Time.
+
+  /** Whether `review` must be called periodically. */
+  get isActive(): boolean {
+    for (const link of this.#links.values()) if (link.isActive) return true;
+    return !this.#large.isEmpty || this.#outputsAtMs !== null;
+  }
+
+  /** Handles timeouts and the phases of large updates. Returns whether the node should ask again. */
+  review(): boolean {
+    this.needsReview = false;
+    this.#reviewedInInstance = this.node.instanceNumber;
+    this.#lastStream = null;
+    for (const link of this.#links.values()) link.checkTimeout();
+    const hasStalled = this.node.env.now() - (this.#outputsAtMs ?? Infinity) > ARRIVING_MS.proposal;
+    if (hasStalled) this.#outputsAtMs = null;
+    return this.#large.review(this.#quorumWindow ?? 0) || hasStalled || this.silentPeers.length > 0;
+  }
+
+  /** Returns whether this node is receiving such a message, or sending a proposal. */
+  isInTransit(kind: StreamKind & keyof typeof ARRIVING_MS): boolean {
+    const isSending = (link: Link) => !link.isSilent && link.streams.some((stream) => stream.kind === kind);
+    return this.#reassembly.isArriving(kind, this.node.env.now() - ARRIVING_MS[kind]) ||
+      (kind === "proposal" && this.#links.values().some(isSending));
+  }
+}

@@ -1,0 +1,82 @@
+import type { Chain } from "../replica/chain.ts";
+import { EffectLoop } from "../replica/effect_loop.ts";
+import { LINKS, LINKS_CHANGED } from "../replica/links.ts";
+import type { Input, Outside, Store } from "../replica/ports.ts";
+import { FlowControl, type FlowHost } from "./flow_control.ts";
+
+const REVIEW_MS = 50;
+
+/** The timers that would preempt a message, or ask for it again. They wait while one of this kind is in transit. */
+const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map([
+  ["backoff", "proposal"],
+  ["election", "proposal"],
+  ["forward", "proposal"],
+  ["takeover", "proposal"],
+  ["fetch", "slice"],
+]);
+
+export interface FlowOptions extends Pick<FlowHost, "sizeOf" | "report"> {
+  readonly flowClass?: typeof FlowControl;
+}
+
+/** An effect loop whose messages pass through flow control. */
+export class FlowLoop extends EffectLoop {
+  readonly #flow: FlowControl;
+  #isTimerSet = false;
+
+  constructor(node: Chain, store: Store, outside: Outside, { flowClass = FlowControl, ...options }: FlowOptions) {
+    const flow = node.proposals[LINKS] = new flowClass(node, {
+      ...options,
+      send: (to, message) => outside.send(to, message),
+      drop: (reason) => outside.announce({ kind: "dropped", reason }),
+    });
+    const setTimer: Outside["setTimer"] = (name, delayMs, fire) => {
+      const kind = WAITS_FOR.get(name);
+      if (kind === undefined) return outside.setTimer(name, delayMs, fire);
+      let firstInstance: number | undefined;
+      const fireOrWait = (): void => {
+        // A series of proposals must not hold a timer back for ever.
+        if ((firstInstance ??= node.instanceNumber) !== node.instanceNumber || !flow.isInTransit(kind)) return fire();
+        outside.setTimer(name, Math.max(delayMs, node.resendMs), fireOrWait);
+      };
+      outside.setTimer(name, delayMs, fireOrWait);
+    };
+    const save: Store["save"] = (state, done) =>
+      store.save(state, (error) => {
+        done(error);
+        this.#afterStep();
+      });
+    super(node, { save }, { ...outside, setTimer, send: (to, message) => flow.send(to, message) });
+    this.#flow = flow;
+  }
+
+  override push(...inputs: Input[]): void {
+    if (this.stopped) return;
+    const passed: Input[] = [];
+    for (const input of inputs) {
+      if (input.kind !== "message") passed.push(input);
+      else {
+        const { kind, from } = input;
+        for (const message of this.#flow.receive(from, input.message)) passed.push({ kind, from, message });
+      }
+    }
+    super.push(...passed);
+    this.#afterStep();
+  }
+
+  override stop(): void {
+    super.stop();
+    this.outside.cancelTimer(LINKS_CHANGED);
+  }
+
+  #afterStep(isReviewDue: boolean = this.#flow.needsReview): void {
+    if (this.stopped) return;
+    if (isReviewDue && this.#flow.review()) return this.push({ kind: "timer", name: LINKS_CHANGED });
+    if (this.#isTimerSet || !this.#flow.isActive) return;
+    this.#isTimerSet = true;
+    this.outside.setTimer(LINKS_CHANGED, REVIEW_MS, () => {
+      this.#isTimerSet = false;
+      this.#afterStep(true);
+    });
+  }
+}

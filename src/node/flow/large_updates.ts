@@ -1,0 +1,179 @@
+import type { Chain } from "../replica/chain.ts";
+import { randomId } from "../replica/storage_id.ts";
+import { MAX_NAMED } from "../state/limits.ts";
+import type { Update } from "../state/entry.ts";
+import type { Link } from "./link.ts";
+import { toStreamText } from "./stream_text.ts";
+
+/**
+ * So many windows, and at least so many updates, are sent ahead of their decision. More would only delay the votes. Updates below and above
+ * `BULK_BYTES` are counted separately, so that the latter hold up no others.
+ */
+const [MAX_AHEAD, BULK_BYTES] = [2, 100_000];
+/** Limits on the updates that this node does not need itself. A peer may still propose an open one, or fetch the changes of an applied one. */
+const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_000 }];
+/**
+ * A peer beyond the majority would fetch the update again in order to catch up. So it is waited for briefly, in which time it has the uplink
+ * to itself, and longer once it has this share. The waits are multiples of the time that the majority took.
+ */
+const [NEARLY_THERE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
+/** On a fast link, the scheduling of processes takes longer than the update. */
+const MIN_TOOK_MS = 20;
+/** After a wait in vain, a peer is not waited for during this time. */
+const MISSED_MS = 2000;
+
+export interface LargeUpdate {
+  /** Random, because a faulty client may send different updates with one session tag. */
+  readonly id: string;
+  readonly update: Update;
+  readonly bytes: number;
+  /** The peers that are known to have it. */
+  readonly holders: Set<string>;
+  /** It is `ready` once a majority has it, or a peer has proposed or forwarded it. */
+  phase: "kept" | "queued" | "sending" | "ready";
+  sinceMs: number;
+  /** How long this node took to send it to a majority. */
+  tookMs?: number | undefined;
+}
+
+/**
+ * Sends each large update to the peers before it is proposed. Accepts and promises then name it by an ID, so they stay small, and other
+ * writes and lease renewals are decided in the meantime. The node sees only whole updates, so safety does not depend on who keeps one.
+ *
+ * Source: Biely, Milosevic, Santos and Schiper, *S-Paxos*, SRDS 2012.
+ */
+export class LargeUpdates {
+  readonly #byId = new Map<string, LargeUpdate>();
+  readonly #byTag = new Map<string, LargeUpdate>();
+  readonly #byObject = new WeakMap<Update, LargeUpdate>();
+
+  constructor(private readonly node: Chain, private readonly links: ReadonlyMap<string, Link>) {}
+
+  get isEmpty(): boolean {
+    return this.#byId.size === 0;
+  }
+
+  /** The oldest updates that this node has not applied. Their IDs fit in a datagram. */
+  get undecidedIds(): string[] {
+    return this.#byId.values().filter((large) => !this.#isApplied(large)).take(MAX_NAMED).map(({ id }) => id).toArray();
+  }
+
+  #isApplied({ update }: LargeUpdate): boolean {
+    return this.node.state.sessions.resultOf(update, this.node.instanceNumber) !== null;
+  }
+
+  withId(id: string): LargeUpdate | undefined {
+    return this.#byId.get(id);
+  }
+
+  /** Also finds one that is forgotten, as while its accept waits for a save. */
+  of(update: Update): LargeUpdate | undefined {
+    return this.#byObject.get(update);
+  }
+
+  /** Returns the ID of a large update. The receiver may ask for it, so a forgotten one is recorded again. */
+  idOf(update: Update): string | undefined {
+    const known = this.of(update);
+    return known && this.intern(update, known.bytes).id;
+  }
+
+  /** Lets an update travel in its accept after all. */
+  release(update: Update): void {
+    this.#byObject.delete(update);
+  }
+
+  /** Returns the record of an update. A client's retry gets that of the first attempt, and so continues its streams. */
+  intern(update: Update, bytes: number): LargeUpdate {
+    const known = this.of(update);
+    if (known !== undefined && this.#byId.get(known.id) === known) return known;
+    const same = this.#byTag.get(`${update.session}`);
+    if (same === undefined || JSON.stringify(same.update) !== JSON.stringify(update)) {
+      // With the tag, IDs differ even if a restored virtual machine repeats its random numbers.
+      return this.add(known?.id ?? `${randomId(this.node.env)} ${update.session.slice(1)}`, update, bytes);
+    }
+    this.#byObject.set(update, same);
+    return same;
+  }
+
+  add(id: string, update: Update, bytes: number): LargeUpdate {
+    const large: LargeUpdate = { id, update, bytes, holders: new Set(), phase: "kept", sinceMs: this.node.env.now() };
+    this.#byId.set(id, large);
+    this.#byTag.set(`${update.session}`, large);
+    this.#byObject.set(update, large);
+    return large;
+  }
+
+  /** Starts a stream to each of these peers that needs one. */
+  sendTo(peers: readonly string[], { id, update, holders }: LargeUpdate): void {
+    let text: string | undefined;
+    for (const peer of peers) {
+      const link = this.links.get(peer);
+      if (link === undefined || holders.has(peer) || link.find(id) !== undefined) continue;
+      link.add({ id, key: id, kind: "update", text: text ??= toStreamText(update) });
+    }
+  }
+
+  /** Starts and cancels streams, and forgets what nobody needs. Returns whether an update has become ready. */
+  review(windowUnits: number): boolean {
+    if (this.isEmpty) return false;
+    const needed = this.#dropUnneeded();
+    const { env, peers } = this.node;
+    const [lesser, bulk] = [{ count: 0, bytes: 0 }, { count: 0, bytes: 0 }];
+    let hasChanged = false;
+    for (const large of this.#byId.values()) {
+      const ahead = large.bytes < BULK_BYTES ? lesser : bulk;
+      if (large.phase === "queued" && (ahead.count < MAX_AHEAD || ahead.bytes < MAX_AHEAD * windowUnits)) {
+        [large.phase, large.sinceMs, large.tookMs] = ["sending", env.now(), undefined];
+      }
+      if (large.phase === "sending") {
+        this.sendTo(peers, large);
+        if (this.#hasArrived(large)) [large.phase, hasChanged] = ["ready", true];
+      } else if (large.phase !== "ready" || large.tookMs === undefined || !needed.has(large.id)) continue;
+      ahead.count++;
+      ahead.bytes += large.bytes;
+    }
+    return hasChanged;
+  }
+
+  #hasArrived(large: LargeUpdate): boolean {
+    const { id, holders, sinceMs } = large;
+    const { env, heartbeats, name: self, peers, state: { members } } = this.node;
+    // A peer of an earlier release gets the update in the accept.
+    const has = (name: string) => this.links.has(name) ? holders.has(name) : heartbeats.of(name) !== null;
+    if (!members.hasQuorum((name) => name === self || has(name))) return false;
+    const ageMs = env.now() - sinceMs;
+    const tookMs = large.tookMs ??= Math.max(ageMs, MIN_TOOK_MS);
+    return !peers.some((name) => {
+      const link = this.links.get(name);
+      const stream = link?.find(id);
+      if (link === undefined || stream === undefined || link.isSilent) return false;
+      if (env.now() - link.missedAtMs < MISSED_MS) return false;
+      const factor = stream.upTo >= NEARLY_THERE * stream.text.length ? MAX_WAIT : link.isLate ? 0 : SHORT_WAIT;
+      if (ageMs < factor * tookMs) return true;
+      link.missedAtMs = env.now();
+      return false;
+    });
+  }
+
+  /** Returns the IDs of the updates that this node may still propose or report. */
+  #dropUnneeded(): ReadonlySet<string | undefined> {
+    const { env, paxos: { acceptor, proposer }, proposals } = this.node;
+    const needed = new Set([
+      ...proposals.all.map(({ update }) => update),
+      ...acceptor.acceptedValue?.updates ?? [],
+      ...proposer.accept?.value.updates ?? [],
+    ].map((update) => this.of(update)?.id));
+    for (const link of this.links.values()) link.cancel(({ id, kind }) => kind === "update" && !needed.has(id));
+    const keptBytes = { open: 0, applied: 0 };
+    for (const large of [...this.#byId.values()].reverse()) {
+      const { id, update, bytes, sinceMs } = large;
+      if (needed.has(id)) continue;
+      if (large.phase !== "ready") large.phase = "kept";
+      const kind = this.#isApplied(large) ? "applied" : "open";
+      if (env.now() - sinceMs < KEEP_MS && (keptBytes[kind] += bytes) <= MAX_KEPT_BYTES[kind]) continue;
+      this.#byId.delete(id);
+      if (this.#byTag.get(`${update.session}`) === large) this.#byTag.delete(`${update.session}`);
+    }
+    return needed;
+  }
+}

@@ -1,0 +1,95 @@
+import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
+import type { MachineIdentity } from "../state/state_machine.ts";
+import type { Predecessor } from "./successor.ts";
+
+/** A heartbeat: the sender's versions and configuration. Receivers ignore unknown keys. */
+export interface Hello {
+  /** The highest protocol version that the sender supports. */
+  readonly version: number;
+  /** The node's storage ID. */
+  readonly memory: string;
+  /** Whether the sender requests a heartbeat in reply. */
+  readonly asks: boolean;
+  /** The version of its program. */
+  readonly program?: string;
+  /** The configured initial members, which must match on all of them. Absent on a joining node. */
+  readonly founders?: readonly string[];
+  /** `master` if the sender may become master, otherwise `plain`. */
+  readonly mode?: string;
+  /** The protocol version of the sender's chain. Present only if the sender respects leases. */
+  readonly follows?: number;
+  /** The length of its leases, in milliseconds. This must be the same on all nodes that have a master. */
+  readonly leaseWindowMs?: number;
+  /** The sender's state machine. Absent for the default, `Values`. */
+  readonly machine?: MachineIdentity;
+  /** Hashes of the code of its keyed versions, from the active one on. */
+  readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
+  /** The runtime that has printed that code. Absent for Deno. */
+  readonly runtime?: string;
+  /** Set if that is a subclass of `Values` without transactions. */
+  readonly customValues?: boolean;
+  /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
+  readonly holdsQuota?: boolean;
+  /** With `echoMs`: the weight of the sender's store, its host's ceiling on that, and the largest entry it can save. Since 0.5. */
+  readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
+  /** @internal */
+  readonly predecessors?: readonly Predecessor[];
+  /** The sender's wall clock in Unix milliseconds, if its state machine uses time. */
+  readonly timeMs?: number;
+  /** The last checksum of its state. */
+  readonly checksum?: StateChecksum;
+  /** The checksums before that one. */
+  readonly earlierChecksums?: readonly (readonly [instanceNumber: number, sum: number])[];
+  /** The instance after which a majority had another state than the sender, which has therefore withdrawn. */
+  readonly outvotedAt?: number;
+  /** The reading of its monotonic clock, in milliseconds. */
+  readonly stampMs?: number;
+  /** The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead of it. */
+  readonly echoMs?: number;
+  /** How long the sender's saves take, in milliseconds. */
+  readonly saveMs?: number;
+  /** The sender's progress, if it votes. */
+  readonly progress?: Progress;
+  /** The progress that the sender has recorded for the receiver's storage ID. */
+  readonly recalls?: { readonly memory: string; readonly progress: Progress | null };
+  /** Identifies the sender's rollback check while it needs answers: the reading of its monotonic clock at startup. */
+  readonly check?: number;
+  /** The `check` in the receiver's latest heartbeat. */
+  readonly answersCheck?: number;
+  /** The sender's configured address. This and the following fields exist from protocol version 3. */
+  readonly address?: string;
+  /** The sender's current instance, if the member list does not have its storage ID at its address. */
+  readonly awayIn?: number;
+  /** Otherwise, a number that grows with each start from the sender's state file. */
+  readonly start?: number;
+  /** What the sender has heard from the receiver's listed address: the highest start number, and how much longer it counts as running. */
+  readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };
+}
+
+/** A checksum of the replicated state. It must be the same on all nodes. */
+export interface StateChecksum {
+  /** The last instance that was applied. */
+  readonly instanceNumber: number;
+  /** The hash of the state as JSON. */
+  readonly sum: number;
+}
+
+/** A node's durable progress. It is monotonic, so a state file that is behind it has been rolled back. */
+export interface Progress {
+  /** The current instance. */
+  readonly instanceNumber: number;
+  /** The highest promised ID. */
+  readonly promisedId: ProposalId | null;
+  /** The highest ID that was accepted in the current instance. */
+  readonly acceptedId: ProposalId | null;
+}
+
+/** A peer's recorded progress. */
+export interface PeerProgress {
+  /** The peer. */
+  readonly name: string;
+  /** The peer's storage ID. */
+  readonly memory: string;
+  /** A lower bound on the progress of that storage ID. */
+  readonly progress: Progress;
+}

@@ -1,0 +1,250 @@
+// The responses of nodes to clients, as plain data.
+import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
+import type { Decision } from "./decision.ts";
+import type { Member } from "../state/members.ts";
+import type { Diagnostic } from "./diagnostic.ts";
+import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../state/store/steps.ts";
+import type {
+  CapacityReport,
+  PeerReport,
+  SecretsReport,
+  StoreUsage,
+  TransferReport,
+  VersionReport,
+} from "./status_reports.ts";
+
+/**
+ * The reason for refusing a read that a client should repeat shortly.
+ *
+ * @internal
+ */
+export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
+
+/** What every answer contains. */
+export interface Result<Name extends string> {
+  /** The kind of answer. */
+  readonly result: Name;
+}
+
+/** Answers `open`. */
+export interface OpenedResult extends Result<"opened"> {
+  /** The instance in which the session was opened, and its random ID. */
+  readonly session: readonly [openedAt: number, id: string];
+  /** Whether the node is out of touch with a quorum. It may be so far behind that the session has already expired. */
+  readonly stale?: boolean;
+}
+
+/** Answers `propose`. "Not chosen" is final. "Unknown" means that the update may still be chosen. */
+export interface ProposedResult extends Result<"proposed"> {
+  /** The outcome of the update. */
+  readonly outcome: "chosen" | "not_chosen" | "unknown";
+  /** The instance that chose it. */
+  readonly instanceNumber: number | null;
+  /** The result from the state machine, or the reason for the outcome. */
+  readonly text: string | null;
+  /** The error code of `not_chosen`. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. */
+  readonly cause?: string;
+  /** The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state machines. */
+  readonly revision?: number;
+  /** Whether a later write in the same instance replaced this one's value. Only `revision` is a safe condition then. */
+  readonly replaced?: boolean;
+  /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node's history lacks the instance. */
+  readonly deletedCount?: number;
+  /** The index of the step that made a transaction fail, counted from 0. `cause` is then `condition`. */
+  readonly failedStep?: number;
+  /** Why that step failed. */
+  readonly failure?: StepFailure;
+}
+
+/** Answers `get`. */
+export interface ValueResult extends Result<"value"> {
+  /** The value; `null` if there is none. */
+  readonly value: string | null;
+  /** The instance that decided it, if that is known. */
+  readonly instanceNumber: number | null;
+  /** The current instance of the node. */
+  readonly nodeInstanceNumber: number;
+  /** How the value was read. */
+  readonly read: "linearizable" | "local";
+}
+
+/** Answers `list`. It reflects every revision below `revisionAt(nodeInstanceNumber)`; `changes` continues from there. */
+export interface ListedResult extends Result<"listed"> {
+  /** The matching keys, in the order of their UTF-8 bytes. */
+  readonly rows: readonly Row[];
+  /** Whether keys remain after this page. Present if the request has a limit or the store has a quota. */
+  readonly more?: boolean;
+  /**
+   * A positive number that grows whenever the answer changes, also by a deletion. It is the revision of a single key
+   * that exists. Otherwise, deletions of many other keys can raise it too.
+   */
+  readonly revision: number;
+  /** The current instance of the node. The answer reflects all earlier ones. */
+  readonly nodeInstanceNumber: number;
+  /** How the keys were read. */
+  readonly read: "linearizable" | "local";
+}
+
+/** Answers `leases`. */
+export interface LeasesResult extends Result<"leases"> {
+  /** The leases: oldest first, or by ID in a page. */
+  readonly leases: readonly (KeyLease & KeyLeaseDetails)[];
+  /** Whether leases remain after this page. Present if the request has a limit or the store has a quota. */
+  readonly more?: boolean;
+  /** A positive number that grows whenever a lease is granted or ends. */
+  readonly revision: number;
+}
+
+/** Answers `watch`. */
+export interface UpdatesResult extends Result<"updates"> {
+  /** The first instance covered. It is later than requested if the node has forgotten the earlier ones. */
+  readonly from: number;
+  /** The `from` of the next request. */
+  readonly next: number;
+  /** The new values, each with its instance; `null` if the value was deleted. */
+  readonly updates: readonly (readonly [instanceNumber: number, value: string | null])[];
+}
+
+/** Answers `changes`. It may have none, if the node only reports progress or is short of time. */
+export interface ChangesResult extends Result<"changes"> {
+  /** The written and deleted keys, in the order of their revisions. The changes of one revision are never split between answers. */
+  readonly changes: readonly (Row | Tombstone)[];
+  /** The last revision covered, and the `after` of the next request. */
+  readonly through: number;
+  /** Set if the answer ends before the last change that the node has. */
+  readonly more?: boolean;
+}
+
+/** Answers `changes` if the node's history does not reach back far enough. That of another node may. */
+export interface GapResult extends Result<"gap"> {
+  /** The lowest `after` beyond the gap. */
+  readonly oldest: number;
+}
+
+/** Answers `status`. */
+export interface StatusResult extends Result<"status"> {
+  /** The current instance of the node. */
+  readonly nodeInstanceNumber: number;
+  /** The local value of the default key. Above 60,000 characters, it is cut to the first 100 and `...`. */
+  readonly value: string | null;
+  /** The highest ID that its acceptor has promised. */
+  readonly promisedId: ProposalId | null;
+  /** The proposal that its acceptor has accepted in the current instance. */
+  readonly acceptedId: ProposalId | null;
+  /** The master. */
+  readonly master: string | null;
+  /** The remaining time of the lease, in milliseconds. */
+  readonly leaseRemainingMs: number | null;
+  /** How much longer the node will not vote, because an unknown lease may be valid, in milliseconds. */
+  readonly leaseWaitMs: number;
+  /** Whether the cluster has a master. */
+  readonly mode: "plain" | "master";
+  /** The ID of its process. */
+  readonly pid: number;
+  /** The time since the process started, in milliseconds. */
+  readonly uptimeMs: number;
+  /** Whether it has a vote. */
+  readonly votes: boolean;
+  /** Set if the node's state differs from that of a majority, so that it neither votes nor serves clients. */
+  readonly outvoted?: boolean;
+  /** The node's storage ID. Absent from protocol version 1 nodes. */
+  readonly memory?: string;
+  /** The members that decide the current instance. */
+  readonly members: readonly Member[];
+  /** The connections to its peers. */
+  readonly peers: readonly PeerReport[];
+  /** The members confirmed as voting, including this node. Peers appear only with `reach`. Absent from protocol version 1 nodes. */
+  readonly voters?: readonly string[];
+  /** The problems that this node knows of. */
+  readonly troubles: readonly Diagnostic[];
+  /** The chain's protocol version. Absent from protocol version 1 nodes. */
+  readonly rules?: VersionReport;
+  /** Its secrets, if it has any. Absent from protocol version 1 nodes. */
+  readonly secrets?: SecretsReport;
+  /** The state machine's name and version. Absent for the default, `Values`. */
+  readonly machine?: VersionReport & { readonly name: string };
+  /** How full the store is. Absent from nodes that do not support protocol version 3. */
+  readonly usage?: StoreUsage;
+  /** Why the store has no quota, and what to do. Absent if it has one, and from nodes that do not support protocol version 4. */
+  readonly noQuota?: string;
+  /** The limits of the host that the node can find out. Absent without a quota. */
+  readonly capacity?: readonly CapacityReport[];
+  /** The type of the file system that holds the node's state, if that does not outlast a reboot or a container. */
+  readonly volatileFileSystem?: string;
+  /** Present if the node has `--http`. */
+  readonly credentials?: {
+    /** A fingerprint of the named tokens and their rights, or "none"; `null` if the node asks for no token at all. */
+    readonly tokens: string | null;
+    /** When the certificate in use expires, in milliseconds since 1970; `null` without one. */
+    readonly certificateExpiresMs: number | null;
+    /** A near expiry, and files that could not be reloaded, each with what to do. They leave the node healthy. */
+    readonly warnings: readonly { readonly text: string; readonly next: string }[];
+  };
+  /** With `reach`, the program versions of this node and of the peers that have lately sent a heartbeat. Absent before 0.5. */
+  readonly programs?: readonly { readonly name: string; readonly version: string }[];
+  /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
+  readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
+  /** Present if the node has refused requests within the last minute for lack of something. Absent before 0.6. */
+  readonly refusals?: readonly Readonly<{ code: string; token?: string; text: string; next: string }>[];
+  /** Present while the node receives the store from a peer. */
+  readonly transfer?: TransferReport;
+  /** With `reach`, whether the node listens for TCP. With `tcp`, also whether it connects to each peer (`null` during the attempt). Absent before 0.5. */
+  readonly tcp?: {
+    readonly listens?: boolean;
+    readonly links: readonly Readonly<{ name: string; address: string; connects: boolean | null; reason?: string }>[];
+  };
+}
+
+/** Answers `explain`. */
+export interface ExplainedResult extends Result<"explained"> {
+  /** The current instance of the node. */
+  readonly nodeInstanceNumber: number;
+  /** How the instance was decided; `null` if the node has not seen it, or has forgotten. */
+  readonly decision: Decision | null;
+  /** The members that decided the instance, if the node remembers it. Absent from protocol version 1 nodes. */
+  readonly members?: readonly string[];
+}
+
+/** Says why the request was refused. It has no effect, now or later. */
+export interface RefusedResult extends Result<"refused"> {
+  /** The problem, and what to do. */
+  readonly reason: string;
+  /**
+   * The error code, if the refusal has one. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. `unsupported` means that
+   * the operation needs a newer protocol version or the built-in store.
+   */
+  readonly cause?: string;
+}
+
+/** Names the master, which the client should ask instead. */
+export interface RedirectedResult extends Result<"redirected"> {
+  /** The master. */
+  readonly master: string;
+  /** Its address. */
+  readonly address: string;
+}
+
+/** Any result. */
+export type ClientResult =
+  | OpenedResult
+  | ProposedResult
+  | ValueResult
+  | ListedResult
+  | LeasesResult
+  | UpdatesResult
+  | ChangesResult
+  | GapResult
+  | StatusResult
+  | ExplainedResult
+  | RefusedResult
+  | RedirectedResult;
+
+/** A node's answer. */
+export type ClientResponse = ClientResult & {
+  /** The request that it answers. */
+  readonly requestId: string;
+  /** The node that answers. */
+  readonly node: string;
+  /** The ID of the node's cluster, once it has one. Sent only to clients that ignore unknown keys. */
+  readonly clusterId?: string;
+};

@@ -1,0 +1,276 @@
+import type { Chosen, PaxosInstance } from "../../paxos/instance/instance.ts";
+import type { AcceptMessage } from "../../paxos/instance/messages.ts";
+import type { Entry } from "../state/entry.ts";
+import type { UpdateResult } from "../state/sessions.ts";
+import { DUE_TIMERS } from "./commands/due_timers.ts";
+import { EXECUTION } from "./commands/execution.ts";
+import { Components } from "./deprecated.ts";
+import { EntrySize, SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./entry_size.ts";
+import { reasonToDrop, route, screen } from "./inbound.ts";
+import { instanceAfter } from "../protocol/instance_numbers.ts";
+import * as lifecycle from "./lifecycle.ts";
+import { LINKS } from "./links.ts";
+import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
+import { blameNameClash, refuseNameClashes } from "./name_clashes.ts";
+import type { NodeState } from "./node_state.ts";
+import type { Input } from "./ports.ts";
+import { OUTDATED_PEERS } from "./versions/outdated_peers.ts";
+import { V1_PEERS } from "./versions/protocol_v1.ts";
+import type { Typed } from "../../paxos/chain/messages.ts";
+import { ROOM } from "./room/room.ts";
+
+/** The chain of a server. It answers the questions of `BaseChain` from its parts, and tells them what happens. It is still passive. */
+export class Chain extends Components {
+  /** The roles of the current instance. The first is created here, because an override of `createInstance` may use the parts. */
+  override paxos: PaxosInstance<Entry> = this.createInstance();
+  /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
+  #results: readonly UpdateResult[] = [];
+  readonly #entrySize = new EntrySize(this, () => this.heartbeats);
+
+  /** Runs a call from the host. No code of this class runs after the constructor of a subclass, so its parts are adopted here. */
+  #enter<T>(run: () => T): T {
+    try {
+      this.adoptReplacedParts();
+      return run();
+    } catch (error) {
+      throw blameNameClash(this, error);
+    }
+  }
+
+  // Answers.
+
+  /** The names of the members. */
+  override get voters(): readonly string[] {
+    return this.state.members.names;
+  }
+
+  /** A majority of the members. */
+  override get quorumSize(): number {
+    return this.state.members.quorumSize;
+  }
+
+  /** The member list, which has the storage IDs. */
+  override get voterIdentities(): unknown {
+    return this.state.members.save();
+  }
+
+  /** Returns whether this node has a vote, and no lease reserves it for another than the named node. */
+  override mayVoteFor(name: string): boolean {
+    return this.voter.hasVote && this.leaseGuard.allowsVoteFor(name, this.env.now());
+  }
+
+  /** Returns the next entry to propose; `null` if nothing is pending. */
+  override nextEntry(): Entry | null {
+    const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes));
+    const entry = this.idleSessions.addTo(
+      this.instanceSkip.replace(this[ROOM].screen(this[DUE_TIMERS].addTo(pending))),
+    );
+    return this.time.addTo(this.identity.addTo(this.firstQuota.addTo(this.machines.addTo(this.upgrade.addTo(entry)))));
+  }
+
+  /** A read may wait for the decision too. */
+  override get isDecisionNeeded(): boolean {
+    return super.isDecisionNeeded || this.clients.wantDecision;
+  }
+
+  /** Whether a majority replies to requests. */
+  override get reachesQuorum(): boolean {
+    return this.quorumCheck.hasQuorum;
+  }
+
+  /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
+  override get roundTripMs(): number {
+    const quorumMs = Math.max(this.heartbeats.roundTrips.quorumMs, this.proposals[LINKS]?.roundTripMs ?? 0);
+    return quorumMs + wholeUpdateBytes(this) / USUAL_BYTES_PER_MS;
+  }
+
+  /** The retransmission timeout, which grows with the round trip and with a large entry. */
+  override get resendMs(): number {
+    return this.heartbeats.roundTrips.resendMs + wholeUpdateBytes(this) / SLOWEST_BYTES_PER_MS;
+  }
+
+  /** Backs off, but never to less than `resendMs`. */
+  override nextResendMs(previousMs: number): number {
+    return Math.max(this.heartbeats.roundTrips.nextPauseMs(previousMs), this.resendMs);
+  }
+
+  /** Counts a request to each of these peers. */
+  override expectReplies(names: readonly string[]): void {
+    this.quorumCheck.asked(names);
+  }
+
+  /** Corrects the estimate of the round trip. */
+  override measureRoundTrip(askedAtMs: number): void {
+    this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
+  }
+
+  /** Takes the peers in turn, and none while the traffic shows that this node is in step. */
+  override pickSyncPeer(): string | undefined {
+    return this.syncSchedule.pick(!this.isFullyInformed);
+  }
+
+  /** A snapshot also tells the lease. One with an unknown lease would stop its receiver from voting for a full lease window. */
+  override get isFullyInformed(): boolean {
+    return this.leaseView() !== "unknown";
+  }
+
+  // Inputs.
+
+  /** Processes one input without waiting. Call `takeEffects` afterwards. */
+  override step(input: Input): void {
+    // Like `#enter`, but without a closure for each input.
+    try {
+      this.adoptReplacedParts();
+      if (input.kind === "request" && this.identity.serves(input.from, input.request)) {
+        this.clients.receive(input.from, input.request);
+      }
+      if (input.kind !== "message") {
+        super.step(input);
+        if (input.kind === "start") refuseNameClashes(this);
+        return;
+      }
+      const { from } = input;
+      this.upgrade[OUTDATED_PEERS].heard(from, input.message);
+      // No other part or strategy sees a message from the network earlier.
+      const message = screen(this, from, input.message);
+      if (message !== null && this.identity.admits(from, message)) {
+        this.clients.heard(from);
+        if (!this.heartbeats[V1_PEERS].consumes(from, message)) this.receive(from, message);
+        this.rollbackDetector.heard(from);
+        this.quorumCheck.heard(from, message);
+      }
+      this.deliverToSelf();
+    } catch (error) {
+      throw blameNameClash(this, error);
+    }
+  }
+
+  /** Called once at startup, after `restore`. */
+  override start(): void {
+    this.#enter(() => lifecycle.startParts(this));
+    super.start();
+  }
+
+  /** Called when the named timer expires. */
+  override timerFired(name: string): void {
+    lifecycle.dispatchTimer(this, name);
+    super.timerFired(name);
+  }
+
+  /** Handles a message from a peer or from this node, unless it is for another version or cluster. */
+  override receive(from: string, message: PeerMessage): void {
+    const reason = reasonToDrop(this, from, message);
+    if (reason !== null) return this.out.drop(`${message.type}: ${reason}`);
+    if ("proposalId" in message) {
+      if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
+      return super.receive(from, message);
+    }
+    if (message.type === "sync" && message.hello !== undefined) this.#entrySize.heard(from, message.instanceNumber);
+    if ("decidedId" in message) this.learnFromPeer(from, message);
+    route(this, from, message);
+  }
+
+  /** Returns whether the message is about the current instance. */
+  override isCurrent(from: string, message: ChainMessage): boolean {
+    const isCurrent = super.isCurrent(from, message);
+    if (isCurrent) this.syncSchedule.heardInStep(from);
+    return isCurrent;
+  }
+
+  // Proposing and learning.
+
+  /** Runs the commands of this node's own entry, and records the promises behind the accept. */
+  protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
+    const { proposer } = this.paxos;
+    if (message !== null && this.state.runner.wantsTime && proposer.free) {
+      // Nobody has seen the accept yet, not even this node's acceptor, so its ID still stands for one value.
+      const value = this[EXECUTION].complete(message.value, this.#entrySize.maxBytes);
+      message = proposer.accept = { ...message, value };
+    }
+    if (message !== null) this.decisions.proposed(message.proposalId);
+    super.broadcastAcceptIfAny(message);
+  }
+
+  /** Tells the peers the latest decision now, if a strategy has held it back. */
+  announceDecision(): void {}
+
+  /** A reported decision also shows how far the peer has come. */
+  protected override learnFromPeer(from: string, message: Place & Typed): void {
+    super.learnFromPeer(from, message);
+    if (message.decidedId) this.rollbackDetector.heardDecision(from, message, message.decidedId);
+  }
+
+  /** Records the votes behind the decision. */
+  protected override learnFromRoles(chosen: Chosen<Entry>): void {
+    this.decisions.record(chosen);
+    super.learnFromRoles(chosen);
+  }
+
+  /** Applies the decision of the current instance, moves on, and answers the clients. */
+  override learn(entry: Entry): void {
+    const { instanceNumber } = this;
+    super.learn(entry);
+    if (this.instanceNumber === instanceNumber + 1) this.clients.applied(this.#results);
+    else this.clients.skipped();
+    lifecycle.resumeWaitingWork(this);
+  }
+
+  /** An entry may skip instances. */
+  protected override applyChosenEntry(entry: Entry): { results: unknown; next: number } {
+    const { instanceNumber } = this;
+    this.#results = this.state.apply(entry, instanceNumber);
+    const history = this.state.store?.history;
+    if (history?.latest === instanceNumber) history.assertInOrder(instanceNumber);
+    this.decisions.applied(entry, this.#results);
+    const next = instanceAfter(entry, instanceNumber);
+    // See `isSkip`.
+    if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
+    history?.trim(this.sizes.history);
+    lifecycle.auditStateMachine(this, instanceNumber);
+    this[EXECUTION].applied(entry, this.#results);
+    this[DUE_TIMERS].applied(this.#results);
+    return { results: this.#results, next };
+  }
+
+  /** Installs a peer's snapshot if it is ahead of this node. */
+  override catchUp(from: string, message: SnapshotMessage): void {
+    if (message.instanceNumber <= this.instanceNumber) return;
+    const { clusterId } = this.state;
+    super.catchUp(from, message);
+    this.stateChecksums.clear();
+    this[EXECUTION].reservation.expire();
+    if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
+    this.clients.skipped();
+    lifecycle.resumeWaitingWork(this);
+  }
+
+  /** Begins another instance. */
+  override advance(instanceNumber: number): void {
+    this.rollbackDetector.resumeIfSuspended();
+    super.advance(instanceNumber);
+  }
+
+  // Saving and restoring.
+
+  /** Returns everything that must survive a crash. */
+  override save(): NodeState {
+    return this.#enter(() => {
+      const { instanceNumber, options, paxos, state } = this;
+      const snapshot = options.logsChanges ? state.head() : state.save();
+      return lifecycle.saveParts(this, { instanceNumber, snapshot, acceptor: paxos.acceptor.save() });
+    });
+  }
+
+  /** Restores what `save` returned. Call it before the node starts. */
+  override restore(saved: NodeState): void {
+    this.#enter(() => {
+      const state = lifecycle.reconcileBootstrap(this, saved);
+      this.voter.restore(state);
+      super.restore(state);
+      this.rollbackDetector.restore(state.peers ?? []);
+      this.copies.restore(state);
+      this.identity.succession.predecessors = state.predecessors ?? [];
+      this.stateChecksums.restore(state);
+    });
+  }
+}

@@ -1,0 +1,249 @@
+import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/store/changes.ts";
+import type { Contents } from "../../state/store/contents.ts";
+import { compareKeys, isBefore } from "../../state/store/key_order.ts";
+import { historyWeightOf, MIN_HISTORY_BYTES } from "../../state/limits.ts";
+import type { Sizes } from "../sizes.ts";
+import { type LogState, type Segment, segmentName } from "./segment.ts";
+import { invariant } from "../../../paxos/chain/invariant.ts";
+
+/** How far the pages have come. */
+interface Position {
+  readonly sweeps: number;
+  readonly cursor: Cursor;
+}
+
+/** A durable segment. */
+interface Written extends Position {
+  /** The instance after its last change; 0 if it has none. */
+  readonly upTo: number;
+  readonly weight: number;
+}
+
+/**
+ * The log of one store: which segments hold it, and what the next one contains.
+ *
+ * Every segment has a page that is twice as large as its changes. The pages sweep over the keys again and again, and a segment is dropped
+ * once later pages have covered every key and its changes have left the history. That is the only compaction, and no snapshot
+ * is ever written in one piece.
+ */
+export class Sweep {
+  /** Whether a state file may name this log. */
+  isReferenced = false;
+  #written: Written[] = [];
+  #first = 0;
+  /** How many of the segments later pages have covered, the weight of those, and that of the others. */
+  #covered = { count: 0, weight: 0 };
+  #neededWeight = 0;
+  #savedAt = 0;
+  /** How many segments were covered at the last save. */
+  #coveredAtSave = 0;
+  #position: Position = { sweeps: 0, cursor: "" };
+  #tail: InstanceChanges[] = [];
+  #weights: number[] = [];
+  #tailWeight = 0;
+  /** The weight of the pages that were deferred because a save was waiting. */
+  #deferredPageWeight = 0;
+  #historyFrom: number | undefined;
+
+  constructor(readonly contents: Contents, readonly generation: number, protected readonly sizes: Sizes) {
+    contents.history.listener = (record, weight) => this.append(record, weight);
+  }
+
+  protected append(record: InstanceChanges, weight: number): void {
+    this.#historyFrom ??= record[0];
+    this.#tail.push(record);
+    this.#weights.push(weight);
+    this.#tailWeight += weight;
+  }
+
+  /** Rebuilds the empty store and its history from a saved log. `bytes` is the size in its digest. */
+  load({ first, next, historyFrom, tail }: LogState, bytes: number, read: (name: string) => Segment): void {
+    const { contents, contents: { history }, contents: { history: { listener } } } = this;
+    history.listener = null;
+    history.covers(historyFrom);
+    [this.isReferenced, this.#first, this.#historyFrom] = [true, first, historyFrom];
+    this.#position = { sweeps: 1, cursor: "" };
+    const last = next > first ? read(segmentName(this.generation, next - 1)) : null;
+    contents.load(bytes, (replay) => {
+      const add = (record: InstanceChanges, weight: number, changes = record[1]) => {
+        replay(changes);
+        if (record[0] >= historyFrom) contents.record(record, weight, true);
+      };
+      for (let number = first; number < next; number++) {
+        const segment = number === next - 1 ? last! : read(segmentName(this.generation, number));
+        const isNeeded = notCoveredAfter(segment, last!);
+        segment.changes.forEach((record, index) => add(record, segment.weights[index]!, record[1].filter(isNeeded)));
+        const { rows, leases } = segment.page;
+        // Later pages cover one end of this page, or nothing of it.
+        replay(rows.length > 0 && isNeeded(rows[0]!) && isNeeded(rows.at(-1)!) ? rows : rows.filter(isNeeded));
+        replay(leases);
+        this.#addSegment(segment);
+      }
+      for (const record of tail) {
+        const weight = weightOf(record[1]);
+        add(record, weight);
+        this.append(record, weight);
+      }
+    });
+    history.listener = listener;
+  }
+
+  /** Whether the segments and a short tail hold the whole store. */
+  get canBeSaved(): boolean {
+    // The first sweep of an empty store needs no segment.
+    if (this.#position.sweeps === 0 && this.#position.cursor === "" && this.contents.weight === 0) return true;
+    return this.#position.sweeps > 0 && this.#tailWeight <= this.sizes.tail;
+  }
+
+  /**
+   * Whether a new log would be smaller than what this one must write before a save. Writing the tail costs three times
+   * its weight, because pages of twice that weight go with it. A new log loses the history, so one that has been saved
+   * is replaced only on a nearly full disk.
+   */
+  get isOutgrown(): boolean {
+    const { savesSpace = false, tail } = this.sizes;
+    return (savesSpace || !this.isReferenced) && 3 * (this.#tailWeight - tail) > this.contents.weight;
+  }
+
+  /** Whether the tail takes more memory than the store. It grows without limit while a transfer brings changes but no pages. */
+  get hasExcessTail(): boolean {
+    return this.#tailWeight - this.sizes.tail > this.contents.weight;
+  }
+
+  /** The instance of the last durable save. */
+  get savedAt(): number {
+    return this.#savedAt;
+  }
+
+  /** The name of the next segment. */
+  get nextName(): string {
+    return segmentName(this.generation, this.#first + this.#written.length);
+  }
+
+  /** The names of all durable segments. */
+  get names(): string[] {
+    return this.#written.map((_, index) => segmentName(this.generation, this.#first + index));
+  }
+
+  /** Returns the next segment, if one is due. A transfer has filled the store only before the cursor `filled`. */
+  cut(isSaveWaiting: boolean, filled: Cursor | null): Segment | null {
+    const { sizes, contents } = this;
+    const { sweeps, cursor } = this.#position;
+    const isFirstSweep = sweeps === 0;
+    // Tombstones weigh little, so deleting large values would not move the pages on.
+    const isBloated = this.#neededWeight + this.#tailWeight > 2 * contents.weight + 6 * sizes.segment;
+    // Only a save frees covered segments, so compaction that runs ahead of the saves takes more space at first.
+    const awaitsSave = sizes.savesSpace && this.#covered.count > this.#coveredAtSave;
+    const isDue = isFirstSweep || (isBloated && !awaitsSave) || this.#tailWeight >= sizes.segment ||
+      this.#deferredPageWeight >= 2 * sizes.segment;
+    if (!isDue) return null;
+    const changes: InstanceChanges[] = [];
+    let weight = 0;
+    // Larger segments shorten the wait.
+    const wanted = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
+    // Under overload, saves wait all the time. Without a limit, no page would be written and no segment dropped.
+    const isOverdue = !isFirstSweep && this.#deferredPageWeight > Math.max(2 * sizes.tail, contents.weight / 8);
+    const maxWeight = isOverdue ? 0 : wanted;
+    while (changes.length < this.#tail.length && weight < maxWeight) {
+      weight += this.#weights[changes.length]!;
+      changes.push(this.#tail[changes.length]!);
+    }
+    const weights = this.#weights.slice(0, changes.length);
+    const common = { changes, weights, savedAt: this.#savedAt };
+    if (isSaveWaiting && !isFirstSweep && !isOverdue) {
+      this.#deferredPageWeight += 2 * weight;
+      return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
+    }
+    const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
+    if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
+    this.#deferredPageWeight = page.next === "" ? 0 : Math.max(this.#deferredPageWeight + 2 * weight - pageWeight, 0);
+    return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
+  }
+
+  /** Pages must outrun new keys, or a sweep would never end. */
+  protected pageWeight(changesWeight: number): number {
+    return 2 * Math.min(Math.max(changesWeight, this.sizes.segment), 2 * this.sizes.segment);
+  }
+
+  /** Call this when the segment that `cut` returned is durable. */
+  written(segment: Segment): void {
+    const { changes, page } = segment;
+    invariant(changes.every((record, index) => record === this.#tail[index]), "a segment holds the oldest changes");
+    invariant(page.cursor === this.#position.cursor, "a page begins where the previous one ends");
+    this.#addSegment(segment);
+    this.dropFromTail(changes.length);
+    invariant((this.#tail.length === 0) === (this.#tailWeight === 0), "the weight of the tail matches its changes");
+  }
+
+  protected dropFromTail(count: number): void {
+    this.#tail.splice(0, count);
+    for (const weight of this.#weights.splice(0, count)) this.#tailWeight -= weight;
+  }
+
+  #addSegment({ changes, weights, page, pageWeight, sweeps }: Segment): void {
+    this.#position = { sweeps, cursor: page.next };
+    const weight = weights.reduce((sum, weight) => sum + weight, pageWeight);
+    this.#written.push({ ...this.#position, upTo: (changes.at(-1)?.[0] ?? -1) + 1, weight });
+    this.#neededWeight += weight;
+    const covered = this.#covered;
+    while (this.isCovered(this.#written[covered.count]!, this.#position)) {
+      const { weight } = this.#written[covered.count++]!;
+      covered.weight += weight;
+      this.#neededWeight -= weight;
+    }
+  }
+
+  /** Returns the log for the state file, and the segments to delete once that is durable. */
+  save(directory: string, instanceNumber: number): readonly [log: LogState, dropped: string[]] {
+    if (this.#position.sweeps === 0) this.#position = { sweeps: 1, cursor: "" };
+    this.isReferenced = true;
+    this.#historyFrom ??= instanceNumber;
+    const dropped: string[] = [];
+    const covered = this.#covered;
+    while (covered.count > 0 && !this.keepsForHistory(this.#written[0]!.upTo, instanceNumber)) {
+      const { upTo, weight } = this.#written.shift()!;
+      covered.count--;
+      covered.weight -= weight;
+      this.#historyFrom = Math.max(this.#historyFrom, upTo);
+      dropped.push(segmentName(this.generation, this.#first++));
+    }
+    this.#coveredAtSave = covered.count;
+    const [generation, first, historyFrom] = [this.generation, this.#first, this.#historyFrom];
+    const next = first + this.#written.length;
+    return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];
+  }
+
+  /** Returns whether the oldest segment stays although it is covered, because a restart rebuilds the history from its changes. */
+  protected keepsForHistory(upTo: number, instanceNumber: number): boolean {
+    const { history, bytes } = this.contents;
+    // Deleting most of a large store hardly moves the history on, but must free the disk.
+    const maxWeight = this.sizes.kept * historyWeightOf(bytes) / MIN_HISTORY_BYTES;
+    return upTo > history.from(instanceNumber) && this.#covered.weight + this.#neededWeight <= maxWeight;
+  }
+
+  /** Call this when the state of an instance is durable. */
+  saved(instanceNumber: number): void {
+    invariant(instanceNumber >= this.#savedAt, "the saved instance never decreases");
+    this.#savedAt = instanceNumber;
+  }
+
+  /** Returns whether the pages after a segment have covered every key. */
+  protected isCovered(segment: Position, now: Position): boolean {
+    const sweeps = now.sweeps - segment.sweeps;
+    return sweeps > 1 || (sweeps === 1 && compareKeys(now.cursor, segment.cursor) >= 0);
+  }
+}
+
+/** Returns a filter for the changes of a segment that drops the keys which later pages cover. Pages then load in key order, which is faster. */
+function notCoveredAfter(segment: Segment, last: Segment): (change: Change) => boolean {
+  const sweeps = last.sweeps - segment.sweeps;
+  const [isBeforeStart, isBeforeEnd] = [segment, last].map(({ page: { next } }) => {
+    const bound = next.slice(1);
+    return (key: string) => next[0] === "l" || isBefore(key, bound);
+  });
+  return (change) => {
+    if (!isKeyChange(change)) return true;
+    // Counts the later pages that cover the key.
+    return sweeps - Number(isBeforeStart!(change[0])) + Number(isBeforeEnd!(change[0])) === 0;
+  };
+}

@@ -1,0 +1,381 @@
+import { BaseChain } from "../../paxos/chain/chain.ts";
+import { ChainState, type Snapshot } from "../state/chain_state.ts";
+import type { Entry } from "../state/entry.ts";
+import { Members } from "../state/members.ts";
+import { ClusterTime } from "./cluster_time.ts";
+import { DUE_TIMERS, DueTimers } from "./commands/due_timers.ts";
+import { EXECUTION, Execution } from "./commands/execution.ts";
+import { TIME_LIMIT, TimeLimit } from "./commands/time_limit.ts";
+import type { Context, Verdict } from "./context.ts";
+import { Decisions } from "./decisions.ts";
+import { IdleSessions } from "./idle_sessions.ts";
+import { InstanceSkip } from "./instance_skip.ts";
+import { LeaseGuard } from "./lease_guard.ts";
+import { Admission } from "./membership/admission.ts";
+import { Bootstrap } from "./membership/bootstrap.ts";
+import { CopyDetector } from "./membership/copy_detector.ts";
+import { Identity } from "./membership/identity.ts";
+import { MemberChanges } from "./membership/member_changes.ts";
+import { Retirement } from "./membership/retirement.ts";
+import { RollbackDetector } from "./membership/rollback_detector.ts";
+import { Succession } from "./membership/succession.ts";
+import { Voter } from "./membership/voter.ts";
+import type { ChainMessage, LeaseView, PeerMessage, Slice } from "../protocol/messages.ts";
+import { Outbox } from "./outbox.ts";
+import { Heartbeats } from "./peers/heartbeats.ts";
+import { Polls } from "./peers/polls.ts";
+import { QuorumCheck } from "./peers/quorum_check.ts";
+import { StateChecksums } from "./peers/state_checksums.ts";
+import { SyncSchedule } from "./peers/sync_schedule.ts";
+import { PendingUpdates } from "./pending_updates.ts";
+import type { Effect, Env, NodeOptions, Settings } from "./ports.ts";
+import type { StatusResult } from "../protocol/requests.ts";
+import { NO_SERVICE, type Service } from "./service.ts";
+import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
+import { randomId, type StorageIdentity } from "./storage_id.ts";
+import { Donor } from "./transfer/donor.ts";
+import { Transfer } from "./transfer/transfer.ts";
+import { FirstQuota } from "./versions/first_quota.ts";
+import { MachineVersions } from "./versions/machine_versions.ts";
+import { Upgrade } from "./versions/upgrade.ts";
+import { PaxosInstance } from "../../paxos/instance/instance.ts";
+import type { PaxosMessage } from "../../paxos/instance/messages.ts";
+import { ROOM, Room } from "./room/room.ts";
+
+const DEFAULT_CLASSES = {
+  Heartbeats,
+  QuorumCheck,
+  Polls,
+  StateChecksums,
+  ClusterTime,
+  Room,
+  Execution,
+  Upgrade,
+  MachineVersions,
+  Bootstrap,
+  Identity,
+  Succession,
+  Donor,
+  Transfer,
+  CopyDetector,
+  RollbackDetector,
+  MemberChanges,
+  Voter,
+};
+
+/**
+ * Replacements for the classes of parts, as in planted bugs and the model checker.
+ *
+ * @internal
+ */
+export type PartClasses = Partial<Readonly<typeof DEFAULT_CLASSES>>;
+
+/** Gives inherited methods the types of a server's messages and effects. */
+export interface Parts {
+  /** Handles a message from a peer or from this node. */
+  receive(from: string, message: PeerMessage): void;
+  /** Runs the acceptor on a prepare or an accept, and sends its reply. */
+  vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void;
+  /** Adds the instance number to a message, and the previous decision to an instance's first one. */
+  addressed(message: PaxosMessage<Entry>): ChainMessage;
+  /** Batches the pending updates into one proposal, then returns all effects since the last call. */
+  takeEffects(): Effect[];
+}
+
+/**
+ * Builds the parts that a server adds to the chain. Each gets the node as a `Context`, and the parts that it uses. The compiler rejects a
+ * field that uses a later one, so no part holds a later one. Calls in the other direction pass through this class.
+ */
+export abstract class Parts extends BaseChain<Entry, Snapshot> {
+  /** The node's options. */
+  declare readonly options: NodeOptions;
+  /** The injected clock and random source. */
+  declare readonly env: Env;
+  /** Timing settings. */
+  declare readonly settings: Settings;
+  /** The replicated state after all earlier instances. */
+  declare readonly state: ChainState;
+  readonly #node: Context = this;
+  /** Effects waiting for the effect loop. */
+  override readonly out: Outbox = new Outbox(
+    this.name,
+    (to, message) =>
+      this.stateChecksums.allows(message) && this.transfer.allows(message) && this.bootstrap.maySend(to, message),
+    this,
+  );
+  /** Updates and membership changes waiting to be chosen. */
+  readonly proposals: PendingUpdates = new PendingUpdates(
+    this.#node.options.createMachine === undefined || this.#node.state.runner.isKeyed(),
+  );
+  /** Answers clients. */
+  readonly clients: Service = NO_SERVICE;
+  /**
+   * The thresholds of the change log and of transfers.
+   *
+   * @internal
+   */
+  readonly sizes: Sizes = this.#node.options.sizes ?? DEFAULT_SIZES;
+  readonly #leaseGuard = new LeaseGuard();
+  readonly #classes = { ...DEFAULT_CLASSES, ...this.partClasses() };
+  readonly #own: StorageIdentity = {
+    storageId: randomId(this.#node.env),
+    wasMember: false,
+    hasLeftFounding: false,
+    address: this.#node.options.address ?? this.#node.options.founders.get(this.name) ?? "",
+  };
+
+  /** Records recent decisions for `paxos explain`. */
+  readonly decisions: Decisions = new Decisions(this.#node);
+  /** Marks idle sessions for eviction in proposed entries. */
+  readonly idleSessions: IdleSessions = new IdleSessions(this.#node);
+  /**
+   * Moves the instance number forward on request.
+   *
+   * @internal
+   */
+  readonly instanceSkip: InstanceSkip = new InstanceSkip(this.#node);
+
+  // Peers.
+
+  /** Tracks each peer's version and configuration, and carries the fields of later parts. */
+  readonly heartbeats: Heartbeats = new this.#classes.Heartbeats(this.#node, this.#own, {
+    tell: (to, known) => ({
+      ...this.stateChecksums.tell(),
+      ...(this.rollbackDetector.asks(to) && { asks: true }),
+      ...this.rollbackDetector.tell(to, known?.memory),
+      ...this.copies.tell(to),
+      ...this[ROOM].tell(to),
+      ...this.machines.code.tell(),
+      ...this.identity.succession.tell(),
+    }),
+    hear: (from, hello) => {
+      this.copies.hear(from, hello);
+      this.identity.succession.hear(from, hello);
+      this.rollbackDetector.hear(from, hello);
+      this.stateChecksums.compare(from);
+    },
+  });
+  /** Tracks whether a majority is reachable. */
+  readonly quorumCheck: QuorumCheck = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
+  /** Asks peers for their position. */
+  readonly polls: Polls = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
+  /** Detects diverged replicas. */
+  readonly stateChecksums: StateChecksums = new this.#classes.StateChecksums(this.#node, this.heartbeats);
+  /** Adds the cluster timestamp to proposed entries. */
+  readonly time: ClusterTime = new this.#classes.ClusterTime(this.#node, this.heartbeats);
+  /**
+   * Picks the peer for each periodic sync request.
+   *
+   * @internal
+   */
+  readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
+  /** @internal */
+  readonly [ROOM]: Room = new this.#classes.Room(this.#node, this.heartbeats);
+
+  // The state machine's commands.
+
+  /** @internal */
+  readonly [TIME_LIMIT]: TimeLimit = new TimeLimit(this.#node);
+  /** @internal */
+  readonly [DUE_TIMERS]: DueTimers = new DueTimers(this.#node, this.heartbeats, this.time, this[TIME_LIMIT]);
+  /** @internal */
+  readonly [EXECUTION]: Execution = new this.#classes.Execution(
+    this.#node,
+    this[ROOM],
+    this[DUE_TIMERS],
+    this[TIME_LIMIT],
+  );
+
+  // Versions.
+
+  /** Upgrades the protocol version. */
+  readonly upgrade: Upgrade = new this.#classes.Upgrade(this.#node, this.heartbeats);
+  /** Upgrades the state machine version. */
+  readonly machines: MachineVersions = new this.#classes.MachineVersions(this.#node, this.heartbeats);
+
+  /**
+   * Gives the store its first quota.
+   *
+   * @internal
+   */
+  readonly firstQuota: FirstQuota = new FirstQuota(this.#node, this.heartbeats);
+
+  // Membership and catching up.
+
+  /** Rejects peers from a separately bootstrapped cluster. */
+  readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
+  /**
+   * Chooses and checks the cluster ID.
+   *
+   * @internal
+   */
+  readonly identity: Identity = new this.#classes.Identity(
+    this.#node,
+    this.#own,
+    this.heartbeats,
+    this.bootstrap,
+    new this.#classes.Succession(this.#node, this.#own, this.heartbeats),
+  );
+  /**
+   * Sends the store to peers in slices.
+   *
+   * @internal
+   */
+  readonly donor: Donor = new this.#classes.Donor(this.#node);
+  /**
+   * Receives the store in slices.
+   *
+   * @internal
+   */
+  readonly transfer: Transfer = new this.#classes.Transfer(
+    this.#node,
+    this.upgrade,
+    this.machines,
+    this.bootstrap,
+    this.identity,
+  );
+  /**
+   * Keeps a copy of the state file from voting beside the original.
+   *
+   * @internal
+   */
+  readonly copies: CopyDetector = new this.#classes.CopyDetector(this.#node, this.#own, this.heartbeats);
+  /** Detects a restart from an outdated state file. */
+  readonly rollbackDetector: RollbackDetector = new this.#classes.RollbackDetector(
+    this.#node,
+    this.#own,
+    this.heartbeats,
+    this.copies,
+  );
+  /**
+   * Admissions and removals that wait for a live quorum.
+   *
+   * @internal
+   */
+  readonly memberChanges: MemberChanges = new this.#classes.MemberChanges(this.#node, this.heartbeats, this.polls);
+  /** Decides whether this node has a vote. */
+  readonly voter: Voter = new this.#classes.Voter(
+    this.#node,
+    this.#own,
+    this.heartbeats,
+    this.bootstrap,
+    this.identity,
+    this.transfer,
+    this.copies,
+    this.rollbackDetector,
+    new Admission(this.#node, this.heartbeats, this.upgrade, this.machines, this.bootstrap, this.memberChanges),
+    new Retirement(this.#node, this.#own, this.polls),
+  );
+
+  /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
+  constructor(options: NodeOptions) {
+    const state = new ChainState(new Members(options.founders), options.createMachine?.(), options.maxSessions);
+    super(options, state, new PaxosInstance(options.name, state.members.quorumSize));
+  }
+
+  /**
+   * Returns replacements for the classes of parts. It is called before the fields of subclasses exist.
+   *
+   * @internal
+   */
+  partClasses(): PartClasses {
+    return {};
+  }
+
+  // The rest of `Context`.
+
+  /**
+   * Whether this node votes, unless a lease forbids it.
+   *
+   * @internal
+   */
+  get hasVote(): boolean {
+    return this.voter.hasVote;
+  }
+
+  /**
+   * Whether a majority has had another state than this node.
+   *
+   * @internal
+   */
+  get isOutvoted(): boolean {
+    return this.stateChecksums.outvotedAt !== undefined;
+  }
+
+  /**
+   * Passes the verdict of a check to the voter.
+   *
+   * @internal
+   */
+  actOn(verdict: Verdict): void {
+    if (verdict === "outdated") this.voter.renew();
+    if (verdict === "other cluster") this.voter.leaveFounding();
+    if (verdict === "moved") this.voter.review();
+  }
+
+  /**
+   * Returns to instance 0, so that the snapshot of another cluster is installed.
+   *
+   * @internal
+   */
+  forgetPosition(): void {
+    this.instanceNumber = 0;
+  }
+
+  /** The node to redirect clients to; `null` if this node can serve them or knows no better one. */
+  get delegate(): string | null {
+    return this.otherMaster ?? this.quorumCheck.delegate;
+  }
+
+  /** Sends the replicated state to a peer. `answers` is the storage ID that requested it, if any. */
+  override sendSnapshot(to: string, answers: string | null = null): void {
+    this.sendHead(to, answers, this.donor.sliceFor(to));
+  }
+
+  /**
+   * Sends a snapshot. Under a quota, it has no more keys than the slice does.
+   *
+   * @internal
+   */
+  sendHead(to: string, answers: string | null, slice: Slice | undefined): void {
+    const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember, hasVote } } = this;
+    const [snapshot, lease] = [state.head(), this.leaseView()];
+    const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
+    const content = {
+      instanceNumber,
+      snapshot,
+      lease,
+      answers,
+      ...(hasExpired && { hasVote }),
+      ...(slice && { slice }),
+    };
+    this.out.send(to, { type: "snapshot", ...content, ...(hasLeftFounding && !wasMember && { memory: storageId }) });
+  }
+
+  // Leases, which strategies add.
+
+  /** Restricts voting while a lease may be valid. */
+  get leaseGuard(): LeaseGuard {
+    return this.#leaseGuard;
+  }
+
+  /** Whether this node is master now. */
+  get isMaster(): boolean {
+    return false;
+  }
+
+  /** The name of the master, if it is another node. */
+  get otherMaster(): string | null {
+    return null;
+  }
+
+  /** Returns the lease as this node reports it to peers. */
+  leaseView(): LeaseView {
+    return this.leaseGuard.view(this.env.now());
+  }
+
+  /** Returns the lease as this node reports it to clients. */
+  leaseStatus(): Pick<StatusResult, "master" | "leaseRemainingMs" | "leaseWaitMs" | "mode"> {
+    return { master: null, leaseRemainingMs: null, leaseWaitMs: this.leaseGuard.waitMs(this.env.now()), mode: "plain" };
+  }
+}

@@ -1,0 +1,147 @@
+import { type MemberChange, OPEN_SEAT } from "../state/members.ts";
+import type { Poll } from "../replica/peers/polls.ts";
+import type { Asker } from "../replica/pending_updates.ts";
+import type { AdvanceRequest, ClientResult, RemoveRequest } from "../protocol/requests.ts";
+import { rulesOf } from "../state/rules.ts";
+import type { ChainView } from "./chain_view.ts";
+import { redirection, respond } from "./replies.ts";
+
+/** Maximum number of remembered requests. */
+const MAX_REQUESTS = 64;
+/** How long members have to show that they are alive: at least this long, and time for several retransmissions. */
+const [MIN_POLL_MS, POLL_RESENDS] = [1000, 4];
+
+interface Task {
+  readonly asker: Asker;
+  readonly request: RemoveRequest | AdvanceRequest;
+  /** Whether the client sends it to other nodes too; see `HedgingClients`. */
+  readonly isHedged: boolean;
+  readonly deadlineMs: number;
+  readonly refuseAtMs: number;
+  poll: Poll | null;
+  /** From then on the request may take effect, so it can no longer be refused. */
+  isProposed: boolean;
+  /** Kept so that a retransmission cannot overturn a refusal. */
+  answer: ClientResult | null;
+}
+
+/** Serves the operator's requests: removing a member, and moving the instance number forward. */
+export class Administration {
+  readonly #tasks = new Map<string, Task>();
+  #isIdle = true;
+
+  /** `node` is the node that proposes the changes. */
+  constructor(readonly node: ChainView) {}
+
+  /** Handles a request or its retransmission. */
+  receive(asker: Asker, request: RemoveRequest | AdvanceRequest, isHedged = false): void {
+    const { node, node: { env, heartbeats: { roundTrips } } } = this;
+    const known = this.#tasks.get(asker.requestId);
+    if (known !== undefined && env.now() < known.deadlineMs) {
+      return known.answer === null ? undefined : respond(node, asker, known.answer);
+    }
+    const evicted = known ?? (this.#tasks.size >= MAX_REQUESTS ? this.#tasks.values().next().value : undefined);
+    if (evicted !== undefined) this.#forget(evicted);
+    const pollMs = Math.min(Math.max(MIN_POLL_MS, POLL_RESENDS * roundTrips.resendMs), request.timeoutMs / 2);
+    const times = { deadlineMs: env.now() + request.timeoutMs, refuseAtMs: env.now() + pollMs };
+    const task: Task = { asker, request, isHedged, ...times, poll: null, isProposed: false, answer: null };
+    this.#tasks.set(asker.requestId, task);
+    this.#isIdle = false;
+    this.review();
+  }
+
+  /** Advances the waiting requests. Call it when the replicated state has changed. */
+  review(): void {
+    if (this.#isIdle) return;
+    for (const task of this.#tasks.values()) {
+      const { request } = task;
+      if (task.answer === null) {
+        task.answer = request.operation === "remove" ? this.#remove(task, request) : this.#advance(task, request);
+        if (task.answer !== null) respond(this.node, task.asker, task.answer);
+      }
+      if (task.answer !== null) this.#endPoll(task);
+      if (task.answer?.result === "redirected" || this.node.env.now() >= task.deadlineMs) this.#forget(task);
+    }
+    this.#isIdle = [...this.#tasks.values()].every(({ answer }) => answer !== null);
+  }
+
+  #advance({ deadlineMs }: Task, { instanceNumber: target }: AdvanceRequest): ClientResult | null {
+    const { node, node: { instanceNumber, state: { version }, instanceSkip } } = this;
+    if (instanceNumber >= target) return chosen(instanceNumber);
+    // If no member lacks the next version, the upgrade is about to be chosen.
+    const { next, lacking } = node.upgrade.report;
+    if (!rulesOf(version).skipsInstances && (next === null || lacking.length > 0)) {
+      return refused(`the cluster has protocol version ${version}, and skipping instances needs 3: upgrade all nodes`);
+    }
+    const redirect = redirection(node, node.delegate);
+    if (redirect !== null) return redirect;
+    // Offering reviews the requests again on a node that is not master, so only a new target may trigger it.
+    if (node.env.now() < deadlineMs && instanceSkip.request(target, deadlineMs)) node.offerSoon();
+    return null;
+  }
+
+  #remove(task: Task, { member, memory, force = false }: RemoveRequest): ClientResult | null {
+    const { node, node: { state: { members }, memberChanges } } = this;
+    const change: MemberChange = { kind: "remove", name: member, instead: memory ?? OPEN_SEAT };
+    const isListed = members.find(member) !== undefined;
+    if (!isListed && (task.isProposed || members.seatOf(member) === `removed ${memory}`)) {
+      return chosen(members.changedAt(member));
+    }
+    if (task.isProposed) return null;
+    const cannot = (reason: string) => refused(`node ${member} cannot be removed: ${reason}`);
+    if (isListed && !members.allows(change)) {
+      return cannot(members.names.length === 1 ? "it is the only member" : "it has another storage ID by now");
+    }
+    const redirect = isListed ? redirection(node, node.delegate) : null;
+    // Only this node may know that the client hedges, so it checks the quorum before it redirects.
+    if (redirect !== null && !task.isHedged) return redirect;
+    if (!isListed || !force) {
+      const { answers } = task.poll ??= node.polls.begin(() => this.review());
+      const votes = (name: string) => members.isVoter(name, answers.get(name)?.voter ?? null);
+      // This node may have missed the admission. An absence counts once a quorum knows of no later instance.
+      const agrees = (name: string) => votes(name) && answers.get(name)!.instanceNumber <= node.instanceNumber;
+      if (!isListed && members.hasQuorum(agrees)) return chosen(members.changedAt(member));
+      if (!isListed || !memberChanges.keepsQuorum(change, votes)) {
+        if (node.env.now() < task.refuseAtMs) return null;
+        const refusal = cannot(this.#whyNoQuorum(member, votes));
+        if (!task.isHedged) return refusal;
+        return { result: "proposed", outcome: "unknown", instanceNumber: null, text: refusal.reason };
+      }
+    }
+    if (redirect !== null) return redirect;
+    this.#endPoll(task);
+    task.isProposed = true;
+    memberChanges.add(change, task.deadlineMs, force);
+    return null;
+  }
+
+  #whyNoQuorum(member: string, votes: (name: string) => boolean): string {
+    const { name: self, state: { members } } = this.node;
+    const silent = members.names.filter((name) => !votes(name)).join(", ");
+    if (!members.hasQuorum(votes)) {
+      return `node ${self} reaches no quorum (no vote from ${silent}): start those nodes, or see \`paxos doctor\``;
+    }
+    if (members.find(member) === undefined) return `node ${self} is behind the others: try again`;
+    const remaining = members.names.filter((name) => name !== member).join(", ");
+    return `the remaining members ${remaining} would have no quorum (no vote from ${silent}): ` +
+      "repair or remove those first, or add --force to stop the cluster until they return";
+  }
+
+  #endPoll(task: Task): void {
+    if (task.poll !== null) this.node.polls.end(task.poll);
+    task.poll = null;
+  }
+
+  #forget(task: Task): void {
+    this.#endPoll(task);
+    this.#tasks.delete(task.asker.requestId);
+  }
+}
+
+function chosen(instanceNumber: number): ClientResult {
+  return { result: "proposed", outcome: "chosen", instanceNumber, text: null };
+}
+
+function refused(reason: string): Extract<ClientResult, { result: "refused" }> {
+  return { result: "refused", reason, cause: "refused" };
+}

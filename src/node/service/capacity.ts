@@ -1,0 +1,200 @@
+// Estimates the memory and disk space that a store needs, and compares that with what its host has.
+import type { CapacityReport, StoreUsage, TransferReport } from "../protocol/requests.ts";
+import type { Lack } from "../replica/room/stand_in.ts";
+import { formatBytes } from "../state/byte_sizes.ts";
+import { MAX_KEYS } from "../state/limits.ts";
+import { WORKING_BYTES, WORKING_SHARE } from "./headroom.ts";
+
+/** What a store costs. The section "Size a node" in deploy.md repeats these factors. */
+const COST = {
+  /** Memory of a node with an empty store. */
+  baseBytes: 150_000_000,
+  /** These include garbage. The resident size also keeps what long runs of overwrites leave unused in the heap. */
+  perByte: { heap: 1.8, memory: 2.8 },
+  memoryPerKey: 300,
+  diskPerByte: 3.5,
+  /** A transfer writes a new store before it deletes the old one. */
+  diskCopies: 2,
+  /** The state file and the history, whatever the quota. */
+  baseDiskBytes: WORKING_BYTES + 50_000_000,
+} as const;
+
+/** With fewer keys, their average size says little about a full store, and `USUAL_KEY_BYTES` is assumed. */
+const SAMPLE_KEYS = 1000;
+const USUAL_KEY_BYTES = 310;
+
+/** The fraction of the memory for data from which failure is near. */
+const WARN_FROM = 0.8;
+
+/** The status reports a refusal once a value of this size may no longer fit. It takes up to twice as much heap. */
+export const LARGE_WRITE_BYTES = 1_000_000;
+
+/** The advice may be about any node, and the status does not tell how that was installed. */
+const OTHER_RUNTIMES = "(on Node.js, the variable is NODE_OPTIONS; the executable's limit is fixed)";
+
+/** What the host offers; `null` if it does not say. */
+export interface HostLimits {
+  readonly heapBytes: number | null;
+  /** The memory of the host or of the process's control group, whichever is less. */
+  readonly memoryBytes: number | null;
+  /** The free space plus that of the node's files. */
+  readonly diskBytes: number | null;
+  readonly freeDiskBytes?: number | null;
+  /** How much weight the store may still gain, as measured for each resource. */
+  readonly spare?: Readonly<Record<string, number>>;
+}
+
+/** Returns a report for each known limit. A store without a quota is too small to matter. */
+export function capacityOf(
+  usage: StoreUsage,
+  transfer: TransferReport | undefined,
+  host: HostLimits,
+): CapacityReport[] {
+  const { quota = transfer?.totalBytes } = usage;
+  if (quota === undefined) return [];
+  const bytes = Math.max(usage.bytes, transfer?.totalBytes ?? 0);
+  const keys = Math.max(usage.keys, transfer?.totalKeys ?? 0);
+  const keyBytes = keys < SAMPLE_KEYS ? USUAL_KEY_BYTES : bytes / keys;
+  const growth = Math.max(quota - bytes, 0);
+  const now = { bytes: bytes + usage.leaseBytes, keys: keys + usage.leases };
+  const full = { bytes: now.bytes + growth, keys: Math.min(keys + growth / keyBytes, MAX_KEYS) + usage.leases };
+
+  const memory = (resource: "heap" | "memory", limit: number | null): CapacityReport[] => {
+    if (limit === null) return [];
+    const dataOf = ({ bytes, keys }: typeof now) => COST.perByte[resource] * bytes + COST.memoryPerKey * keys;
+    // A node that runs in less than the base evidently needs less.
+    const room = Math.max(limit - COST.baseBytes, limit / 2);
+    const isNear = dataOf(now) >= WARN_FROM * room;
+    return [report(resource, limit, COST.baseBytes + dataOf(now), COST.baseBytes + dataOf(full), isNear)];
+  };
+  const disk = (limit: number | null): CapacityReport[] => {
+    if (limit === null) return [];
+    const dataOf = ({ bytes }: typeof now) => COST.diskCopies * COST.diskPerByte * bytes;
+    const base = COST.baseDiskBytes;
+    // On a small disk, a node makes do with less.
+    const needed = Math.min(base, WORKING_SHARE * limit) + dataOf(now);
+    const estimate = report("disk", limit, needed, base + dataOf(full), dataOf(now) > limit);
+    return [{ ...estimate, ...(typeof host.freeDiskBytes === "number" && { freeBytes: host.freeDiskBytes }) }];
+  };
+  // A measurement overrules the estimate, which knows nothing of the content.
+  const measured = (estimate: CapacityReport): CapacityReport => {
+    const { resource, limitBytes, neededBytes, neededAtQuotaBytes } = estimate;
+    const spare = Math.max(host.spare?.[resource] ?? Infinity, 0);
+    if (spare >= growth || spare > (1 - WARN_FROM) / 2 * now.bytes) return estimate;
+    const perByte = limitBytes / Math.max(now.bytes + spare, limitBytes / 8);
+    const atQuota = Math.max(neededAtQuotaBytes, limitBytes + perByte * (growth - spare));
+    const needed = Math.max(neededBytes, limitBytes - perByte * spare);
+    return { ...estimate, ...report(resource, limitBytes, needed, atQuota, true) };
+  };
+  return [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.diskBytes)].map(
+    measured,
+  );
+}
+
+function report(resource: string, limit: number, now: number, full: number, isNear: boolean): CapacityReport {
+  return {
+    resource,
+    level: full <= limit ? "ok" : isNear ? "warning" : "notice",
+    limitBytes: Math.round(limit),
+    neededBytes: Math.round(now),
+    neededAtQuotaBytes: Math.round(full),
+  };
+}
+
+/** A resource that does not suffice for the quota. */
+export interface Shortage {
+  readonly resource: string;
+  /** Whether the store already needs nearly all of it. */
+  readonly isNear: boolean;
+  readonly text: string;
+  readonly next: string;
+}
+
+/** Describes what the node lacks. Of memory and heap, only the scarcer one matters. */
+export function shortagesOf(name: string, capacity: readonly CapacityReport[] = []): Shortage[] {
+  const short = capacity.filter(({ level }) => level !== "ok").sort((a, b) =>
+    Number(b.level === "warning") - Number(a.level === "warning") || a.limitBytes - b.limitBytes
+  );
+  const memory = short.find(({ resource }) => resource === "memory" || resource === "heap");
+  return [memory, short.find(({ resource }) => resource === "disk")].flatMap((one) => one ? describe(name, one) : []);
+}
+
+function describe(name: string, report: CapacityReport): Shortage {
+  const { resource, level, limitBytes, neededBytes, neededAtQuotaBytes, freeBytes } = report;
+  const free = freeBytes === undefined ? "" : ` (${formatBytes(freeBytes)} free)`;
+  const [limit, now, full] = [limitBytes, neededBytes, neededAtQuotaBytes].map(formatBytes);
+  const heapFlag = `DENO_V8_FLAGS=--max-old-space-size=${Math.ceil(neededAtQuotaBytes / 2 ** 28) * 256}`;
+  const [has, remedy] = resource === "disk"
+    ? [`about ${limit} of disk space for its state${free}`, `free disk space on the host of ${name}`]
+    : resource === "heap"
+    ? [`a heap limit of ${limit}`, `start ${name} with ${heapFlag} ${OTHER_RUNTIMES}`]
+    : [`${limit} of memory`, `give ${name} more memory`];
+  const isNear = level === "warning";
+  const what = resource === "disk" ? "disk space" : "memory";
+  // The estimate for a disk includes a transfer, so a node works with less.
+  const needs = resource === "disk" ? `would need about ${full}` : `needs about ${now} now and ${full}`;
+  const text = isNear
+    ? `node ${name} may soon run out of ${what}: it has ${has}, and ${needs} at the quota`
+    : `node ${name} has ${has}, and would need about ${full} if the store reached its quota`;
+  const fitsSomeQuota = limitBytes > (resource === "disk" ? COST.baseDiskBytes : COST.baseBytes);
+  const others = [...isNear ? ["delete keys"] : [], ...fitsSomeQuota ? ["lower the quota: paxos quota SIZE"] : []];
+  const next = others.length === 0 ? remedy : `${remedy}, or ${others.join(" and ")}`;
+  return { resource, isNear, text, next };
+}
+
+const REMEDIES = new Map([
+  ["disk", "free disk space"],
+  ["heap", `raise the heap limit with DENO_V8_FLAGS=--max-old-space-size=MEGABYTES ${OTHER_RUNTIMES}`],
+]);
+
+function describeLacks(lacks: readonly Lack[], down: readonly string[] = []): { text: string; next: string } {
+  const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
+  const texts = groups.map(([resource, group]) => {
+    const names = group.map(({ name }) => name).join(", ");
+    return `${group.length === 1 ? `node ${names} is` : `nodes ${names} are`} short of ${
+      resource === "disk" ? "disk space" : resource
+    }`;
+  });
+  const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
+  if (down.length > 0) remedies.push(`start ${down.join(" and ")}`);
+  return { text: texts.join(" and "), next: ["delete keys", ...remedies].join(", or ") };
+}
+
+/** Describes why the cluster refuses growth, for the log and `doctor`. */
+export function describeNoRoom(lacks: readonly Lack[]): { text: string; next: string } {
+  const { text, next } = describeLacks(lacks);
+  return { text: `the store has little or no room to grow, because ${text}; writes that do not fit are refused`, next };
+}
+
+/** Explains the refusal of a write. Clients of 0.2 recognize the cause by the words up to "bytes". */
+export function refusalForRoom(storeBytes: number, lacks: readonly Lack[], down: readonly string[]): string {
+  const { text, next } = describeLacks(lacks, down);
+  const rounded = storeBytes < 1000 ? "" : ` (${formatBytes(storeBytes)})`;
+  return `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}: ${next}`;
+}
+
+/** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */
+export function nearlyFull({ bytes, maxBytes, quota }: StoreUsage): { text: string; next: string } | null {
+  if (bytes < (quota === undefined ? 0.8 : 0.9) * maxBytes) return null;
+  const when = bytes < maxBytes ? "; when it is full," : ", so";
+  const text = `the store holds ${fullness(bytes, maxBytes)}${when} new values and jobs are refused`;
+  const next = quota === undefined
+    ? "delete what you no longer need; to see all keys: paxos kv list"
+    : "delete what you no longer need, or raise the quota: paxos quota SIZE";
+  return { text, next };
+}
+
+/** Example: `10 of 1000 bytes (1 %)`, or `12.3 MB of 256 MB (4 %)`. */
+export function fullness(bytes: number, maxBytes: number): string {
+  const sizes = maxBytes < 1e6 ? `${bytes} of ${maxBytes} bytes` : `${formatBytes(bytes)} of ${formatBytes(maxBytes)}`;
+  return `${sizes} (${Math.floor(100 * bytes / maxBytes)} %)`;
+}
+
+/** Example: `the store from A: 12 MB of 48 MB (25 %), 1000 of 4000 keys`. */
+export function describeTransfer(
+  { from, keys, bytes, totalKeys, totalBytes, instancesBehind }: TransferReport,
+): string {
+  // The donor's store may have shrunk since.
+  if (bytes >= totalBytes) return `changes from ${from}: ${instancesBehind} instances are missing`;
+  return `the store from ${from}: ${fullness(bytes, totalBytes)}, ${keys} of ${totalKeys} keys`;
+}

@@ -1,0 +1,174 @@
+import { setBounded } from "../replica/bounded_map.ts";
+import type { ClientAddress } from "../replica/ports.ts";
+import type { Asker } from "../replica/pending_updates.ts";
+import type { ClientRequest, ClientResult, RemoveRequest, ValueResult } from "../protocol/requests.ts";
+import { IS_WATCHED, type Service } from "../replica/service.ts";
+import type { UpdateResult } from "../state/sessions.ts";
+import type { ChainView } from "./chain_view.ts";
+import type { Health } from "./health.ts";
+import type { LeaseExpiry } from "./lease_expiry.ts";
+import { rejectIfUnavailable, respond, respondValue } from "./replies.ts";
+import { PROGRESS } from "./progress.ts";
+import type { Reads } from "./reads.ts";
+import { respondList } from "./store_replies.ts";
+import type { Watchers } from "./watchers.ts";
+import { Writes } from "./writes.ts";
+
+/** A removal follows its status request at once, so few addresses need to be remembered. */
+const MAX_ADDRESSES = 64;
+
+/**
+ * Recognizes the clients of 0.1 and 0.2, which send one removal to all nodes.
+ *
+ * Such a client discards a refusal unless every node refuses, which a node that is down never does. `not_chosen` could be
+ * false, because another node may accept the removal. So it gets the reason with the outcome `unknown`.
+ *
+ * Its removal looks like that of a newer client. The status request before it differs: it lacks `reach`.
+ */
+class HedgingClients {
+  /** Whether any status request from the address had `reach`, the most recent address last. */
+  readonly #hasAskedReach = new Map<ClientAddress, boolean>();
+
+  sawStatusRequest(address: ClientAddress, reach: boolean): void {
+    setBounded(this.#hasAskedReach, address, reach || this.#hasAskedReach.get(address) === true, MAX_ADDRESSES);
+  }
+
+  hasSent(address: ClientAddress, { clusterId }: RemoveRequest): boolean {
+    return clusterId === undefined && this.#hasAskedReach.get(address) === false;
+  }
+}
+
+/** A node with its client request handlers. */
+export interface ServingNode extends ChainView {
+  /** Answers linearizable reads. */
+  readonly reads: Reads;
+  /** Notifies watching clients of updates. */
+  readonly watchers: Watchers;
+  /** Reports the status of the node. */
+  readonly health: Health;
+  /**
+   * Ends overdue key leases.
+   *
+   * @internal
+   */
+  readonly leaseExpiry?: LeaseExpiry;
+}
+
+/** Routes client requests and chain events to the request handlers. */
+export class Clients implements Service {
+  readonly #hedging = new HedgingClients();
+
+  /** `writes` handles updates and member removals; `node` provides the other handlers. */
+  constructor(readonly node: ServingNode, readonly writes: Writes = new Writes(node)) {}
+
+  /** Dispatches a request. The response may be sent in a later step. */
+  receive(address: ClientAddress, request: ClientRequest): void {
+    const { node } = this;
+    const asker = { address, requestId: request.requestId };
+    if (rejectIfUnavailable(node, asker, request)) return;
+    switch (request.operation) {
+      case "open":
+        return this.writes.open(asker, !node.health.isInTouch, request.renews);
+      case "propose":
+        return this.writes.propose(asker, request);
+      case "get":
+        if (request.local) return respondValue(node, asker, request.key ?? "", "local");
+        return node.reads.begin(asker, request.key ?? "", node.env.now() + request.timeoutMs);
+      case "list":
+      case "leases":
+        if (request.operation === "list" && request.local) return respondList(node, asker, request, "local");
+        return node.reads.begin(asker, request, node.env.now() + request.timeoutMs);
+      case "watch":
+        return node.watchers.add(asker, request);
+      case "changes":
+        return node.watchers.addForChanges(asker, request);
+      case "status":
+        // Only the host can test connections. It fills in this report.
+        if (request.tcp) return respond(node, asker, { ...node.health.status(null), tcp: { links: [] } });
+        this.#hedging.sawStatusRequest(address, request.reach);
+        return node.health.ask(asker, request.reach);
+      case "explain": {
+        const decision = node.decisions.recall(request.instanceNumber);
+        const members = node.decisions.membersOf(request.instanceNumber);
+        return respond(node, asker, {
+          ...{ result: "explained", nodeInstanceNumber: node.instanceNumber, decision },
+          ...(members !== null && { members }),
+        });
+      }
+      case "remove":
+        return this.writes.remove(asker, request, this.#hedging.hasSent(address, request));
+      case "advance":
+        return this.writes.advance(asker, request);
+    }
+  }
+
+  // Chain events.
+
+  /** Whether a read waits for the decision of the current instance. */
+  get wantDecision(): boolean {
+    return this.node.reads.wantDecision;
+  }
+
+  /** @internal */
+  get [IS_WATCHED](): boolean {
+    return this.node.watchers[IS_WATCHED];
+  }
+
+  /** Records that a message arrived from this peer. */
+  heard(peer: string): void {
+    this.node.health.heard(peer);
+  }
+
+  /** Notifies the handlers that an instance was applied. */
+  applied(results: readonly UpdateResult[]): void {
+    this.node.watchers.applied(results);
+    const { size } = this.node.proposals;
+    this.writes.applied(results);
+    if (this.node.proposals.size < size) this.node.health[PROGRESS].settled();
+    this.node.leaseExpiry?.review();
+    this.node.reads.review();
+  }
+
+  /** Notifies the handlers that the node started or installed a snapshot. */
+  skipped(): void {
+    this.node.watchers.skipped();
+    const { size } = this.node.proposals;
+    this.writes.skipped();
+    if (this.node.proposals.size < size) this.node.health[PROGRESS].settled();
+    this.node.leaseExpiry?.review();
+    this.node.reads.review();
+  }
+
+  /** Redirects waiting clients to a node that can serve them, if there is one. */
+  redirectAll(): void {
+    this.writes.redirectAll();
+    this.node.reads.redirectAll();
+  }
+
+  /** Dispatches a timer to the handler that owns it. */
+  timerFired(name: string): void {
+    if (name === "deadline") this.writes.expire();
+    if (name === "poll") this.node.reads.timePasses();
+    if (name === "expiry") this.node.leaseExpiry?.schedule();
+    if (name === "outvoted") this.node.watchers.handOver();
+    if (name === "status") this.node.health.review();
+    if (name === "sync") this.node.health[PROGRESS].review(null);
+  }
+
+  // Forwarding methods kept for compatibility.
+
+  /** @deprecated Use `node.out.respond`. */
+  respond(asker: Asker, result: ClientResult): void {
+    respond(this.node, asker, result);
+  }
+
+  /** @deprecated Use `node.reads.begin`, or `node.out.respond`. */
+  respondValue(asker: Asker, key: string, read: ValueResult["read"]): void {
+    respondValue(this.node, asker, key, read);
+  }
+
+  /** @deprecated Use `writes.expire`. */
+  expire(): void {
+    this.writes.expire();
+  }
+}

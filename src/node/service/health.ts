@@ -1,0 +1,225 @@
+import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
+import type { Poll } from "../replica/peers/polls.ts";
+import type { Asker } from "../replica/pending_updates.ts";
+import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
+import type { Diagnostic } from "../protocol/diagnostic.ts";
+import { storeOf } from "../state/values.ts";
+import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
+import type { ChainView } from "./chain_view.ts";
+import { PROGRESS, Progress } from "./progress.ts";
+import { quotaTroubles, whyNoQuota } from "./quota.ts";
+import { refusalsOf } from "./recent_refusals.ts";
+import { defaultKeyValue, respond } from "./replies.ts";
+import { TIME_LIMIT, type TimeLimit } from "../replica/commands/time_limit.ts";
+import { ROOM, type Room } from "../replica/room/room.ts";
+
+/** How long a node waits for its peers before it reports its status, in milliseconds. */
+export const REACH_MS = 400;
+
+/** Sync intervals without a message after which a peer counts as silent. Heartbeats are more frequent. */
+export const SILENT_INTERVALS = 4;
+
+/** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
+const MAX_PENDING = 64;
+
+/** The status must fit in a datagram. */
+const MAX_SUSPENDED = 8;
+
+interface PendingStatus {
+  readonly asker: Asker;
+  readonly poll: Poll;
+  readonly deadlineMs: number;
+  /** The node's cluster ID when the poll began. */
+  readonly clusterId: string | undefined;
+}
+
+/** Serves status requests, optionally polling the peers for reachability first. */
+export class Health {
+  readonly #startedAtMs: number;
+  #heardAtMs = new Map<string, number>();
+  /** Status requests waiting on a poll, by request ID. */
+  #pending = new Map<string, PendingStatus>();
+  /**
+   * Detects stalls.
+   *
+   * @internal
+   */
+  readonly [PROGRESS]: Progress;
+
+  /** `node` is the node to report on. */
+  constructor(readonly node: ChainView) {
+    this.#startedAtMs = node.env.now();
+    this[PROGRESS] = new Progress(node, () => this.#votesAndHearsQuorum && node.machines.code.verdict === null);
+  }
+
+  /** Call this when a message from the peer arrives. */
+  heard(name: string): void {
+    this.#heardAtMs.set(name, this.node.env.now());
+  }
+
+  /**
+   * Whether the node votes and has recently heard from a quorum.
+   *
+   * @internal
+   */
+  get isInTouch(): boolean {
+    return this.node.quorumCheck.hasQuorum && this.#votesAndHearsQuorum;
+  }
+
+  get #votesAndHearsQuorum(): boolean {
+    const { name: self, env, voter, heartbeats, settings, state: { members } } = this.node;
+    const sinceMs = env.now() - SILENT_INTERVALS * settings.syncIntervalMs;
+    const isHeard = (name: string) =>
+      (this.#heardAtMs.get(name) ?? -Infinity) > sinceMs && heartbeats.last(name)?.outvotedAt === undefined;
+    return voter.hasVote && members.hasQuorum((name) => name === self || isHeard(name));
+  }
+
+  /** Handles a status request. With `reach`, polls the peers first. */
+  ask(asker: Asker, reach: boolean): void {
+    if (this.#pending.has(asker.requestId)) return;
+    if (!reach || this.#pending.size >= MAX_PENDING) return respond(this.node, asker, this.status(null));
+    this.#beginPoll(asker);
+    this.review();
+  }
+
+  #beginPoll(asker: Asker): void {
+    const { polls, env, state: { clusterId } } = this.node;
+    const poll = polls.begin(() => this.review());
+    this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
+  }
+
+  /** Answers the requests whose poll has completed or timed out. */
+  review(): void {
+    const { node, node: { env, peers } } = this;
+    for (const [requestId, { asker, poll, deadlineMs, clusterId }] of this.#pending) {
+      const isIncomplete = peers.some((name) => !poll.answers.has(name));
+      if (isIncomplete && env.now() < deadlineMs) continue;
+      this.#pending.delete(requestId);
+      node.polls.end(poll);
+      // The peers ignored this node until it had their cluster ID, so their silence says nothing about the network.
+      if (isIncomplete && clusterId !== node.state.clusterId) this.#beginPoll(asker);
+      else respond(node, asker, this.status(poll));
+    }
+    // Poll retries to distant peers are too infrequent to enforce the deadline, so it has its own timer.
+    const [oldest] = this.#pending.values();
+    if (oldest !== undefined) node.out.setTimer("status", oldest.deadlineMs - env.now() + 1);
+  }
+
+  /** Returns the status. `poll` has the answers of the peers, if they were asked. */
+  status(poll: Poll | null): StatusResult {
+    const { node, node: { env, paxos: { acceptor }, state: { members } } } = this;
+    const { value } = defaultKeyValue(node);
+    // Clients ask for a plain status often, so that one stays small.
+    const programs = poll === null ? [] : this.#programs();
+    const noQuota = whyNoQuota(node);
+    this[PROGRESS].review(poll);
+    return {
+      result: "status",
+      nodeInstanceNumber: node.instanceNumber,
+      // On a slow link, sending a large value in full would make the node appear to be down.
+      value: value !== null && value.length > MAX_DATAGRAM_BYTES ? excerptOf(value) : value,
+      promisedId: acceptor.promisedId,
+      acceptedId: acceptor.acceptedId,
+      ...node.leaseStatus(),
+      pid: node.options.pid ?? 0,
+      uptimeMs: env.now() - this.#startedAtMs,
+      votes: node.voter.hasVote,
+      ...(node.stateChecksums.outvotedAt !== undefined && { outvoted: true }),
+      memory: node.voter.storageId,
+      members: members.save().members,
+      peers: node.peers.map((name) => this.#peerReport(name, poll)),
+      voters: this.#voters(poll),
+      troubles: this.#diagnostics(),
+      rules: node.upgrade.report,
+      ...(programs.length > 0 && { programs }),
+      ...node.machines.report,
+      ...this.size,
+      ...(noQuota !== null && { noQuota }),
+    };
+  }
+
+  /**
+   * The size of the store, that of the one that is arriving, and what is lacking.
+   *
+   * @internal
+   */
+  get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals"> {
+    const transfer = this.node.transfer.report;
+    const usage = this.#usage();
+    // `ChainView` is public, so it cannot name the symbol.
+    const room = (this.node as { [ROOM]?: Room })[ROOM];
+    const noRoom = room?.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES) ??
+      [];
+    const suspended = (this.node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT]?.suspended.slice(0, MAX_SUSPENDED) ?? [];
+    const refusals = [
+      ...refusalsOf(this.node).list(),
+      ...suspended.map((name) => ({
+        code: "call_suspended",
+        text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
+        next: "check it for an endless loop, or raise the machine's timeLimitMs",
+      })),
+    ];
+    const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
+    return { usage, ...(transfer !== null && { transfer }), ...lacks };
+  }
+
+  #programs(): NonNullable<StatusResult["programs"]> {
+    const { name: self, options, peers, heartbeats } = this.node;
+    return [self, ...peers].flatMap((name) => {
+      const hello = heartbeats.of(name);
+      // Releases 0.2 and 0.3 call themselves 0.1.0, but their protocol versions tell them apart.
+      const announced = hello?.program === "0.1.0" ? `0.${hello.version}.0` : hello?.program;
+      const version = name === self ? options.program : announced;
+      return version === undefined ? [] : [{ name, version }];
+    });
+  }
+
+  #usage(): StoreUsage {
+    const { machine, stateBytes, rules, quota } = this.node.state;
+    const store = storeOf(machine);
+    return {
+      bytes: stateBytes,
+      maxBytes: quota ?? rules.maxStateBytes,
+      ...(quota !== undefined && { quota }),
+      keys: store?.rows.size ?? 0,
+      leases: store?.contents.liveLeases ?? 0,
+      leaseBytes: store?.leases.bytes ?? 0,
+      maxLeaseBytes: maxLeaseBytesOf(quota),
+    };
+  }
+
+  /** Returns the members known to vote. Without a poll, uses the partial results of the oldest pending one. */
+  #voters(poll: Poll | null): string[] {
+    const { name: self, voter, state: { members } } = this.node;
+    const [oldest] = this.#pending.values();
+    const answers = (poll ?? oldest?.poll)?.answers;
+    return members.names.filter((name) =>
+      name === self ? voter.hasVote : members.isVoter(name, answers?.get(name)?.voter ?? null)
+    );
+  }
+
+  #peerReport(name: string, poll: Poll | null): PeerReport {
+    const heardAtMs = this.#heardAtMs.get(name);
+    const heardMs = heardAtMs === undefined ? null : this.node.env.now() - heardAtMs;
+    return { name, heardMs, answers: poll === null ? null : poll.answers.has(name) };
+  }
+
+  #diagnostics(): Diagnostic[] {
+    const { name, voter, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
+    const text =
+      `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
+      "which no correct node reaches: find out which peer sent it";
+    const transfer = this.node.transfer.report;
+    const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
+    return [
+      // A transfer explains the wait.
+      ...(receiving === null ? this[PROGRESS].troubles : [{ kind: "waiting", about: name, text: receiving } as const]),
+      ...voter.troubles,
+      ...upgrade.troubles,
+      ...machines.troubles,
+      ...quotaTroubles(this.node),
+      ...this.node.stateChecksums.troubles,
+      ...(exhausted ? [{ kind: "other", about: null, text } as const] : []),
+    ];
+  }
+}

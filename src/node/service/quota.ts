@@ -1,0 +1,79 @@
+// Decides whether the cluster can have a quota, and says what is in the way.
+import type { Diagnostic } from "../protocol/diagnostic.ts";
+import { holdsQuota } from "../replica/peers/heartbeats.ts";
+import { kindOfResult } from "../state/refusals.ts";
+import { USUAL_MACHINE } from "../state/state_machine.ts";
+import { isCustomized, storeOf } from "../state/values.ts";
+import type { ChainView } from "./chain_view.ts";
+
+const HOW_TO_HOLD = "with paxos serve or runNode, and without a state machine that overrides save or restore";
+
+/** Explains why the quota cannot be set to this size; `null` if it can. */
+export function quotaRefusal(node: ChainView, bytes: number): string | null {
+  const { quota } = node.state;
+  if (quota === undefined) return firstQuotaObstacle(node);
+  // A member that is down could hold the quota when it was chosen.
+  return bytes <= quota ? null : inability(node);
+}
+
+/** Explains why the store has no quota, and what to do; `null` if it has one. */
+export function whyNoQuota(node: ChainView): string | null {
+  const { quota, machine } = node.state;
+  if (quota !== undefined) return null;
+  return firstQuotaObstacle(node) ??
+    (isCustomized(machine)
+      ? "a quota sorts the keys, and the cluster's subclass of Values may rely on their order or scan them all: " +
+        "if it does neither, set one with `paxos quota 256MB`"
+      : "all members can hold one, and the next write sets it: or choose its size with `paxos quota SIZE`");
+}
+
+function firstQuotaObstacle(node: ChainView): string | null {
+  const { machine, runner, rules, version } = node.state;
+  if (storeOf(machine) === null || (runner.identity !== USUAL_MACHINE && runner.program === null)) {
+    return "a quota needs the built-in store, and this cluster runs a custom state machine: " +
+      "move its state into collections, or keep large data in another cluster";
+  }
+  if (runner.hasOwnState) {
+    return "the cluster's subclass of Values overrides save or restore, so every commit saves all keys: " +
+      "keep its state in keys, and remove these methods";
+  }
+  if (rules.defaultQuota === 0) {
+    const lacking = node.upgrade.lacking(4);
+    const advice = lacking.length === 0 ? "wait for the upgrade" : `start or upgrade ${lacking.join(", ")}`;
+    return `a quota needs protocol version 4, and the cluster is at version ${version}: ${advice}, and see paxos status`;
+  }
+  const { lacking } = node.firstQuota;
+  const silent = `the first quota needs every member, and node ${node.name} does not hear ${lacking.join(", ")}: ` +
+    "start or remove the missing members";
+  return lacking.length === 0 ? null : inability(node) ?? silent;
+}
+
+/** Names the members that have said that they cannot hold a quota. */
+function inability({ name: self, firstQuota, heartbeats }: ChainView): string | null {
+  const names = firstQuota.lacking.filter((name) => name === self || heartbeats.of(name) !== null);
+  if (names.length === 0) return null;
+  const [who, them] = names.length === 1 ? ["node", "it"] : ["nodes", "them"];
+  return `${who} ${names.join(", ")} cannot hold a large store: run ${them} ${HOW_TO_HOLD}`;
+}
+
+/** Reports that this node saves all keys at every commit, although the quota allows far more than that can bear. */
+export function quotaTroubles(node: ChainView): Diagnostic[] {
+  const { name, state: { quota } } = node;
+  if (quota === undefined || holdsQuota(node)) return [];
+  const text = `node ${name} saves all keys at every commit, so it cannot hold the quota of ${quota} bytes: ` +
+    `run it ${HOW_TO_HOLD}`;
+  return [{ kind: "other", about: name, text }];
+}
+
+/** Adds advice to the replicated result of an update that found the store full. */
+export function withAdvice({ state: { store, quota, runner } }: ChainView, result: string): string {
+  const kind = store === null ? null : kindOfResult(result);
+  if (kind === "leasesFull") {
+    return `${result}: revoke unused leases, which \`paxos lease list\` shows, or let keys share one`;
+  }
+  const free = runner.program === null ? "delete keys" : "delete keys, run commands that delete items";
+  if (kind === "tooManyKeys") return `${result}: ${free}, or combine small values`;
+  if (kind !== "valuesFull") return result;
+  const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
+  return `${result}: ${free}, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;
+}

@@ -1,0 +1,53 @@
+// Remembers which requests a node has refused for lack of something. A level in the status would miss a shortage that comes and goes.
+import { setBounded } from "../replica/bounded_map.ts";
+import type { ShortageReport } from "../protocol/diagnostic.ts";
+import type { ChainView } from "./chain_view.ts";
+
+/** Longer than the usual interval between two scrapes of the metrics. */
+const RETENTION_MS = 60_000;
+/** The status must fit in a datagram. */
+const MAX_REPORTS = 16;
+
+export interface Refusal extends ShortageReport {
+  /** Ends the report early. */
+  readonly isOver?: () => boolean;
+}
+
+export class RecentRefusals {
+  readonly #latest = new Map<string, readonly [refusal: Refusal, atMs: number]>();
+
+  constructor(private readonly now: () => number) {}
+
+  add(refusal: Refusal): void {
+    setBounded(this.#latest, `${refusal.code} ${refusal.token}`, [refusal, this.now()], MAX_REPORTS);
+  }
+
+  list(): ShortageReport[] {
+    for (const [key, [{ isOver }, atMs]] of this.#latest) {
+      if (this.now() - atMs > RETENTION_MS || isOver?.()) this.#latest.delete(key);
+    }
+    return [...this.#latest.values()].map(([{ isOver: _, ...report }]) => report);
+  }
+}
+
+const LACKS = {
+  sessions: ["client sessions", "find the program that opens a client for each write, and let it reuse one"],
+  queue: ["room for waiting updates", "find out who writes so much, or what slows the disks and links"],
+  reads: ["room for waiting reads", "find out who reads so much, or spread the clients over more nodes"],
+  watchers: ["room for watchers", "look for a program that leaks watches, or spread the clients over more nodes"],
+  results: ["room for the long results of commands", "let commands return less, or reuse clients"],
+  tcp_connections: ["open files for TCP connections", "look for a leak of clients, or raise the open-file limit"],
+} as const;
+
+/** Records that a node has refused a request because one of its own tables is full. */
+export function noteLack(node: Pick<ChainView, "env" | "name">, lack: keyof typeof LACKS): void {
+  const [what, next] = LACKS[lack];
+  refusalsOf(node).add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
+}
+
+const byNode = new WeakMap<object, RecentRefusals>();
+
+export function refusalsOf(node: Pick<ChainView, "env">): RecentRefusals {
+  if (!byNode.has(node)) byNode.set(node, new RecentRefusals(() => node.env.now()));
+  return byNode.get(node)!;
+}

@@ -1,0 +1,36 @@
+import { Chain } from "../replica/chain.ts";
+import type { Entry } from "../state/entry.ts";
+import { Clients } from "./clients.ts";
+import { Health } from "./health.ts";
+import { LeaseExpiry } from "./lease_expiry.ts";
+import { Reads } from "./reads.ts";
+import { Watchers } from "./watchers.ts";
+
+/** A chain that answers clients: the base class of every node. */
+export class ReplicatedValue extends Chain {
+  /** Answers linearizable reads. */
+  readonly reads: Reads = new Reads(this);
+  /** Notifies watching clients of updates. */
+  readonly watchers: Watchers = new Watchers(this);
+  /** Reports the status of this node. */
+  readonly health: Health = new Health(this);
+  /**
+   * Ends overdue key leases.
+   *
+   * @internal
+   */
+  readonly leaseExpiry: LeaseExpiry = new LeaseExpiry(this);
+  /** Routes client requests to their handlers. */
+  override readonly clients: Clients = new Clients(this);
+
+  /** Adds overdue key leases to the next entry. */
+  override nextEntry(): Entry | null {
+    return this.leaseExpiry.addTo(super.nextEntry());
+  }
+
+  /** Extends key leases after an outage. */
+  override quorumAnswers(): void {
+    super.quorumAnswers();
+    this.leaseExpiry.quorumAnswers();
+  }
+}

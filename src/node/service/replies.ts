@@ -1,0 +1,141 @@
+import { OVER_BUDGET } from "../protocol/responses.ts";
+import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
+import { isQuery } from "../state/keyed/program.ts";
+import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
+import { TIME_LIMIT, type TimeLimit } from "../replica/commands/time_limit.ts";
+import type { Asker } from "../replica/pending_updates.ts";
+import type { ClientRequest, ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
+import { valueBytes } from "../state/sizes.ts";
+import type { ChainView } from "./chain_view.ts";
+import { budgetOf } from "./answer_budget.ts";
+
+export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
+  node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });
+}
+
+/** Replaces a large answer with a short one while the budget is exhausted. */
+function withinBudget(node: ChainView, result: ClientResult): ClientResult {
+  if (result.result === "updates") {
+    const units = result.updates.reduce((sum, [, value]) => sum + (value?.length ?? 0) + "[1000,null],".length, 0);
+    // The watcher asks again from its first update, so it misses nothing.
+    if (!budgetOf(node).spend(units)) return { ...result, next: result.updates[0]![0], updates: [] };
+  } else if (result.result === "status" && result.value !== null && !budgetOf(node).spend(result.value.length)) {
+    return { ...result, value: excerptOf(result.value) };
+  }
+  return result;
+}
+
+/** Refuses a request with an error code. Clients of 0.1 and 0.2 match the wording of `reason` instead, so keep it stable. */
+export function refuse(
+  node: ChainView,
+  asker: Asker,
+  cause: "busy" | "too_large" | "refused" | "unsupported",
+  reason: string,
+): void {
+  respond(node, asker, { result: "refused", reason, cause });
+}
+
+/** Refuses a read for which the state machine has thrown. */
+export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
+  const why = describeBuiltInError(error) ?? refusalOf(error);
+  refuse(node, asker, "refused", `the state machine cannot read ${JSON.stringify(key)}: ${why}`);
+}
+
+/** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
+export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
+  const { instanceNumber, state } = node;
+  const budget = budgetOf(node);
+  if (budget.refusedKeys.has(key)) return refuse(node, asker, "busy", OVER_BUDGET);
+  const maxBytes = state.quota === undefined ? MAX_READ_BYTES : MAX_UPDATE_BYTES;
+  if (key === ALL_VALUES && state.stateBytes > maxBytes) {
+    const reason = `all values together take ${state.stateBytes} bytes, and one answer holds ${maxBytes}: ` +
+      "list them in pages, with paxos kv list";
+    return refuse(node, asker, "too_large", reason);
+  }
+  const query = state.runner.program !== null && isQuery(key) ? key.split('"', 2)[1]! : null;
+  if (query !== null && !budget.queries.allows(query, node.env.now())) return refuse(node, asker, "busy", OVER_BUDGET);
+  let value: string | null;
+  let decidedBy: number | null;
+  try {
+    const now = node.time?.forQuery;
+    const read = (): string | null => state.read(key, instanceNumber, now);
+    // `ChainView` is public, so it cannot name the symbol.
+    const timeLimit = (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
+    const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
+    value = runsCode && timeLimit ? timeLimit.query(key, asker.requestId, read) : read();
+    decidedBy = state.machine.decidedBy?.(key) ?? null;
+  } catch (error) {
+    return refuseUnreadable(node, asker, key, error);
+  } finally {
+    if (query !== null) budget.queries.charge(query, node.env.now(), state.store?.queryWeight ?? 0);
+  }
+  if (!budget.spend(value?.length ?? 0)) {
+    budget.refusedKeys.add(key);
+    return refuse(node, asker, "busy", OVER_BUDGET);
+  }
+  const bytes = valueBytes(value);
+  if (bytes > maxBytes) {
+    const reason = `the answer takes ${bytes} bytes as JSON, and ${maxBytes} is the limit`;
+    return refuse(node, asker, "too_large", reason);
+  }
+  node.out.respond(asker.address, {
+    result: "value",
+    value,
+    instanceNumber: decidedBy,
+    nodeInstanceNumber: instanceNumber,
+    read,
+    requestId: asker.requestId,
+    node: node.name,
+  });
+}
+
+/** Returns the local value of the empty key and the instance that set it. Both are `null` if the read throws. */
+export function defaultKeyValue(
+  { state }: Pick<ChainView, "state">,
+): Pick<ValueResult, "value" | "instanceNumber"> {
+  try {
+    return { value: state.read(""), instanceNumber: state.machine.decidedBy?.("") ?? null };
+  } catch {
+    return { value: null, instanceNumber: null };
+  }
+}
+
+/** Builds a redirect to a node; `null` if there is no target. */
+export function redirection({ state: { members } }: ChainView, to: string | null): RedirectedResult | null {
+  return to === null ? null : { result: "redirected", master: to, address: members.find(to)?.address ?? "" };
+}
+
+// What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived yet.
+
+/** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
+export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
+  const reason = node.stateChecksums.verdict ?? node.machines.code.verdict ?? whyEmpty(node);
+  if (reason === null || operation === "status" || operation === "explain") return false;
+  if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
+    refuse(node, asker, "busy", reason);
+    return true;
+  }
+  // A refusal would mean "not chosen", but this node may have proposed an earlier copy of the request.
+  redirectToServingPeer(node, asker);
+  return true;
+}
+
+/** Redirects to a peer that serves, or stays silent. A client ends its watch if a refusal is all that it hears, as it is for an idle key. */
+export function redirectToServingPeer(node: ChainView, asker: Asker): void {
+  const donor = node.transfer.report?.from;
+  const peer = node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor);
+  const redirect = redirection(node, peer ?? null);
+  if (redirect !== null) respond(node, asker, redirect);
+}
+
+/** A local read would report that no key exists, for as long as the transfer takes. */
+function whyEmpty({ name, state, transfer }: ChainView): string | null {
+  return transfer.knowsCluster && state.members.isFounding
+    ? `node ${name} is still receiving the store: try again later, or ask another node`
+    : null;
+}
+
+function isServing({ heartbeats }: ChainView, name: string): boolean {
+  const hello = heartbeats.of(name);
+  return hello !== null && hello.outvotedAt === undefined;
+}

@@ -1,0 +1,111 @@
+// Answers `changes` from the store's history.
+import type { ChangesResult, GapResult } from "../../protocol/requests.ts";
+import { DEFAULT_SIZES } from "../../replica/sizes.ts";
+import { historyWeightOf } from "../../state/limits.ts";
+import { changeBytes, type InstanceChanges, isKeyChange, isSkip, type KeyChange } from "../../state/store/changes.ts";
+import { instanceOf, revisionAt, revisionOf } from "../../state/store/steps.ts";
+import { budgetOf } from "../answer_budget.ts";
+import type { ChainView } from "../chain_view.ts";
+import { matches, type Target } from "./subscriptions.ts";
+
+/** An answer ends with the revision that takes it beyond this number of examined changes, so that no request pauses the node. */
+export const MAX_SCANNED = 10_000;
+
+/** What examining a change counts towards the answer budget. */
+const SCAN_UNITS = 10;
+
+/** Returns the first instance that can have a revision above this one. */
+export function instanceAbove(revision: number): number {
+  return Math.max(instanceOf(revision + 1), 0);
+}
+
+/**
+ * Reads the changes of a target from the history of the built-in store.
+ *
+ * @internal
+ */
+export class ChangeReader {
+  constructor(protected readonly node: ChainView) {}
+
+  /** The last revision whose changes this node has applied. */
+  get revision(): number {
+    return revisionAt(this.node.instanceNumber) - 1;
+  }
+
+  /** Returns the share of the history that has been written since an instance. */
+  ageOf(from: number): number {
+    const { state: { store }, options: { sizes = DEFAULT_SIZES } } = this.node;
+    return store?.history.shareSince(from, Math.min(historyWeightOf(store.contents.bytes), sizes.history)) ?? 0;
+  }
+
+  /** Returns the changes above `after`, of which there are none before the instance `start`. A `record` is read instead of the history. */
+  read(target: Target, after: number, start: number, record?: InstanceChanges): ChangesResult | GapResult {
+    const store = this.node.state.store!;
+    if (record !== undefined) return this.#collect(target, after, [[record]], revisionAt(record[0] + 1) - 1);
+    const first = store.history.from(this.node.instanceNumber);
+    if (this.reaches(first, start)) return this.#collect(target, after, this.recordsSince(start), this.revision);
+    // The watcher has seen the very write that is current.
+    const row = target.prefix ? undefined : store.rows.get(target.key);
+    if (row !== undefined && revisionOf(row) === after) {
+      return { result: "changes", changes: [], through: this.revision };
+    }
+    return { result: "gap", oldest: revisionAt(first) - 1 };
+  }
+
+  /** Returns whether a history that begins with the instance `first` serves a watcher that needs the instance `start`. */
+  protected reaches(first: number, start: number): boolean {
+    return first <= start;
+  }
+
+  protected recordsSince(start: number): Iterable<readonly [InstanceChanges, ...unknown[]]> {
+    return this.node.state.store!.history.since(start);
+  }
+
+  /** Returns whether an answer that is full may end between changes with these revisions. */
+  protected mayEndBetween(earlier: number, later: number): boolean {
+    return earlier < later;
+  }
+
+  #isFull(bytes: number, scanned: number): boolean {
+    return bytes >= (this.node.options.sizes ?? DEFAULT_SIZES).answer || scanned >= MAX_SCANNED;
+  }
+
+  /** `records` are complete up to the revision `last`. */
+  #collect(
+    target: Target,
+    after: number,
+    records: Iterable<readonly [InstanceChanges, ...unknown[]]>,
+    last: number,
+  ): ChangesResult | GapResult {
+    const budget = budgetOf(this.node);
+    const changes: KeyChange[] = [];
+    let [bytes, scanned, previous] = [0, 0, after];
+    const answer = (through: number): ChangesResult => {
+      budget.spend(bytes + SCAN_UNITS * scanned);
+      return { result: "changes", changes, through: Math.max(through, after), ...(through < last && { more: true }) };
+    };
+    for (const [record] of records) {
+      if (isSkip(record)) {
+        return changes.length > 0 ? answer(previous) : { result: "gap", oldest: revisionAt(record[0] + 1) - 1 };
+      }
+      for (const change of record[1]) {
+        scanned++;
+        const revision = isKeyChange(change) ? revisionOf(change) : previous;
+        const mayEnd = previous > after && this.mayEndBetween(previous, revision);
+        if (mayEnd && this.#isFull(bytes, scanned)) return answer(previous);
+        if (revision <= after || !isKeyChange(change)) continue;
+        previous = revision;
+        if (matches(target, change[0])) {
+          changes.push(change);
+          bytes += changeBytes(change);
+        }
+        if (bytes + SCAN_UNITS * scanned <= budget.allowance) continue;
+        // The watcher asks again for the rest.
+        changes.length = changes.findLastIndex((change) => revisionOf(change) < revision) + 1;
+        return answer(revision - 1);
+      }
+      if (this.#isFull(bytes, scanned)) return answer(revisionAt(record[0] + 1) - 1);
+    }
+    return answer(last);
+  }
+}

@@ -1,0 +1,273 @@
+import { Groups } from "../state/store/groups.ts";
+import type { Asker } from "../replica/pending_updates.ts";
+import type { ClientAddress } from "../replica/ports.ts";
+import { IS_WATCHED } from "../replica/service.ts";
+import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../protocol/requests.ts";
+import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
+import type { UpdateResult } from "../state/sessions.ts";
+import { revisionAt } from "../state/store/steps.ts";
+import { overrides } from "../state/values.ts";
+import type { ChainView } from "./chain_view.ts";
+import { redirectToServingPeer, refuse, respond } from "./replies.ts";
+import { noteLack } from "./recent_refusals.ts";
+import { refuseWithoutStore } from "./store_replies.ts";
+import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
+import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
+import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
+
+/** The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position. */
+export const MAX_RECENT = 1024;
+
+/** The total length of the values that nodes before 0.4 remember, in UTF-16 units. It remains only as an export. */
+export const MAX_RECENT_UNITS = 100_000;
+
+/** Maximum number of pending watch requests per node. Further ones are refused. */
+export const MAX_WATCHERS = 20_000;
+
+/** Minimum interval between scans for expired watch requests. */
+const SWEEP_MS = 1000;
+
+type Cancel = () => void;
+
+interface Watch {
+  readonly asker: Asker;
+  readonly deadlineMs: number;
+  readonly cancel: Cancel;
+}
+
+/** Wakes those who wait for a key or prefix to change. A write costs nothing for the watchers of other keys. */
+export class Watchers {
+  /**
+   * Reads the store's history.
+   *
+   * @internal
+   */
+  reader: ChangeReader;
+  readonly #writes: RecentWrites;
+  readonly #forUpdates: Subscriptions<UpdatesResult>;
+  readonly #forChanges: Subscriptions<ChangesResult | GapResult>;
+  /** The first instance that the subscriptions have not heard of. */
+  #unseen = 0;
+  /** Pending requests by their ID. */
+  readonly #watches = new Map<string, Watch>();
+  readonly #byClient = new Groups<string>();
+  #sweptAtMs = -Infinity;
+
+  /** `node` is the node to watch. */
+  constructor(readonly node: ChainView) {
+    this.reader = new ChangeReader(node);
+    this.#writes = new RecentWrites(node);
+    this.#forUpdates = new Subscriptions(node);
+    this.#forChanges = new Subscriptions(node);
+  }
+
+  /** How many clients are watching. */
+  get size(): number {
+    return this.#watches.size;
+  }
+
+  /** @internal */
+  get [IS_WATCHED](): boolean {
+    return this.#forUpdates.waiting + this.#forChanges.waiting > 0;
+  }
+
+  /** Responds immediately if the history has matching updates, and otherwise when one is applied. */
+  add(asker: Asker, request: WatchRequest): void {
+    const { key = "", prefix = false, from } = request;
+    const target = { key, prefix };
+    this.#end(request.requestId);
+    // Give a new watcher its start position first, so that it can retry a lost notification without missing updates.
+    if (from === null || this.#isFarBehind(from) || (request.timeoutMs === 0 && from < this.node.instanceNumber)) {
+      const first = from ?? this.node.instanceNumber;
+      return respond(this.node, asker, this.#updates(target, first, this.#forUpdates.skipIdle(target, first)));
+    }
+    this.#park(asker, request.timeoutMs, (wake) => this.subscribe(target, from, wake));
+  }
+
+  /**
+   * Answers a request for changes, immediately or when there is one.
+   *
+   * @internal
+   */
+  addForChanges(asker: Asker, { requestId, key, prefix, after, timeoutMs }: ChangesRequest): void {
+    const { node } = this;
+    const target = { key, prefix };
+    this.#end(requestId);
+    if (node.state.store === null) return refuseWithoutStore(node, asker);
+    if (!this.hasChanges) {
+      const reason = "the subclass of Values overrides read(), so the stored changes are not what readers see";
+      return refuse(node, asker, "unsupported", reason);
+    }
+    const from = instanceAbove(after);
+    if (timeoutMs > 0 && !this.#isFarBehind(from)) {
+      return this.#park(asker, timeoutMs, (wake) => this.subscribeToChanges(target, after, wake));
+    }
+    if (after <= this.reader.revision) return respond(node, asker, this.changes(target, after));
+    refuse(node, asker, "busy", `node ${node.name} has only reached revision ${this.reader.revision}, not ${after}`);
+  }
+
+  /**
+   * Whether the store's history holds what readers see.
+   *
+   * @internal
+   */
+  get hasChanges(): boolean {
+    const { store, machine } = this.node.state;
+    return store !== null && !overrides(machine, "read");
+  }
+
+  /**
+   * Returns the first changes above a revision. Needs `hasChanges`.
+   *
+   * @internal
+   */
+  changes(target: Target, after: number): ChangesResult | GapResult {
+    return this.reader.read(target, after, this.#forChanges.skipIdle(target, instanceAbove(after)));
+  }
+
+  /** Such a watcher gets its new position at once, so that it can resume on a node that has only its history to go by. */
+  #isFarBehind(from: number): boolean {
+    return this.node.instanceNumber - from >= MAX_RECENT / 2 || this.#ageOf(from) >= REPORTED_AGE;
+  }
+
+  readonly #ageOf = (from: number): number =>
+    from < this.node.instanceNumber ? Math.max(this.reader.ageOf(from), this.#writes.ageOf(from)) : 0;
+
+  #park(
+    asker: Asker,
+    timeoutMs: number,
+    subscribe: (wake: (result: UpdatesResult | ChangesResult | GapResult) => void) => Cancel | null,
+  ): void {
+    const { node, node: { env } } = this;
+    this.#sweep();
+    if (this.size >= MAX_WATCHERS) {
+      noteLack(node, "watchers");
+      return refuse(node, asker, "busy", `node ${node.name} has ${MAX_WATCHERS} watchers, which is the limit`);
+    }
+    const deadlineMs = env.now() + timeoutMs;
+    const cancel = subscribe((result) => {
+      this.#end(asker.requestId);
+      if (env.now() < deadlineMs) respond(node, asker, result);
+    });
+    if (cancel === null) return;
+    this.#watches.set(asker.requestId, { asker, deadlineMs, cancel });
+    this.#byClient.add(asker.address, asker.requestId);
+  }
+
+  /**
+   * Calls `wake` once, with the first updates or gap at or after instance `from`, or with only a new position. Returns a
+   * function that cancels the subscription, or `null` if `wake` was called immediately.
+   *
+   * @internal
+   */
+  subscribe({ key, prefix = false }: Target, from: number, wake: (result: UpdatesResult) => void): Cancel | null {
+    const target = { key, prefix };
+    const read = (start: number, record?: InstanceChanges): UpdatesResult | null => {
+      if (record !== undefined) return { result: "updates", from, next: start + 1, updates: updatesOf(record, target) };
+      const found = this.#updates(target, from, start);
+      const hasNews = found.updates.length > 0 || found.from > from || found.next < this.node.instanceNumber;
+      return hasNews || this.#ageOf(from) >= REPORTED_AGE ? found : null;
+    };
+    return this.#forUpdates.add({ target, from, read, wake });
+  }
+
+  #updates(target: Target, from: number, start: number): UpdatesResult {
+    const found = this.#writes.since(target, start);
+    return { result: "updates", ...found, from: found.from > start ? found.from : from };
+  }
+
+  /**
+   * Like `subscribe`, for the changes above a revision. Needs `hasChanges`.
+   *
+   * @internal
+   */
+  subscribeToChanges(target: Target, after: number, wake: (result: ChangesResult | GapResult) => void): Cancel | null {
+    const from = instanceAbove(after);
+    const read = (start: number, record?: InstanceChanges) => {
+      const { instanceNumber, state: { store } } = this.node;
+      // A node that joins another cluster can lose its store.
+      if (store === null) return { result: "gap", oldest: this.reader.revision } as const;
+      const isAging = this.#ageOf(from) >= REPORTED_AGE;
+      if (start >= instanceNumber && !isAging) return null;
+      const found = this.reader.read(target, after, start, record);
+      if (found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision) return found;
+      // To wait would declare the target idle, also to watchers that have not seen what this one has.
+      const hasSeenMore = after >= revisionAt(start) || start < store.history.from(instanceNumber);
+      return hasSeenMore || isAging ? found : null;
+    };
+    return this.#forChanges.add({ target, from, read, wake });
+  }
+
+  /**
+   * Drops the watches of a client that has disconnected.
+   *
+   * @internal
+   */
+  release(client: ClientAddress): void {
+    for (const requestId of this.#byClient.get(client) ?? []) this.#end(requestId);
+  }
+
+  /**
+   * Ends all watch requests, so that their clients ask another node.
+   *
+   * @internal
+   */
+  handOver(): void {
+    for (const [requestId, { asker }] of this.#watches) {
+      this.#end(requestId);
+      redirectToServingPeer(this.node, asker);
+    }
+  }
+
+  /** Call this when an instance was applied with these results. */
+  applied(results: readonly UpdateResult[]): void {
+    this.#writes.applied(results);
+    this.#notify();
+  }
+
+  /** Call this when the node has started or caught up. Watchers see a gap unless the store's history has the missed instances. */
+  skipped(): void {
+    this.#writes.skipped();
+    this.#notify();
+  }
+
+  #notify(): void {
+    const { instanceNumber, state: { store } } = this.node;
+    const unseen = Math.min(this.#unseen, instanceNumber);
+    const hasGoneBack = this.#unseen > instanceNumber;
+    this.#unseen = instanceNumber;
+    if (!this.#forUpdates.isEmpty) {
+      notify(this.#forUpdates, unseen, hasGoneBack ? null : this.#writes.recordsSince(unseen));
+      this.#forUpdates.reportProgress(this.#ageOf);
+    }
+    if (this.#forChanges.isEmpty) return;
+    const history = store?.history;
+    const isKnown = !hasGoneBack && history !== undefined && history.from(instanceNumber) <= unseen;
+    notify(this.#forChanges, unseen, isKnown ? history.since(unseen).map(([record]) => record) : null);
+    this.#forChanges.reportProgress(this.#ageOf);
+  }
+
+  #sweep(): void {
+    const nowMs = this.node.env.now();
+    if (nowMs - this.#sweptAtMs < SWEEP_MS) return;
+    this.#sweptAtMs = nowMs;
+    for (const [requestId, { deadlineMs }] of this.#watches) if (deadlineMs <= nowMs) this.#end(requestId);
+  }
+
+  #end(requestId: string): void {
+    const watch = this.#watches.get(requestId);
+    if (watch === undefined) return;
+    watch.cancel();
+    this.#watches.delete(requestId);
+    this.#byClient.remove(watch.asker.address, requestId);
+  }
+}
+
+/** `records` are those from the instance `unseen` on; `null` if some are missing. */
+function notify<T>(subscriptions: Subscriptions<T>, unseen: number, records: Iterable<InstanceChanges> | null): void {
+  if (records === null) return subscriptions.interrupt(unseen);
+  for (const record of records) {
+    if (isSkip(record)) return subscriptions.interrupt(record[0]);
+    subscriptions.notify(record);
+  }
+}

@@ -1,0 +1,231 @@
+import { jsonBytes, MAX_ACTIVE_SESSION_BYTES, MAX_ACTIVE_SESSIONS, MAX_ANSWER_BYTES } from "../state/limits.ts";
+import { type Asker, DEFER, SHORT_QUEUE } from "../replica/pending_updates.ts";
+import type { Draft } from "../state/draft.ts";
+import type {
+  AdvanceRequest,
+  ClientResponse,
+  ProposedResult,
+  ProposeRequest,
+  RemoveRequest,
+} from "../protocol/requests.ts";
+import { causeOfResult, failedStepOf } from "../state/refusals.ts";
+import { truncatedResult } from "../state/results.ts";
+import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
+import { updateBytes } from "../state/sizes.ts";
+import { revisionOf, type Step } from "../state/store/steps.ts";
+import { isInstanceFull } from "../state/store/transactions.ts";
+import { isCommand } from "../state/keyed/program.ts";
+import { Administration } from "./administration.ts";
+import type { ChainView } from "./chain_view.ts";
+import { deletedCountOf } from "./deletion_counts.ts";
+import { quotaRefusal, withAdvice } from "./quota.ts";
+import { redirection, refuse, respond } from "./replies.ts";
+import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
+import { sizeError } from "./update_limits.ts";
+import { randomId } from "../replica/storage_id.ts";
+import { lacksIn } from "../replica/room/stand_in.ts";
+import { refusalForRoom } from "./capacity.ts";
+import { noteLack, refusalsOf } from "./recent_refusals.ts";
+import { WRITE_REFUSED } from "./shortages.ts";
+
+const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
+const SESSIONS_FULL =
+  `${NO_ROOM} are at work (the limit is ${MAX_ACTIVE_SESSIONS} sessions, or ${MAX_ACTIVE_SESSION_BYTES} bytes ` +
+  "with their results): open a new session in a few seconds";
+const TIMED_OUT = "no quorum has answered in time; the value may still be chosen";
+
+/** Minimum interval between scans of a long queue for expired updates. */
+const SWEEP_MS = 50;
+
+/** Truncation limit for a result that exceeds a datagram. JSON escaping can expand it sixfold. */
+const EXCERPT = { maxResultBytes: 9_000 };
+
+/** Proposes updates and member removals, and reports their outcomes to clients. */
+export class Writes {
+  readonly #administration: Administration;
+  #deadlineTimerMs = Infinity;
+
+  /** `node` is the node that proposes the writes. */
+  constructor(readonly node: ChainView) {
+    this.#administration = new Administration(node);
+  }
+
+  /** Opens a session unless the node is overloaded. Shedding load here is cheap, and leaves no outcome unknown. */
+  open(asker: Asker, isStale = false, renews = false): void {
+    const { node } = this;
+    const lack = renews ? null : !node.idleSessions.hasRoom ? "sessions" : node.proposals.isCrowded ? "queue" : null;
+    if (lack !== null) {
+      noteLack(node, lack);
+      return refuse(node, asker, "busy", lack === "sessions" ? SESSIONS_FULL : this.#queueFullReason);
+    }
+    const id = randomId(node.env);
+    respond(node, asker, { result: "opened", session: [node.instanceNumber, id], ...(isStale && { stale: true }) });
+  }
+
+  get #queueFullReason(): string {
+    const { name, proposals } = this.node;
+    return `node ${name} has too many updates waiting (${proposals.size}): try again later, or ask another node`;
+  }
+
+  /** Proposes an update, unless it has been applied already. */
+  propose(asker: Asker, { update, timeoutMs }: ProposeRequest): void {
+    const { node } = this;
+    const bytes = updateBytes(update);
+    const { steps } = update;
+    const reason = sizeError(node, update, bytes);
+    if (reason !== null && refuseUntilReceived(node, asker)) return;
+    if (reason !== null) return refuse(node, asker, "too_large", reason);
+    const known = node.state.sessions.resultOf(update, node.instanceNumber);
+    if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
+    const redirect = redirection(node, node.delegate);
+    if (redirect !== null) return respond(this.node, asker, redirect);
+    // A refusal is final, so it must not answer the retry of an update that waits here.
+    if (update.quota !== undefined && !node.proposals.all.some((other) => other.asker.requestId === asker.requestId)) {
+      if (refuseUntilReceived(node, asker)) return;
+      const refusal = quotaRefusal(node, update.quota);
+      if (refusal !== null) return refuse(node, asker, "unsupported", refusal);
+    }
+    // Members of 0.1 and 0.2 would ignore the steps, and apply the update as a plain deletion.
+    if (steps && node.state.store === null) return refuseWithoutStore(node, asker);
+    // Members of 0.3 would discard the whole entry.
+    if (!node.state.rules.keepsRevisions && steps?.some((step) => "keepRevision" in step)) {
+      return refuse(node, asker, "unsupported", "keepRevision needs protocol version 4: omit it, or see paxos status");
+    }
+    const deadlineMs = node.env.now() + timeoutMs;
+    if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
+      // The outcome is unknown, because another node may already have proposed the update.
+      const text = this.#queueFullReason;
+      noteLack(node, "queue");
+      return respond(this.node, asker, { result: "proposed", outcome: "unknown", instanceNumber: null, text });
+    }
+    node.offerSoon();
+    this.#scheduleDeadline(deadlineMs);
+  }
+
+  /** Responds to the clients whose updates were just applied. */
+  applied(results: readonly UpdateResult[]): void {
+    for (const result of results) {
+      const proposal = this.node.proposals.settle(result);
+      if (proposal === undefined) continue;
+      const { address, requestId } = proposal.asker;
+      // Hot path: extending the new object is faster than the polymorphic spread in `respond`.
+      const response = this.outcomeOf(result) as Draft<ClientResponse>;
+      response.requestId = requestId;
+      response.node = this.node.name;
+      this.node.out.respond(address, response);
+    }
+    // A short command can fill an instance, so a queue of them would hold up lease renewals for many instances.
+    const { runner, store } = this.node.state;
+    const endsWithCommand = runner.program !== null && results.length > 0 && isCommand(results.at(-1)!.update);
+    if (endsWithCommand && store !== null && isInstanceFull(store)) this.node.proposals[DEFER](isCommand);
+    this.#administration.review();
+  }
+
+  /** Responds to the clients whose updates are included in a newly installed snapshot. */
+  skipped(): void {
+    const { proposals, state, instanceNumber } = this.node;
+    const known = proposals.all.map(({ update }) => state.sessions.resultOf(update, instanceNumber));
+    this.applied(known.filter((result) => result !== null));
+  }
+
+  /** Redirects waiting clients to a node that can serve them. Sessions deduplicate the resent updates. */
+  redirectAll(): void {
+    this.#administration.review();
+    if (this.node.proposals.size === 0) return;
+    const redirect = redirection(this.node, this.node.delegate);
+    if (redirect === null) return;
+    for (const { asker } of this.node.proposals.handOver()) respond(this.node, asker, redirect);
+  }
+
+  /** Times out requests that are past their deadline. Called by the `deadline` timer. */
+  expire(): void {
+    const nowMs = this.node.env.now();
+    this.#deadlineTimerMs = Infinity;
+    for (const { asker } of this.node.proposals.expire(nowMs)) respond(this.node, asker, this.outcomeOfLate());
+    const { nextDeadlineMs, size } = this.node.proposals;
+    if (nextDeadlineMs === null) return;
+    this.#scheduleDeadline(size > SHORT_QUEUE ? Math.max(nextDeadlineMs, nowMs + SWEEP_MS) : nextDeadlineMs);
+  }
+
+  /** Builds the response for an update's result. */
+  protected outcomeOf({ update, applied, expired, result, instanceNumber, revision }: UpdateResult): ProposedResult {
+    if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
+    // A keyed machine limits its results itself, and keeps them whole for a retry over TCP.
+    const text = applied && this.node.state.runner.program !== null ? result ?? null : fitToDatagram(result ?? null);
+    if (revision !== undefined) {
+      const isReplaced = (key = ""): boolean => {
+        const row = this.node.state.store?.rows.get(key);
+        return row?.[2] === instanceNumber && revisionOf(row) > revision;
+      };
+      const isReplacedStep = (step: Step) => (step.op === "set" || step.op === "delete") && isReplaced(step.key);
+      const chosen: Draft<ProposedResult> = { result: "proposed", outcome: "chosen", instanceNumber, text, revision };
+      if (update.steps?.some(isReplacedStep) ?? isReplaced(update.key)) chosen.replaced = true;
+      const store = update.steps?.some(mayDelete) ? this.node.state.store : null;
+      const deletedCount = store === null ? undefined : deletedCountOf(store.history, revision);
+      if (deletedCount !== undefined) chosen.deletedCount = deletedCount;
+      return chosen;
+    }
+    if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
+    const lacks = lacksIn(text ?? "");
+    if (lacks !== null) {
+      const down = this.node.peers.filter((name) => this.node.heartbeats.of(name) === null);
+      const text = refusalForRoom(this.node.state.stateBytes, lacks, down);
+      this.#noteNoRoom(text);
+      return { result: "proposed", outcome: "not_chosen", instanceNumber, text, cause: "no_room" };
+    }
+    const why = {
+      text: text === NO_ROOM ? SESSIONS_FULL : text && withAdvice(this.node, text),
+      cause: causeOfResult(text ?? ""),
+      ...(update.steps && failedStepOf(text ?? "")),
+    };
+    if (why.cause === "no_room") this.#noteNoRoom(why.text!);
+    if (why.cause === "busy") noteLack(this.node, text === NO_ROOM ? "sessions" : "results");
+    return { result: "proposed", outcome: "not_chosen", instanceNumber, ...why };
+  }
+
+  #noteNoRoom(reason: string): void {
+    const { name, state, state: { stateBytes, quota } } = this.node;
+    const [why, ...advice] = reason.split(": ");
+    const leaseBytes = state.store?.leases.bytes ?? 0;
+    refusalsOf(this.node).add({
+      code: WRITE_REFUSED,
+      text: `node ${name} has refused a write, because ${why}`,
+      next: advice.join(": ") || "delete keys",
+      isOver: () => {
+        const { state } = this.node;
+        return state.stateBytes < stateBytes || state.quota !== quota || (state.store?.leases.bytes ?? 0) < leaseBytes;
+      },
+    });
+  }
+
+  /** Builds the response for a timed-out update. Its outcome is unknown, because an accept may be in flight. */
+  protected outcomeOfLate(): ProposedResult {
+    return { result: "proposed", outcome: "unknown", instanceNumber: null, text: TIMED_OUT };
+  }
+
+  /** Proposes a member's removal if it is safe, and responds once it is applied. `isHedged`: other nodes get it too. */
+  remove(asker: Asker, request: RemoveRequest, isHedged = false): void {
+    this.#administration.receive(asker, request, isHedged);
+  }
+
+  /** Moves the instance number forward, and responds once it is reached. */
+  advance(asker: Asker, request: AdvanceRequest): void {
+    this.#administration.receive(asker, request);
+  }
+
+  /** One timer serves all deadlines. It is set to the earliest one. */
+  #scheduleDeadline(deadlineMs: number): void {
+    if (this.#deadlineTimerMs <= deadlineMs) return;
+    this.#deadlineTimerMs = deadlineMs;
+    this.node.out.setTimer("deadline", Math.max(deadlineMs - this.node.env.now(), 0));
+  }
+}
+
+function mayDelete({ op }: Step): boolean {
+  return op === "delete" || op === "revoke";
+}
+
+/** Truncates a result that does not fit in a datagram. */
+function fitToDatagram(result: string | null): string | null {
+  return result === null || jsonBytes(result) <= MAX_ANSWER_BYTES ? result : truncatedResult(result, EXCERPT);
+}

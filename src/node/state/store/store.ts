@@ -1,0 +1,291 @@
+import { type Change, isKeyChange, type KeyChange, type StoredLease, weightOf } from "./changes.ts";
+import { Contents } from "./contents.ts";
+import type { History } from "./history.ts";
+import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
+import { valueBytes } from "../sizes.ts";
+import type { Command } from "../state_machine.ts";
+import { instanceOf, type KeyAttributes, POSITIONS, revisionOf, type Row } from "./steps.ts";
+import type { Table } from "./table.ts";
+import { attributesOf, createRevisionOf, createRow, withValue } from "./row.ts";
+import { invariant } from "../../../paxos/chain/invariant.ts";
+
+export type { StoredLease };
+
+/** The state of the built-in store besides its rows. */
+export interface StoreState {
+  /** The leases: oldest first, or by ID in a store with a quota. */
+  readonly leases: readonly StoredLease[];
+  /** The revision at which a lease was last granted or ended. */
+  readonly leasesRevision: number;
+  /** The latest deletions, oldest first. */
+  readonly deletions: readonly (readonly [key: string, revision: number])[];
+  /** The revision of the last deletion that was dropped from that list. */
+  readonly floor: number;
+}
+
+/** The changes of an update before they are committed. */
+export interface Provisional {
+  readonly changes: readonly Change[];
+  readonly weight: number;
+}
+
+const EMPTY: StoreState = { leases: [], leasesRevision: 1, deletions: [], floor: 1 };
+
+/** The number of deletions to remember. Forgetting one only wakes readers of unrelated prefixes. */
+const MAX_DELETIONS = 64;
+
+/** The keys and leases behind `Values`. Changes are provisional until `commit`, and cost nothing for other keys. */
+export class Store {
+  /** Replaced as a whole by a transfer, and when a quota is first set. */
+  contents: Contents = new Contents(false);
+  #revisions: Omit<StoreState, "leases"> = EMPTY;
+  #announced: KeyChange[] = [];
+  /** What the current entry has changed so far, and its weight. */
+  #committed: Change[] = [];
+  #committedWeight = 0;
+  /** The revision of its last commit. */
+  #lastRevision = 0;
+  /** The weight of what the current entry has scanned or changed in vain. */
+  wastedWeight = 0;
+  /** The weight of what the last query of a keyed machine has read. */
+  queryWeight = 0;
+
+  get rows(): Table<Row> {
+    return this.contents.rows;
+  }
+
+  get leases(): Table<StoredLease> {
+    return this.contents.leases;
+  }
+
+  get history(): History {
+    return this.contents.history;
+  }
+
+  /** The size that counts towards the limit. */
+  get bytes(): number {
+    return this.contents.bytes;
+  }
+
+  /** The weight of what the current entry has changed so far. */
+  get entryWeight(): number {
+    return this.#committedWeight;
+  }
+
+  /** The keys that the current entry has written. Only `sessions.changes` of 0.3 needs them. */
+  get entryChanges(): KeyChange[] {
+    return [...this.#committed.filter(isKeyChange), ...this.#announced];
+  }
+
+  /** Starts an entry. Returns the list in which `announce` will collect its writes. */
+  beginEntry(): readonly KeyChange[] {
+    this.#committed = [];
+    this.#committedWeight = this.wastedWeight = 0;
+    this.#lastRevision = -Infinity;
+    return this.#announced = [];
+  }
+
+  /** Adds the changes of the entry to the history. */
+  endEntry(instanceNumber: number): void {
+    this.history.covers(instanceNumber);
+    // A copy has no spare capacity.
+    if (this.#committed.length > 0) {
+      this.contents.record([instanceNumber, this.#committed.slice()], this.entryWeight, true);
+    }
+  }
+
+  /** Keeps the keys in key order from now on. */
+  sort(): void {
+    const { rows, leases, history } = this.contents;
+    this.contents = new Contents(true, history);
+    this.rows.load(rows.list);
+    this.leases.load(leases.list);
+  }
+
+  /** Returns a lease unless it has ended. */
+  lease(id: string): StoredLease | undefined {
+    const lease = this.leases.get(id);
+    return lease?.delayedKeys === undefined ? lease : undefined;
+  }
+
+  isDelayed(key: string): boolean {
+    return this.contents.delays.has(key);
+  }
+
+  /**
+   * Returns a page of a key or prefix. Its revision includes the row after the page, because a write can push a row out of a page, or
+   * add one behind it.
+   */
+  list(selection: Selection, maxBytes: number): Listing {
+    const { key, prefix } = selection;
+    const row = prefix ? undefined : this.rows.get(key);
+    // Most reads ask for one key, which needs none of the generators.
+    if (row !== undefined && selection.after === undefined) {
+      const found = selection.keysOnly ? withValue(row, "") : row;
+      return { items: [found], bytes: valueBytes(found) + 1, next: undefined, revision: revisionOf(row) };
+    }
+    const seek = prefix && this.contents.isSorted
+      ? (start: string) => this.rows.from(start)
+      : seekIn(prefix ? [...this.rows.withPrefix(key)] : row ? [row] : []);
+    const page = takeRows(seek, selection, maxBytes);
+    if (row !== undefined) return { ...page, revision: revisionOf(row) };
+    const { deletions, floor } = this.#revisions;
+    let revision = deletions.findLast(([deleted]) => prefix ? deleted.startsWith(key) : deleted === key)?.[1] ?? floor;
+    for (const row of page.items) revision = Math.max(revision, revisionOf(row));
+    return { ...page, revision: Math.max(revision, page.next ? revisionOf(page.next) : 0) };
+  }
+
+  keys(prefix: string): Iterable<string> {
+    return Iterator.from(this.rows.withPrefix(prefix)).map(([key]) => key);
+  }
+
+  /** Sets or deletes a key provisionally. Without `attributes`, it keeps only its lock index. */
+  write({ key = "", value }: Command, revision: number, attributes?: KeyAttributes): void {
+    if (value === null) return this.rows.set(key, undefined);
+    if (attributes !== undefined) return this.#put(key, value, revision, attributes);
+    const { lockIndex } = attributesOf(this.rows.get(key));
+    this.#put(key, value, revision, lockIndex ? { lockIndex } : undefined);
+  }
+
+  #put(name: string, value: string, revision: number, attributes?: KeyAttributes): void {
+    const old = this.rows.get(name);
+    // Sharing the old row's key would leave holes around it in the heap.
+    const key = this.contents.isSorted ? unhashedCopy(name) : name;
+    const created = old === undefined ? revision : createRevisionOf(old);
+    this.rows.set(name, createRow(key, value, revision, created, attributes));
+  }
+
+  /** Ends a lease, and starts its lock delay. Its keys are released, unless `remove` deletes them. */
+  endLease(lease: StoredLease, revision: number, remove = (key: string): void => this.rows.set(key, undefined)): void {
+    // The order of the index depends on when this node last restored a snapshot.
+    const keys = [...this.contents.keysByLease.get(lease.id) ?? []].sort();
+    const delayedKeys = keys.filter((key) =>
+      lease.lockDelayMs && attributesOf(this.rows.get(key)).lockIndex && !this.isDelayed(key)
+    );
+    for (const key of keys) {
+      if (lease.behavior !== "release") remove(key);
+      const row = this.rows.get(key);
+      const { lease: holder, ...attributes } = attributesOf(row);
+      if (holder === lease.id) {
+        this.#put(key, row![1], revision, Object.keys(attributes).length > 0 ? attributes : undefined);
+      }
+    }
+    this.leases.set(lease.id, delayedKeys.length > 0 ? { ...lease, revision, delayedKeys } : undefined);
+  }
+
+  /**
+   * Returns whether the provisional changes have attached a key to a lease with a lock delay, which may have ended since. The end of a
+   * lease cannot be refused, so this is the last moment to limit the keys that it delays.
+   */
+  mayDelayMoreKeys(): boolean {
+    const wasDelayed = (key: string, old: Row | undefined) =>
+      [...this.contents.delays.get(key) ?? []].some((id) =>
+        this.leases.replaced.has(id) && id !== attributesOf(old).lease
+      );
+    return [...this.rows.replaced].some(([key, old]) => {
+      const id = attributesOf(this.rows.get(key)).lease;
+      return (id !== undefined && id !== attributesOf(old).lease && !!this.lease(id)?.lockDelayMs) ||
+        wasDelayed(key, old);
+    });
+  }
+
+  /** Ends the `endsWhenEmpty` leases that the provisional changes have left without keys. */
+  endEmptyLeases(): void {
+    for (const old of this.leases.size === 0 ? [] : this.rows.replaced.values()) {
+      const id = attributesOf(old).lease;
+      if (id !== undefined && this.lease(id)?.endsWhenEmpty && !this.contents.keysByLease.has(id)) {
+        this.leases.set(id, undefined);
+      }
+    }
+  }
+
+  /** Returns what the update with this revision has changed so far. */
+  provisional(revision: number): Provisional {
+    const { rows, leases } = this;
+    const changes: Change[] = [];
+    for (const [key, old] of rows.replaced) {
+      const row = rows.get(key);
+      if (row !== old) changes.push(row ?? [key, null, instanceOf(revision), revision % POSITIONS]);
+    }
+    for (const [id, old] of leases.replaced) if (leases.get(id) !== old) changes.push(leases.get(id) ?? id);
+    return { changes, weight: weightOf(changes) };
+  }
+
+  /** Makes the provisional changes final, and records them for the history and for the revisions of lists. */
+  commit(revision: number, { changes, weight }: Provisional = this.provisional(revision)): void {
+    this.assertRising(revision);
+    const deleted: (readonly [string, number])[] = [];
+    for (const change of changes) {
+      this.#committed.push(change);
+      if (isKeyChange(change) && change[1] === null) deleted.push([change[0], revision]);
+    }
+    if (changes.length > 0) this.#committedWeight += weight;
+    if (deleted.length > 0) {
+      const deletions = this.#revisions.deletions.concat(deleted);
+      const floor = deletions.at(-MAX_DELETIONS - 1)?.[1] ?? this.#revisions.floor;
+      this.#revisions = { ...this.#revisions, deletions: deletions.slice(-MAX_DELETIONS), floor };
+    }
+    for (const [id, old] of this.leases.replaced) {
+      const liveSince = old?.delayedKeys === undefined ? old?.createRevision : undefined;
+      if (this.lease(id)?.createRevision === liveSince) continue;
+      this.#revisions = { ...this.#revisions, leasesRevision: revision };
+    }
+    this.rows.commit();
+    this.leases.commit();
+  }
+
+  /** The node checks the order of entries. Stored revisions are no measure, because they may come from a peer. */
+  assertRising(revision: number): void {
+    // The expiries of an entry share a revision, and a peer's absurd instance number leaves no precision for positions.
+    const mayRepeat = revision === this.#lastRevision &&
+      (revision % POSITIONS === POSITIONS - 1 || !Number.isSafeInteger(revision));
+    invariant(revision > this.#lastRevision || mayRepeat, "revisions rise within an entry");
+    this.#lastRevision = revision;
+  }
+
+  /** Reports a write to watchers although it has changed no row. */
+  announce(key: string, value: string | null, revision: number): void {
+    this.#announced.push([key, value, instanceOf(revision), revision % POSITIONS] as KeyChange);
+  }
+
+  /** Returns a function that undoes all later commits, except for their rows. */
+  mark(): () => void {
+    const [state, announced, { length }] = [this.save(), this.#announced, this.#announced];
+    const [count, weight, revision] = [this.#committed.length, this.#committedWeight, this.#lastRevision];
+    return () => {
+      this.restore(state);
+      announced.length = length;
+      [this.#committed.length, this.#committedWeight, this.#lastRevision] = [count, weight, revision];
+    };
+  }
+
+  rollBack(): void {
+    this.rows.rollBack();
+    this.leases.rollBack();
+  }
+
+  get leasesRevision(): number {
+    return this.#revisions.leasesRevision;
+  }
+
+  /** Returns the state besides the rows; `undefined` while there is none. A head leaves the leases out too. */
+  save(isHead = false): StoreState | undefined {
+    const { leasesRevision, deletions, floor } = this.#revisions;
+    // Judged by content, because replicas must save the same whether or not they have restored a snapshot.
+    if (leasesRevision === EMPTY.leasesRevision && deletions.length === 0 && this.leases.size === 0) return undefined;
+    return { leases: isHead ? [] : this.leases.list, leasesRevision, deletions, floor };
+  }
+
+  restore(state: StoreState = EMPTY, isHead = false): void {
+    if (!isHead) this.leases.load(state.leases);
+    this.#revisions = state;
+  }
+}
+
+/**
+ * V8 interns a long-lived string that a `Map` has hashed, and scans all of those in the pause of each major garbage collection. For a million
+ * keys, that takes about 100 ms.
+ */
+function unhashedCopy(key: string): string {
+  return JSON.parse(JSON.stringify(key));
+}

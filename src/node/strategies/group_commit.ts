@@ -1,0 +1,118 @@
+import type { AcceptMessage } from "../../paxos/instance/messages.ts";
+import type { Chain } from "../replica/chain.ts";
+import { SLOW_LINK_MS } from "../replica/peers/round_trips.ts";
+import type { Entry, Update } from "../state/entry.ts";
+import type { Constructor } from "../../paxos/strategies/constructor.ts";
+
+const TIMER = "group commit";
+
+/** Without a wait, a client that writes again at once is in one of this many consecutive entries. */
+const CYCLE_ENTRIES = 3;
+/** The numbers of clients for which waiting pays. Few clients care more about latency, and many fill entries anyway. */
+const [MIN_GROUP, MAX_GROUP] = [8, 256];
+/** The share of the group that ends the wait, so that an occasional writer is not waited for. */
+const GROUP_SHARE = 31 / 32;
+/** A wait was useless if more than this share of the updates still missed the entry. */
+const MAX_MISSED = 1 / 16;
+/** The longest wait, in commits, on top of `backoffMinMs`. It must end before a follower's wait for the leader does. */
+const MAX_WAIT_COMMITS = 2;
+/** The same in retransmission timeouts, because a commit may have included a pause of any length. */
+const MAX_WAIT_RESENDS = 4;
+/** Maximum number of decisions between two useless waits. */
+const MAX_PAUSE = 128;
+
+/**
+ * Delays a leader's next entry until the clients of the last one have sent their next updates.
+ *
+ * If the next accept left at once, their updates would miss it, and those that a follower forwards also the one after it. The clients would
+ * split into two or three groups, and each group would cost a save on every node.
+ *
+ * Waiting is useless if clients pause between writes, or write without awaiting answers. It is then tried exponentially less often.
+ * Nothing is delayed while `isUrgent` holds.
+ */
+export function GroupCommit<B extends Constructor<Chain>>(
+  Base: B,
+  isUrgent: (node: InstanceType<B>) => boolean = () => false,
+): B {
+  return class GroupCommit extends Base {
+    #proposedAtMs: number | null = null;
+    /** The updates of the latest entries. */
+    #recent: (readonly Update[])[] = [];
+    /** The number of pending updates that ends the wait; 0 while there is none. */
+    #target = 0;
+    /** How the wait for the current entry has ended; `null` if there was none. */
+    #outcome: "gathered" | "timed out" | null = null;
+    /** The number of decisions without a wait: after the next useless one, and from now on. */
+    #pause = 0;
+    #pauseLeft = 0;
+
+    override acceptLeaves(message: AcceptMessage<Entry>): void {
+      super.acceptLeaves(message);
+      this.#proposedAtMs = this.env.now();
+      this.#endWait();
+    }
+
+    override learn(entry: Entry): void {
+      super.learn(entry);
+      const { updates = [] } = entry;
+      const { env, out, heartbeats, promisedEarlier, settings } = this;
+      const proposedAtMs = this.#proposedAtMs;
+      this.#proposedAtMs = null;
+      this.#endWait();
+      this.#recent = [updates, ...this.#recent.slice(0, CYCLE_ENTRIES - 1)];
+      const mayWait = proposedAtMs !== null && promisedEarlier && updates.length <= MAX_GROUP;
+      if (!mayWait) this.#outcome = null;
+      // On a slow link, the wait takes about as long as the commits that it saves.
+      if (!mayWait || heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS) return;
+      if (this.#pauseLeft > 0) return void this.#pauseLeft--;
+      const group = this.#countClients();
+      if (this.#outcome !== null) this.#judgeWait(Math.max(group - updates.length, this.proposals.size) / group);
+      if (this.#pauseLeft > 0 || group < MIN_GROUP || group > MAX_GROUP) return;
+      this.#target = GROUP_SHARE * group;
+      const waitMs = settings.backoffMinMs + MAX_WAIT_COMMITS * (env.now() - proposedAtMs);
+      out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
+    }
+
+    /** The queue would not tell: followers forward the updates that have missed an entry only after their vote on it. */
+    #countClients(): number {
+      const sessions = new Set<string>();
+      for (const updates of this.#recent) for (const { session } of updates) sessions.add(session[1]);
+      return sessions.size;
+    }
+
+    override offer(): void {
+      if (!this.#holdsBack()) super.offer();
+    }
+
+    /** Returns whether the next entry should wait for more updates. */
+    #holdsBack(): boolean {
+      if (this.#target === 0 || isUrgent(this as InstanceType<B>)) return false;
+      const { proposals, sizes } = this;
+      if (proposals.size < this.#target && proposals.bytes < sizes.entry) return true;
+      this.#outcome = "gathered";
+      this.#endWait();
+      return false;
+    }
+
+    override timerFired(name: string): void {
+      super.timerFired(name);
+      if (name !== TIMER || this.#target === 0) return;
+      this.#target = 0;
+      this.#outcome = "timed out";
+      this.offerSoon();
+    }
+
+    #judgeWait(missedShare: number): void {
+      const wasUseful = this.#outcome === "gathered" && missedShare <= MAX_MISSED;
+      this.#outcome = null;
+      this.#pauseLeft = wasUseful ? 0 : this.#pause;
+      this.#pause = wasUseful ? this.#pause >> 1 : Math.min(2 * this.#pause + 1, MAX_PAUSE);
+    }
+
+    #endWait(): void {
+      if (this.#target === 0) return;
+      this.#target = 0;
+      this.out.cancelTimer(TIMER);
+    }
+  };
+}

@@ -1,0 +1,52 @@
+import type { Chain } from "../../replica/chain.ts";
+import { CONFIRM_EXTENSION } from "../../replica/inbound.ts";
+import type { PositionRequestMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import type { Constructor } from "../../../paxos/strategies/constructor.ts";
+import { Lease } from "./lease.ts";
+
+/** The part that `Following` and `MasterLease` share: a `Lease` that restricts voting and is updated from snapshots. */
+export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constructor<{ readonly lease: Lease }> {
+  return class LeaseTracking extends Base {
+    /** The last extension that this node has confirmed. */
+    #confirmed = "";
+    readonly lease: Lease = new Lease(this.settings.leaseWindowMs);
+
+    override get leaseGuard(): Lease {
+      return this.lease;
+    }
+
+    override get otherMaster(): string | null {
+      const holder = this.lease.holder(this.env.now());
+      return holder === null || holder.node === this.name ? null : holder.node;
+    }
+
+    /** Confirms a `LeaseExtension`. An ordinary answer to the poll refuses it. */
+    [CONFIRM_EXTENSION](from: string, { extension }: PositionRequestMessage): boolean {
+      if (extension?.instanceNumber !== this.instanceNumber) return false;
+      const { lease, out, polls: { position } } = this;
+      const holder = lease.holder(this.env.now());
+      if (position.hasAccepted || holder?.node !== from || holder.windowMs === undefined) return false;
+      out.send(from, { type: "position", poll: 0, ...position, extended: extension.number });
+      // The master counts from its first request, so a repetition need not delay its successor.
+      const id = `${extension.instanceNumber} ${extension.number}`;
+      if (id === this.#confirmed) return true;
+      this.#confirmed = id;
+      lease.restore({ ...lease.save(), known: { holder, untilMs: this.env.now() + holder.windowMs } });
+      if (from !== this.name && this.leaseStatus().mode === "master") {
+        out.put({ kind: "lease", change: "renewed", holder: from, forMs: holder.windowMs });
+      }
+      return true;
+    }
+
+    override catchUp(from: string, message: SnapshotMessage): void {
+      const nowMs = this.env.now();
+      const { instanceNumber, snapshot: { leaseWindowMs }, hasVote } = message;
+      // Only voters hear of extensions, so nobody else can release this node from one.
+      const mayBeExtended = !hasVote && leaseWindowMs !== undefined && this.lease.view(nowMs) !== "none";
+      const view = message.lease === "none" && mayBeExtended ? "unknown" : message.lease;
+      if (instanceNumber > this.instanceNumber) this.lease.skipped(view, nowMs, leaseWindowMs);
+      else if (instanceNumber === this.instanceNumber) this.lease.hear(view, nowMs);
+      super.catchUp(from, message);
+    }
+  };
+}

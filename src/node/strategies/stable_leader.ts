@@ -1,0 +1,286 @@
+import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
+import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
+import type { Chain } from "../replica/chain.ts";
+import type { Entry, Update } from "../state/entry.ts";
+import { isCommand } from "../state/keyed/program.ts";
+import { reasonToDrop } from "../replica/inbound.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../protocol/messages.ts";
+import type { Constructor } from "../../paxos/strategies/constructor.ts";
+import { DistinguishedLearner } from "./distinguished_learner.ts";
+import { GroupCommit } from "./group_commit.ts";
+import type { Resolving } from "../../paxos/strategies/resolution.ts";
+import { SingleRoundTrip, StableProposer } from "../../paxos/strategies/single_round_trip.ts";
+
+/** What `StableLeader` adds to a node. */
+export interface Leading {
+  /** Returns whether updates arrive faster than anyone types them. */
+  isUnderLoad(): boolean;
+  /** Returns the peer to which this node forwards updates; `null` if it proposes them itself. */
+  forwardsTo(): string | null;
+}
+
+/** A cluster is under load once this many entries with updates were chosen within `LOAD_WINDOW_MS`, plus their round trips. */
+const LOAD_ENTRIES = 4;
+const LOAD_WINDOW_MS = 400;
+/** A forwarded update that is still pending after this many instances was probably lost. */
+const RESEND_INSTANCES = 4;
+/** How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission timeouts. */
+const TAKEOVER_RESENDS = 8;
+/** The longest wait for a forwarded update, in the same unit. */
+const FORWARD_RESENDS = 5;
+
+/**
+ * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
+ * to it instead of dueling. An idle cluster does the same with `keepsLeader`, and otherwise runs both phases for every proposal.
+ *
+ * Leadership is only a hint. A node keeps the updates that it has forwarded, and proposes them itself as soon as the leader is slower than
+ * usual. Sessions remove the duplicates.
+ *
+ * Source: Lamport, *Paxos Made Simple*, sections 2.4 and 3.
+ */
+export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B): B & Constructor<Leading> {
+  return class StableLeader extends GroupCommit(DistinguishedLearner(SingleRoundTrip(Base), true)) implements Leading {
+    #chosenAtMs: number[] = new Array(LOAD_ENTRIES).fill(-Infinity);
+    /** The peer that has proposed most recently; `null` if that is this node, or if the peer took too long. */
+    #leader: string | null = null;
+    /** The instance in which each update was last forwarded to that peer. */
+    #forwardedAt = new WeakMap<Update, number>();
+    /** The instance in which an operator's change was last forwarded; `null` if none waits. */
+    #changeForwardedAt: number | null = null;
+    #waitsSinceMs: number | null = null;
+    #waitsSinceInstance = 0;
+    /** Whether a wait has timed out, and no update of this node has been chosen since. */
+    #hasTimedOut = false;
+    /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
+    #usualWaitMs = 0;
+    /** Whether a peer's client waits for the latest decision. */
+    #wasAwaited = false;
+    /** The peers that have forwarded updates since this node's last accept. */
+    #forwarders = new Set<string>();
+    /** The peers that this accept names as learners. */
+    #learners: readonly string[] = [];
+    /** When the senders of all forwarded updates will have stopped waiting. */
+    #forwardedUntilMs = -Infinity;
+
+    isUnderLoad(): boolean {
+      const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
+        3 * LOAD_ENTRIES * this.heartbeats.roundTrips.quorumMs;
+      // A leader that skips phase 1 would starve nodes that cannot forward.
+      return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
+    }
+
+    get #mayHaveLeader(): boolean {
+      const stays = this.settings.keepsLeader === true && this.state.rules.forwardsUpdates;
+      return (stays || this.isUnderLoad()) && this.mayVoteFor(this.name);
+    }
+
+    forwardsTo(): string | null {
+      const leader = this.#leader;
+      if (leader === null || !this.#mayHaveLeader) return null;
+      if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
+      if (this.isUnderLoad()) return leader;
+      // Without load there is no duel to avoid, so forwarding must be faster than both phases.
+      return this.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands ? leader : null;
+    }
+
+    /** A command that loops would stop the leader, and then this node as it takes over. */
+    get #hasCommands(): boolean {
+      const { options, proposals, state: { runner } } = this;
+      return options.createMachine !== undefined &&
+        proposals.all.some(({ update }) => runner.program === null || isCommand(update));
+    }
+
+    /**
+     * Without load, the peers may have gone unnoticed. An entry that only this node has accepted would be chosen when they return, however
+     * late that is. So phase 1 must show that they are there, unless the entry has only updates and their heartbeats arrive.
+     */
+    get #maySkipPrepare(): boolean {
+      if (!this.#mayHaveLeader) return false;
+      if (this.isUnderLoad() || this.paxos.proposer.accept !== null) return true;
+      const entry = this.nextEntry();
+      if (entry === null) return true;
+      const { heartbeats, state: { members } } = this;
+      return (entry.members ?? entry.skipTo ?? entry.expired) === undefined &&
+        members.hasQuorum((name) => name === this.name || members.isVoter(name, heartbeats.of(name)?.memory ?? null));
+    }
+
+    #follow(leader: string | null): void {
+      if (leader === this.#leader) return;
+      this.#leader = leader;
+      this.#forwardedAt = new WeakMap();
+      this.#changeForwardedAt = null;
+      if (leader !== null) this.offerSoon();
+    }
+
+    override acceptLeaves(message: AcceptMessage<Entry>): void {
+      super.acceptLeaves(message);
+      this.#follow(null);
+      // A master's local reads would miss what another learner has learned first (L6).
+      this.#learners = this.settings.followersCountVotes && !this.isMaster ? [...this.#forwarders] : [];
+      this.#forwarders.clear();
+    }
+
+    override addressed(message: PaxosMessage<Entry>): ChainMessage {
+      const addressed = super.addressed(message);
+      const learners = this.#learners;
+      return message.type === "accept" && learners.length > 0 ? Object.assign(addressed, { learners }) : addressed;
+    }
+
+    override offer(): void {
+      const leader = this.forwardsTo();
+      if (leader !== null) this.#forward(leader);
+      const { proposer } = this.paxos;
+      if (proposer instanceof StableProposer && proposer.continued && !this.#maySkipPrepare) proposer.overtaken = true;
+      super.offer();
+      // If no accept has left to carry the decision, announce it now.
+      if (this.#wasAwaited) this.announceDecision();
+      this.#wasAwaited = false;
+    }
+
+    override drive(): void {
+      const entry = this.nextEntry();
+      // An applicant asks the leader too, unless it cannot reach it.
+      const isOwn = (entry?.members ?? entry?.skipTo) !== undefined && this.#changeToForward(entry) === null;
+      if (this.forwardsTo() === null || isOwn) return super.drive();
+      this.#wait();
+    }
+
+    /** Returns the operator's request in an entry. Under load, a distant node's own prepares for it would always come too late. */
+    #changeToForward(entry: Entry | null): Pick<SyncMessage, "removal" | "skipTo"> | null {
+      if (!this.state.rules.forwardsChanges || !this.isUnderLoad()) return null;
+      if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
+      const change = entry?.members?.find(({ kind }) => kind === "remove");
+      if (change === undefined) return null;
+      return { removal: { name: change.name, instead: change.instead, force: this.memberChanges.isForced(change) } };
+    }
+
+    #forward(leader: string): void {
+      const { instanceNumber, proposals } = this;
+      proposals.dropForwarded();
+      const isDue = (sentAt: number | null = null) => sentAt === null || instanceNumber - sentAt >= RESEND_INSTANCES;
+      const entry = this.nextEntry();
+      const updates = entry?.updates?.filter((update) => isDue(this.#forwardedAt.get(update))) ?? [];
+      const waiting = this.#changeToForward(entry);
+      const change = isDue(this.#changeForwardedAt) ? waiting : null;
+      if (waiting === null && this.#changeForwardedAt !== null) {
+        this.#changeForwardedAt = null;
+        this.#stopWaiting();
+      }
+      if (updates.length === 0 && change === null) return;
+      for (const update of updates) this.#forwardedAt.set(update, instanceNumber);
+      if (change !== null) this.#changeForwardedAt = instanceNumber;
+      // The message reveals no vote, and no peer records its instance as this node's progress.
+      const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
+      // With `decidedId`, the message passes between verified members of one cluster only.
+      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change }, needsNoSave);
+      this.#wait();
+    }
+
+    #wait(): void {
+      if (this.#waitsSinceMs !== null) return;
+      this.#waitsSinceMs = this.env.now();
+      this.#waitsSinceInstance = this.instanceNumber;
+      this.#setForwardTimer();
+    }
+
+    #setForwardTimer(): void {
+      const { heartbeats, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
+      // An idle leader sends its accept at once, or after the save that it is in.
+      const leaderMs = this.isUnderLoad()
+        ? 4 * roundTripMs + 3 * this.#usualWaitMs
+        : 2 * roundTripMs + 2 * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
+      // This node hears nothing while it saves, and may have to vote twice before its update is chosen.
+      const ownMs = 2 * (heartbeats.saveTimes.ownMs ?? 0);
+      out.setTimer("forward", Math.min(2 * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs) + ownMs);
+    }
+
+    #stopWaiting(): void {
+      if (this.#waitsSinceMs === null) return;
+      this.#usualWaitMs = Math.max(this.env.now() - this.#waitsSinceMs, 0.98 * this.#usualWaitMs);
+      this.#waitsSinceMs = null;
+      this.out.cancelTimer("forward");
+    }
+
+    override receive(from: string, message: PeerMessage): void {
+      if (from === this.name || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
+      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(from, message);
+      super.receive(from, message);
+      const { proposer, acceptor } = this.paxos;
+      // A slow peer's nack is always late. Only a new prepare wins its vote back.
+      if (message.type === "nack") proposer.observe(message.promisedId);
+      if (message.type !== "prepare" && message.type !== "accept") return;
+      const isHighest = compareProposalIds(message.proposalId, acceptor.promisedId) >= 0;
+      // A peer that is ahead is succeeding whatever its ID, and this node's prepares would always come too late.
+      const isAhead = message.instanceNumber > this.instanceNumber;
+      if (isAhead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
+    }
+
+    /** Only the leader counts the votes for an accept without a prepare. If it crashes, a write that it has acknowledged is not learned. */
+    override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
+      super.vote(from, message);
+      if (from === this.name || message.type !== "accept" || message.decidedId === undefined) return;
+      // The leader is alive, so the short wait begins again, until the entry that should have the update.
+      const isDue = this.#waitsSinceMs !== null && this.instanceNumber <= this.#waitsSinceInstance + 1;
+      if (isDue && from === this.#leader && !this.isUnderLoad()) this.#setForwardTimer();
+      const waitMs = Math.min(TAKEOVER_RESENDS * this.resendMs, this.settings.takeoverMs);
+      if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
+    }
+
+    #receiveForwarded(from: string, { updates = [], removal, skipTo }: SyncMessage): void {
+      const untilMs = this.env.now() + this.settings.takeoverMs;
+      this.#forwardedUntilMs = this.env.now() + FORWARD_RESENDS * this.resendMs;
+      if (this.voters.includes(from)) this.#forwarders.add(from);
+      // The sender's instance number is usually stale, which is no reason to send it a snapshot.
+      for (const update of updates) {
+        const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
+        if (isNew) this.proposals.addForwarded(update, untilMs);
+      }
+      if (skipTo !== undefined) this.instanceSkip.request(skipTo, untilMs);
+      const change = removal && { kind: "remove", name: removal.name, instead: removal.instead } as const;
+      const { memberChanges } = this;
+      if (change && !(removal.force ? memberChanges.isForced(change) : memberChanges.isWaiting(change))) {
+        memberChanges.add(change, untilMs, removal.force);
+      }
+      this.offerSoon();
+    }
+
+    override learn(entry: Entry): void {
+      const { promisedEarlier, proposals, proposals: { size, forwarded } } = this;
+      if (entry.updates !== undefined) this.#countEntry();
+      super.learn(entry);
+      // Without load, no next accept will carry the decision to the watchers.
+      this.#wasAwaited ||= proposals.forwarded < forwarded || (promisedEarlier && !this.isUnderLoad());
+      if (proposals.size < size || size === 0) this.#hasTimedOut = false;
+      // Decisions that contain nothing of this node's are no progress: its messages may not reach the leader.
+      if (proposals.size < size || (size === 0 && this.#changeForwardedAt === null)) this.#stopWaiting();
+    }
+
+    override catchUp(from: string, message: SnapshotMessage): void {
+      const { size } = this.proposals;
+      // A node that cannot keep up sees the load only in snapshots.
+      if (message.instanceNumber > this.instanceNumber) this.#countEntry();
+      super.catchUp(from, message);
+      if (this.proposals.size < size) this.#stopWaiting();
+    }
+
+    #countEntry(): void {
+      this.#chosenAtMs.shift();
+      this.#chosenAtMs.push(this.env.now());
+    }
+
+    override timerFired(name: string): void {
+      super.timerFired(name);
+      if (name === "sync" && !this.isUnderLoad()) {
+        if (this.env.now() > this.#forwardedUntilMs) this.proposals.dropForwarded();
+        this.#usualWaitMs = 0;
+      }
+      if (name !== "forward") return;
+      this.#stopWaiting();
+      const { acceptor } = this.paxos;
+      if (this.nextEntry() === null && acceptor.acceptedId === null && !this.clients.wantDecision) return;
+      this.#hasTimedOut = true;
+      this.#follow(null);
+      this.decisionWanted();
+    }
+  };
+}

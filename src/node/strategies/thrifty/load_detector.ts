@@ -1,0 +1,26 @@
+import type { Chain } from "../../replica/chain.ts";
+import { SLOW_LINK_MS } from "../../replica/peers/round_trips.ts";
+
+/** Load begins with this many rounds, each within the shortest retransmission timeout of the last. */
+const LOAD_ROUNDS = 16;
+
+/** Detects a stream of accepts or polls that disks and processors limit, and not the network. */
+export class LoadDetector {
+  #rounds = 0;
+  #untilMs = -Infinity;
+
+  constructor(private readonly node: Pick<Chain, "env" | "heartbeats" | "settings" | "state">) {}
+
+  countRound(): void {
+    const nowMs = this.node.env.now();
+    this.#rounds = nowMs < this.#untilMs ? this.#rounds + 1 : 1;
+    this.#untilMs = nowMs + this.node.settings.retransmitMinMs;
+  }
+
+  /** A cluster without an ID may have members of 0.1, which drop a vote with an unknown key. */
+  get isUnderLoad(): boolean {
+    const { node } = this;
+    return this.#rounds >= LOAD_ROUNDS && node.env.now() < this.#untilMs && node.state.clusterId !== undefined &&
+      node.heartbeats.roundTrips.quorumMs < SLOW_LINK_MS;
+  }
+}

@@ -1,0 +1,82 @@
+import type { Chain } from "../../replica/chain.ts";
+import type { Effect, Input } from "../../replica/ports.ts";
+import { IS_WATCHED } from "../../replica/service.ts";
+import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
+import type { ChainMessage } from "../../protocol/messages.ts";
+import type { Entry } from "../../state/entry.ts";
+import type { Constructor } from "../../../paxos/strategies/constructor.ts";
+import { LoadDetector } from "./load_detector.ts";
+
+/** How long a follower wants every accept at once after it has had a client. */
+const AFTER_CLIENT_MS = 1000;
+/** The same after a gap in the accepts. The network may lose or reorder every burst, and each gap costs a snapshot. */
+const AFTER_GAP_MS = 10_000;
+
+/** The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients. */
+export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
+  return class SpareFollower extends Base {
+    readonly #load = new LoadDetector(this);
+    #mayLagFromMs = -Infinity;
+    /** Whether the latest vote has said so. */
+    #mayLag = false;
+    /** The number of such votes in the current batch of inputs. */
+    #votes = 0;
+    #earlyPrepare: readonly [from: string, prepare: ChainMessage] | null = null;
+
+    override step(input: Input): void {
+      if (input.kind === "request" && input.request.operation !== "status") this.#keepUpFor(AFTER_CLIENT_MS);
+      super.step(input);
+      this.#answerEarlyPrepare();
+    }
+
+    #keepUpFor(ms: number): void {
+      this.#mayLagFromMs = Math.max(this.#mayLagFromMs, this.env.now() + ms);
+    }
+
+    override isCurrent(from: string, message: ChainMessage): boolean {
+      if (message.type === "accept" && message.decidedId !== undefined && from !== this.name) {
+        this.#load.countRound();
+        if (this.clients[IS_WATCHED]) this.#keepUpFor(AFTER_CLIENT_MS);
+      }
+      if (this.#mayLag && message.instanceNumber > this.instanceNumber) {
+        if (message.type === "accept") this.#keepUpFor(AFTER_GAP_MS);
+        if (message.type === "prepare") this.#earlyPrepare = [from, message];
+      }
+      return super.isCurrent(from, message);
+    }
+
+    /** A spare follower is behind when the leader dies. The successor should not have to repeat its prepare. */
+    #answerEarlyPrepare(): void {
+      const early = this.#earlyPrepare;
+      if (early === null || early[1].instanceNumber > this.instanceNumber) return;
+      this.#earlyPrepare = null;
+      if (early[1].instanceNumber === this.instanceNumber) {
+        super.step({ kind: "message", from: early[0], message: early[1] });
+      }
+    }
+
+    override addressed(message: PaxosMessage<Entry>): ChainMessage {
+      const addressed = super.addressed(message);
+      if (message.type !== "accepted") return addressed;
+      // A follower that catches up after a master has died cannot tell when the lease ends, and waits for a whole window.
+      this.#mayLag = message.proposalId.node !== this.name && this.#load.isUnderLoad &&
+        this.env.now() >= this.#mayLagFromMs && this.otherMaster === null;
+      if (!this.#mayLag) return addressed;
+      this.#votes++;
+      return Object.assign(addressed, { mayLag: true });
+    }
+
+    /** Answers only the last accept of a burst. Its sender knows the earlier decisions. */
+    override takeEffects(): Effect[] {
+      const effects = super.takeEffects();
+      const isBurst = this.#votes > 1;
+      this.#votes = 0;
+      if (!isBurst) return effects;
+      const { instanceNumber, paxos: { acceptor: { acceptedId } } } = this;
+      return effects.filter((effect) =>
+        effect.kind !== "send" || effect.to !== acceptedId?.node || effect.message.type !== "accepted" ||
+        effect.message.instanceNumber === instanceNumber
+      );
+    }
+  };
+}

@@ -1,0 +1,133 @@
+// `/v1/kv/KEY`
+import type { KvListing } from "../../client/client.ts";
+import { bodyOf, decodeKey, type HttpRequest, parseNumber, RequestError, validate } from "../http/requests.ts";
+import { type HttpResponse, notAllowed, text } from "../http/responses.ts";
+import { TIMEOUT_MS } from "../http/store.ts";
+import { keyError } from "../../node/state/limits.ts";
+import { folderOf, MAX_PARTS } from "../../node/state/store/listing.ts";
+import { revisionAt, type Step } from "../../node/state/store/steps.ts";
+import { execute, selectionOf } from "./operations.ts";
+import { cleanPath, readEither, redirectTo } from "./paths.ts";
+import { booleanResponse, failureOf, pairOf, read, type View, waitOf } from "./protocol.ts";
+import { type Read, readAs } from "./stale.ts";
+import { streamList } from "./streams.ts";
+import { steps } from "../../node/wire/store_shapes.ts";
+import type { Access, Route } from "../http/access/access.ts";
+
+const ROUTE = "/v1/kv/";
+
+/** The verb of a write, by method and parameter. */
+const VERBS: Readonly<Record<string, string>> = {
+  "PUT ": "set",
+  "PUT cas": "cas",
+  "PUT acquire": "lock",
+  "PUT release": "unlock",
+  "DELETE ": "delete",
+  "DELETE cas": "delete-cas",
+  "DELETE recurse": "delete-tree",
+};
+
+export const keyRoute: Route = (access, request, { pathname, searchParams: query }) => {
+  const { method } = request;
+  const prefix = (method === "GET" && query.has("keys")) || query.has("recurse");
+  const key = keyOf(pathname, prefix);
+  if (key instanceof RequestError) throw key;
+  if (method === "PUT" || method === "DELETE") {
+    access.expectWrite({ key, prefix });
+    return write(access, key, request, query);
+  }
+  if (method !== "GET") return notAllowed("GET, PUT, DELETE");
+
+  const [options, wait, path] = [access.cluster(), waitOf(request, query), cleanPath(pathname)];
+  if (path === null) return readAs(options, query, wait, readerOf(access, key, query));
+  const cleanKey = path.startsWith(ROUTE) ? keyOf(path, prefix) : null;
+  const mayRead = (key: string) => access.may("read", { key, prefix }) || (prefix && partsOf(access, key) !== null);
+  // The token may cover only one of the two names.
+  const mayReadClean = typeof cleanKey === "string" && mayRead(cleanKey);
+  if (mayReadClean && !mayRead(key)) return redirectTo(path, request);
+  const [literal, clean] = [readerOf(access, key, query), mayReadClean ? readerOf(access, cleanKey, query) : null];
+  // The wait happens here. With its index, the client would wait again, and for the clean name alone.
+  return readAs(options, query, wait, readEither(literal, clean, () => redirectTo(path, request, "index")));
+};
+
+function keyOf(pathname: string, prefix: boolean): string | RequestError {
+  const key = decodeKey(pathname.slice(ROUTE.length));
+  if (key === null) return new RequestError("the key is not percent-encoded UTF-8");
+  const invalid = prefix ? null : key === "" ? "Missing key name" : keyError(key);
+  return invalid === null ? key : new RequestError(invalid);
+}
+
+/** Returns the token's prefixes, if it may list only those of a wider one. Consul then leaves the other keys out. */
+function partsOf(access: Access, key: string): string[] | null {
+  if (access.may("read", { key, prefix: true })) return null;
+  const { read, write } = access.authenticate();
+  const parts = [...new Set([...read, ...write])]
+    .filter((part) => part.startsWith(key) && access.may("read", { key: part, prefix: true }));
+  return parts.length > 0 && parts.length <= MAX_PARTS ? parts : null;
+}
+
+function readerOf(access: Access, key: string, query: URLSearchParams): Read {
+  const keysOnly = query.has("keys");
+  const prefix = keysOnly || query.has("recurse");
+  const parts = prefix ? partsOf(access, key) : null;
+  const options = access.read(...(parts ?? [key]).map((key) => ({ key, prefix })));
+  const { key: common, ...within } = parts ? selectionOf(parts.map((key) => ({ verb: "get-tree", key }))) : { key };
+  // Consul accepts the misspelling too.
+  const separator = query.get("separator") || query.get("seperator") || "";
+  const isRaw = !prefix && query.has("raw");
+  // Consul has no empty key, and its clients cannot write one back. Several of the token's prefixes may share a folder.
+  const itemsOf = ({ entries }: KvListing, last = { name: "" }) =>
+    entries.flatMap<unknown>((entry) => {
+      const name = keysOnly ? folderOf(entry.key, key, separator) ?? entry.key : entry.key;
+      if (name === last.name) return [];
+      last.name = name;
+      return keysOnly ? name : pairOf(entry);
+    });
+  const render = (listing: KvListing): View => {
+    if (isRaw && listing.entries.length > 0) return { status: 200, body: listing.entries[0]!.bytes };
+    const items = itemsOf(listing);
+    return items.length > 0 || (keysOnly && key === "")
+      ? { status: 200, body: JSON.stringify(items) }
+      : { status: 404, body: null };
+  };
+  const page = { ...(keysOnly && { separator }), ...within };
+  return (wait, local) => {
+    const stream = () => {
+      const [source, last] = [local && { local, node: options.name }, { name: "" }];
+      return streamList(access, {
+        pages: options.client.kv.pages(common, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
+        itemsOf: (page) => itemsOf(page, last),
+        indexOf: ({ nodeInstanceNumber }) => revisionAt(nodeInstanceNumber) - 1,
+      });
+    };
+    const viewId = `kv ${isRaw} ${key.length}`;
+    const response = read(options, { key: common, prefix, keysOnly, local, page, viewId, render }, wait, stream);
+    return parts ? response.then((it) => (it.headers.set("x-consul-results-filtered-by-acls", "true"), it)) : response;
+  };
+}
+
+async function write(access: Access, key: string, request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+  const modifiers = ["cas", "acquire", "release", "recurse", "ttl", "prefix"].filter((name) => query.has(name));
+  const verb = VERBS[`${request.method} ${modifiers.join()}`];
+  if (verb === undefined) throw new RequestError(`${request.method} does not support ?${modifiers.join(" with ?")}`);
+  const session = query.get("acquire") ?? query.get("release") ?? "";
+  const index = parseNumber("?cas", query.get("cas") ?? "0");
+  const operation = { verb, key, session, index, flags: query.get("flags") ?? "0", value: await bodyOf(request) };
+  if (verb === "delete-tree") return await deleteTree(access, key);
+  const outcome = await execute(access, [operation]);
+  if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease" && verb === "lock") {
+    // Patroni looks for the first two words.
+    return text(500, `invalid session "${session}": it has expired or was destroyed`);
+  }
+  return booleanResponse(outcome.outcome === "chosen");
+}
+
+/** Consul's clients have no way to ask for batches, and must be able to empty a full store. `/v1/txn` stays atomic. */
+async function deleteTree(access: Access, key: string): Promise<HttpResponse> {
+  const outcome = await access.write(
+    validate<Step[]>("operation", steps, [{ op: "delete", key, prefix: true }]),
+    ({ client }) => client.kv.delete(key, { prefix: true, atomic: false, timeoutMs: TIMEOUT_MS }),
+  );
+  if (outcome.outcome !== "chosen") throw failureOf(outcome);
+  return booleanResponse(true);
+}

@@ -1,0 +1,85 @@
+// Translates Consul's operations on keys into steps of the native store. `/v1/kv` uses the verbs of `/v1/txn` too.
+import type { KvStep } from "../../client/client.ts";
+import type { Access } from "../http/access/access.ts";
+import type { Draft } from "../../node/state/draft.ts";
+import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
+import { commit, type Committed } from "./protocol.ts";
+
+export interface Operation {
+  readonly verb: string;
+  readonly key: string;
+  readonly value: Uint8Array;
+  readonly flags: string;
+  readonly index: number;
+  readonly session: string;
+}
+
+export const GETS: readonly string[] = ["get", "get-or-empty", "get-tree"];
+export const CHECKS: readonly string[] = ["check-index", "check-session", "check-not-exists"];
+export const SETS: readonly string[] = ["set", "cas", "lock", "unlock"];
+export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"];
+
+/** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
+const MAX_PREFIX_LENGTH = 100;
+
+/** One read of these parts of their common prefix sees all keys of the operations at the same point in time. */
+export function selectionOf(
+  operations: readonly Pick<Operation, "verb" | "key">[],
+): { key: string; within: (readonly [string, boolean])[] } {
+  const common = [...operations[0]?.key ?? ""].slice(0, MAX_PREFIX_LENGTH);
+  while (!operations.every(({ key }) => key.startsWith(common.join("")))) common.pop();
+  const within = operations.filter(({ key }) => key.length <= MAX_KEY_UNITS)
+    .map(({ verb, key }) => [key, verb === "get-tree"] as const);
+  return { key: common.join(""), within };
+}
+
+function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevision: boolean): KvStep {
+  const set: Draft<Extract<KvStep, { op: "set" }>> = { op: "set", key, value };
+  if (flags !== "0") set.flags = flags;
+  if (keepRevision) set.keepRevision = true;
+  switch (verb) {
+    // Locks are advisory: a plain write succeeds and keeps the holder.
+    case "set":
+      return { ...set, keepLease: true };
+    case "cas":
+      return { ...set, keepLease: true, ifRevision: index };
+    case "lock":
+      return { ...set, lease: session, acquire: true };
+    case "unlock":
+      return { ...set, ifLease: session };
+    case "delete":
+      return { op: "delete", key };
+    case "delete-cas":
+      return { op: "delete", key, ifRevision: index };
+    case "delete-tree":
+      return { op: "delete", key, prefix: true };
+    case "check-index":
+      return { op: "check", key, ifExists: true, ifRevision: index };
+    case "check-session":
+      return { op: "check", key, ifLease: session };
+    case "check-not-exists":
+      return { op: "check", key, ifExists: false };
+    case "get":
+      return { op: "check", key, ifExists: true };
+    // The other reads cannot fail. An empty check gives each step the index of its operation.
+    default:
+      return { op: "check", key: "" };
+  }
+}
+
+/** Applies all operations or none. With `keepsRevisions`, a write that changes nothing keeps the key's index. */
+export async function execute(
+  access: Access,
+  operations: readonly Operation[],
+  keepsRevisions: boolean = access.cluster().node.state.rules.keepsRevisions,
+): Promise<Committed> {
+  const steps = operations.map((operation) => stepOf(operation, keepsRevisions));
+  while (true) {
+    const outcome = await commit(access, steps);
+    if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;
+    const { verb, key } = operations[outcome.failedStep!]!;
+    if (verb !== "delete-cas") return outcome;
+    // Consul lets this verb pass if the key is absent. Should the key reappear, its index is new, and failing is right.
+    steps[outcome.failedStep!] = { op: "check", key, ifExists: false };
+  }
+}

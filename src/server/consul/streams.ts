@@ -1,0 +1,89 @@
+// Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written page by page.
+import type { KvReadOutcome } from "../../client/client.ts";
+import { RequestError } from "../http/requests.ts";
+import { failureOf, respond } from "./protocol.ts";
+import type { Access } from "../http/access/access.ts";
+import type { HttpResponse } from "../http/responses.ts";
+
+/** A client that reads nothing for this long loses its place. */
+const IDLE_MS = 60_000;
+
+const encoder = new TextEncoder();
+
+export interface Source<Page> {
+  readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
+  readonly itemsOf: (page: Page) => readonly unknown[];
+  /** Returns an index that every change after the first page exceeds. */
+  readonly indexOf: (first: Page & { readonly revision: number }) => number;
+}
+
+/** If a later page fails, the connection breaks before the array ends, so no client takes a part for the whole. */
+export async function streamList<Page>(
+  access: Access,
+  { pages, itemsOf, indexOf }: Source<Page>,
+): Promise<HttpResponse> {
+  const options = access.cluster();
+  const { lists } = options.shares;
+  let abort = () => {};
+  const holder = { idleSinceMs: Infinity, giveWay: () => abort() };
+  const releaseShare = lists.take(access.user, holder);
+  if (releaseShare === null) {
+    throw new RequestError(`this node is sending ${lists.limit} large lists, which is the limit: try again later`, 500);
+  }
+  const next = async () => {
+    const { done, value } = await pages.next();
+    if (done) return null;
+    if (value.outcome !== "value") throw failureOf(value as Parameters<typeof failureOf>[0]);
+    return value as Page & { readonly revision: number };
+  };
+  let first = await next().catch((error) => {
+    releaseShare();
+    throw error;
+  });
+  const index = indexOf(first!);
+  let [opening, isOpen] = ["[", true];
+  let idleTimer: ReturnType<typeof setTimeout> | undefined;
+  const awaitClient = () => {
+    holder.idleSinceMs = performance.now();
+    idleTimer = setTimeout(abort, IDLE_MS);
+  };
+  const stopWatching = access.onRevoked(() => abort());
+  const release = () => {
+    stopWatching();
+    clearTimeout(idleTimer);
+    options.stopping.removeEventListener("abort", abort);
+    releaseShare();
+    isOpen = false;
+  };
+  const body = new ReadableStream<Uint8Array>({
+    start(stream) {
+      abort = () => {
+        release();
+        stream.error(new Error("the list is incomplete"));
+      };
+      options.stopping.addEventListener("abort", abort);
+      awaitClient();
+    },
+    async pull(stream) {
+      clearTimeout(idleTimer);
+      holder.idleSinceMs = Infinity;
+      let items: readonly unknown[] = [];
+      while (items.length === 0) {
+        const page = first ?? await next().catch(abort);
+        first = null;
+        if (!isOpen) return;
+        if (!page) {
+          release();
+          stream.enqueue(encoder.encode(opening === "[" ? "[]" : "]"));
+          return stream.close();
+        }
+        items = itemsOf(page);
+      }
+      stream.enqueue(encoder.encode(opening + JSON.stringify(items).slice(1, -1)));
+      opening = ",";
+      awaitClient();
+    },
+    cancel: release,
+  }, { highWaterMark: 0 });
+  return respond({ status: 200, body }, index);
+}

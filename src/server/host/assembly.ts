@@ -1,0 +1,227 @@
+// Builds a server's parts from its configuration.
+import process from "node:process";
+import { blameNameClash } from "../../node/replica/name_clashes.ts";
+import { flowOf, isTransfer, type PeerMessage } from "../../node/protocol/messages.ts";
+import type { Owner } from "../../node/replica/node_state.ts";
+import type { NodeOptions } from "../../node/replica/ports.ts";
+import { rulesOf } from "../../node/state/rules.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import { AddressBook } from "../../system/net/address_book.ts";
+import { isLoopbackHost, type Lookup, writeAddress } from "../../system/net/addresses.ts";
+import type { Machine } from "../../system/storage/atomic_file.ts";
+import { StepClocks, systemEnv } from "../../system/platform/clock.ts";
+import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
+import { bindSocket, type DatagramSocket } from "../../system/net/datagram_socket.ts";
+import { Drops } from "./drops.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
+import { Resources } from "../../system/platform/resources.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
+import { upgradeFormat1 } from "../../system/storage/format_1.ts";
+import { Listener } from "../../system/net/listener.ts";
+import type { NodeLog } from "./log.ts";
+import { Messenger } from "./messenger.ts";
+import { MessageSecurity } from "../../system/security/message_security.ts";
+import { NONE } from "../../system/security/secret.ts";
+import { SecretFile } from "../../system/security/secret_file.ts";
+import { keptStateTroubles } from "../../system/storage/kept_state.ts";
+import { largeStoreOf } from "../../system/storage/saved_state.ts";
+import { statePath, StateStore } from "../../system/storage/state_store.ts";
+import { TimerMarker } from "../../system/storage/timer_marker.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
+import { VERSION } from "../../version.ts";
+import { Timers } from "../../system/platform/timers.ts";
+import { StateSaver } from "./state_saver.ts";
+import { noteLack } from "../../node/service/recent_refusals.ts";
+import { CapacityMonitor } from "./capacity_monitor.ts";
+import { HealthMonitor } from "./health_monitor.ts";
+import { HostGauge, volatileFileSystemOf } from "./host_gauge.ts";
+import { DEFAULT_SIZES } from "../../node/replica/sizes.ts";
+
+/** The node class and the state machine that a server runs. */
+export interface Composition {
+  readonly nodeClass: new (options: NodeOptions) => ReplicatedValue;
+  /** Creates the state machine. The default is `Values`. */
+  readonly createMachine?: () => StateMachine;
+}
+
+export interface ServerOptions {
+  /** The name of the node to run. */
+  readonly name: string;
+  readonly configuration: ClusterConfiguration;
+  readonly stateDir: string;
+  /** Whether the state is not meant to last. */
+  readonly isTemporary?: boolean;
+  /** Whether the node shares its process with an application. */
+  readonly isEmbedded?: boolean;
+  /** Whether the node only joins an existing cluster. The configuration can also say so. */
+  readonly join?: boolean;
+  /** Whether to allow a non-loopback address without a secret. */
+  readonly insecure?: boolean;
+  /** Where to listen, as `HOST` or `HOST:PORT`, if that is not the address in the configuration. */
+  readonly listenOn?: string | undefined;
+  readonly composition: Composition;
+  readonly log: NodeLog;
+  /** Overrides the file system, for fault injection. */
+  readonly machine?: Machine;
+  /** Overrides how the UDP socket is opened. */
+  readonly listen?: (address: Deno.NetAddr) => DatagramSocket;
+  /** Disables the TCP listener. */
+  readonly withoutTcp?: boolean;
+  /** Overrides DNS resolution. */
+  readonly lookup?: Lookup;
+  /** Describes the tokens and the certificate of the HTTP service, for the status. */
+  readonly credentials?: (() => StatusResult["credentials"]) | undefined;
+}
+
+export interface ServerParts extends Pick<ServerOptions, "credentials"> {
+  readonly owner: Owner;
+  readonly node: ReplicatedValue;
+  readonly store: StateStore;
+  readonly saver: StateSaver;
+  readonly marker: TimerMarker;
+  readonly messenger: Messenger;
+  readonly listener: Listener;
+  readonly drops: Drops;
+  readonly timers: Timers;
+  readonly clocks: StepClocks;
+  readonly monitor: HealthMonitor;
+  readonly capacity: CapacityMonitor;
+  readonly gauge: HostGauge;
+  readonly log: NodeLog;
+}
+
+/** Restores the node from its state file and opens its sockets. Releases both on failure. */
+export function assemble(options: ServerOptions): Promise<ServerParts> {
+  return Resources.acquire((resources) => build(options, resources));
+}
+
+async function build(options: ServerOptions, resources: Resources): Promise<ServerParts> {
+  const { name, configuration, log, composition, lookup, listenOn, listen = bindSocket } = options;
+  const { cluster, nodes, secretFile, settings } = configuration;
+  let address = nodeAddress(configuration, name);
+  const warn = (text: string) => log.event({ kind: "trouble", text });
+  const security = secretFile === undefined ? null : await loadSecurity(name, secretFile);
+  const listener = new Listener({
+    ...{ name, address, listenOn, open: listen, warn, lookup },
+    mayBeExposed: security?.isOpen === false || options.insecure === true,
+    isSingleHost: [...nodes.values()].every(({ host }) => host === address.host),
+  });
+  const found = await listener.find();
+
+  const adopt = (socket: DatagramSocket) => resources.adopt(socket, () => socket.close());
+  // The node must know its address, so port 0 is bound before the state is loaded.
+  const early = address.port === 0 ? adopt(await listener.openAnyPort(found)) : null;
+  if (early !== null) address = { ...address, port: (early.addr as Deno.NetAddr).port };
+  const owner: Owner = { name, cluster };
+  const path = statePath(options.stateDir, cluster, name);
+  const founders = new Map([...nodes].map(([node, at]) => [node, writeAddress(node === name ? address : at)]));
+  const { createMachine } = composition;
+  const clocks = new StepClocks();
+  const sizes = { ...DEFAULT_SIZES };
+  const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
+  const marker = new TimerMarker(path);
+  const node = new composition.nodeClass({
+    name,
+    founders,
+    address: writeAddress(address),
+    join: options.join || configuration.join,
+    waitForAll: configuration.waitForAll === true,
+    env: systemEnv(clocks),
+    settings: { ...settings, followersCountVotes: true, keepsLeader: isApart },
+    pid: process.pid,
+    program: VERSION,
+    runtime: serverPlatform.runtime,
+    recalls: true,
+    logsChanges: true,
+    sizes,
+    measureRoom: () => gauge.room(),
+    markTimer: (key) => marker.mark(key),
+    // Imported lazily, so that a node without a state machine spends no memory on it.
+    ...(createMachine && { createMachine, runWithin: (await import("../../system/platform/run_within.ts")).runWithin }),
+  });
+  const upgradeWarning = upgradeFormat1(options.stateDir, path, owner, node.save(), options.machine);
+  if (upgradeWarning !== null) warn(upgradeWarning);
+  const store = StateStore.open(path, options.machine);
+  const saver = resources.adopt(new StateSaver(node, store, owner), (saver) => saver.close());
+  const large = largeStoreOf(path);
+  if (large !== null) {
+    log.event({ kind: "notice", text: `node ${name} loads ${large}, and then opens its port` });
+    // Loading blocks the event loop, so the log needs a turn first.
+    await new Promise((resolve) => setTimeout(resolve));
+  }
+  const state = saver.load(options.join === true);
+  try {
+    const refusal = state && node.machines.refusalOf(state.snapshot);
+    if (refusal) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${refusal}.`);
+  } catch (error) {
+    throw blameNameClash(node, error);
+  }
+  if (state !== null) node.restore(state);
+  // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
+  saver.watchReserve(warn);
+  await saver.saveAtStartup();
+  for (const text of saver.notices()) log.event({ kind: "notice", text });
+  const monitor = new HealthMonitor(name, warn);
+  monitor.isEmbedded = options.isEmbedded === true;
+  const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog);
+  const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
+  capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
+  for (const { text } of keptStateTroubles(name, store)) warn(text);
+  const timers = new Timers();
+  const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
+  const listed = (peer: string) => [
+    node.state.members.find(peer)?.address,
+    founders.get(peer),
+    node.transfer.addressOf(peer),
+    node.identity.searchedAddressOf(peer),
+  ];
+  const book = new AddressBook(
+    (peer) => listed(peer).filter((text) => text !== undefined),
+    undefined,
+    lookup,
+    (peer, error) => monitor.onLookupFailure(peer, error.message),
+  );
+  const socket = early ?? adopt(await listener.open(found));
+  const leaseWindowMs = node.leaseStatus().mode === "master" ? settings.leaseWindowMs : 0;
+  const sender = { cluster, from: name, leaseWindowMs };
+  const allowsMixedMode = (peer: string, message: PeerMessage) =>
+    node.heartbeats.mixesWith(peer) ||
+    // A node must get the cluster ID from a snapshot before its heartbeats count.
+    (message.clusterId !== node.state.clusterId &&
+      (message.type === "join" || message.type === "snapshot" || isTransfer(message) || !!flowOf(message))) ||
+    // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a recovery.
+    (message.type === "sync" && (message.hello?.follows ?? message.successor) !== undefined);
+  const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
+  const disconnected = (client: string) => node.watchers.release(client);
+  const messenger = new Messenger({
+    socket,
+    sender,
+    book,
+    drops,
+    monitor,
+    log,
+    security,
+    allowsMixedMode,
+    clusterId: () => node.state.clusterId,
+    foreignReply: () => node.identity.reply,
+    allEncrypt,
+    disconnected,
+  });
+  messenger.transport.onFull = () => noteLack(node, "tcp_connections");
+  const tcpWarning = options.withoutTcp ? null : await messenger.transport.listen();
+  if (tcpWarning !== null) warn(tcpWarning);
+  const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
+  return { owner, node, store, saver, marker, messenger, listener, drops, timers, clocks, ...observers };
+}
+
+/** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */
+async function loadSecurity(name: string, path: string): Promise<MessageSecurity> {
+  const file: SecretFile = await SecretFile.open(path, ({ ring }) => {
+    if (!ring.includes(null) || file.secrets.ring.includes(null)) return;
+    throw new ConfigurationError(
+      `Cannot use the secret file ${path}: its line "${NONE}" lets everybody in; remove the line, or start the node again.`,
+    );
+  });
+  return await MessageSecurity.create(name, file);
+}

@@ -1,0 +1,118 @@
+import { type Diagnostic, isDivergence, isStall } from "../../node/protocol/diagnostic.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+
+/** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
+const SILENT_INTERVALS = 6;
+/** A normal admission is over by then. */
+const ADMISSION_MS = 5000;
+const CHECK_MS = 250;
+
+type Change =
+  | "waiting"
+  | "ready"
+  | "quorum_lost"
+  | "quorum_regained"
+  | "peer_unreachable"
+  | "peer_back"
+  | "members"
+  | "stalled"
+  | "stall_ended"
+  | "trouble";
+
+/** Logs changes of quorum, progress, reachability and membership. It only observes the node, and causes no traffic. */
+export class ClusterLog {
+  /** `null` until the node is ready. */
+  #hasQuorum: boolean | null = null;
+  #unreachable: readonly string[] = [];
+  #isStalled = false;
+  #differenceCode: Diagnostic["code"];
+  readonly #reasonsToWait = new Set<string>();
+  #troubles: readonly string[] = [];
+  /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
+  #refilledAtMs = -Infinity;
+  /** The storage ID of each member, and the uptime at which it was first listed. */
+  #members = new Map<string, { readonly memory: string | null; readonly sinceMs: number }>();
+
+  constructor(private readonly node: ReplicatedValue, private readonly log: (change: Change, text: string) => void) {}
+
+  /** Checks now, and then periodically until the node has finished. */
+  watchUntil(finished: Promise<unknown>): void {
+    this.check();
+    const checks = setInterval(() => this.check(), CHECK_MS);
+    finished.then(() => clearInterval(checks));
+  }
+
+  check(): void {
+    const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
+    const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
+    this.#checkMembers(uptimeMs);
+    this.#checkTroubles();
+    // The text changes with every checksum, so only a new code is logged.
+    const difference = troubles.find((trouble) => isDivergence(trouble) || trouble.code === "majority_unknown");
+    if (difference !== undefined && difference.code !== this.#differenceCode) this.log("trouble", difference.text);
+    this.#differenceCode = difference?.code;
+    if (!votes && transfer === undefined && uptimeMs > ADMISSION_MS) this.#explainWait();
+    const stall = troubles.find(isStall);
+    // Losing the quorum or beginning a transfer also ends the diagnostic, but is no recovery.
+    const isStalled = stall !== undefined || (this.#isStalled && (!health.isInTouch || transfer !== undefined));
+    if (stall !== undefined && !this.#isStalled) this.log("stalled", stall.text);
+    if (this.#isStalled && !isStalled) this.log("stall_ended", `no update is stuck at node ${self} any more`);
+    this.#isStalled = isStalled;
+    if (transfer !== undefined && members.isFounding) this.#refilledAtMs = uptimeMs;
+    const voters = votes ? [self] : [];
+    const unreachable: string[] = [];
+    for (const { name, heardMs } of peers) {
+      const member = this.#members.get(name);
+      if (member === undefined) continue;
+      const silentMs = Math.min(heardMs ?? uptimeMs - member.sinceMs, uptimeMs - this.#refilledAtMs);
+      if (silentMs > SILENT_INTERVALS * settings.syncIntervalMs) {
+        unreachable.push(name);
+        if (!this.#unreachable.includes(name)) this.log("peer_unreachable", `node ${name} is unreachable`);
+      } else if (heardMs !== null) {
+        if (this.#unreachable.includes(name)) this.log("peer_back", `node ${name} is reachable again`);
+        if (members.isVoter(name, heartbeats.of(name)?.memory ?? member.memory)) voters.push(name);
+      }
+    }
+    this.#unreachable = unreachable;
+
+    const hasQuorum = quorumCheck.hasQuorum && this.node.machines.code.verdict === null &&
+      members.hasQuorum((name) => voters.includes(name));
+    if (this.#hasQuorum === null) {
+      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined) return;
+      this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
+    } else if (hasQuorum !== this.#hasQuorum) {
+      if (hasQuorum) this.log("quorum_regained", "quorum regained");
+      else this.log("quorum_lost", `quorum lost: node ${self} reaches no majority of ${members.names.join(", ")}`);
+    }
+    this.#hasQuorum = hasQuorum;
+  }
+
+  #explainWait(): void {
+    const reason = this.node.voter.troubles.find(({ kind }) => kind === "waiting" || kind === "not_a_member");
+    if (reason === undefined || this.#reasonsToWait.has(reason.text)) return;
+    this.#reasonsToWait.add(reason.text);
+    this.log("waiting", reason.text);
+  }
+
+  /** A cloned node, or one with another state machine file, would otherwise not say why it takes no part. */
+  #checkTroubles(): void {
+    const { copies, machines } = this.node;
+    const troubles = [...copies.troubles, ...machines.code.troubles];
+    const texts = troubles.filter(({ kind }) => kind !== "waiting").map(({ text }) => text);
+    for (const text of texts) if (!this.#troubles.includes(text)) this.log("trouble", text);
+    this.#troubles = texts;
+  }
+
+  #checkMembers(uptimeMs: number): void {
+    const { members } = this.node.state;
+    const before = this.#members;
+    const changes = [...before.keys()].filter((name) => !members.find(name)).map((name) => `${name} was removed`);
+    this.#members = new Map(members.names.map((name) => {
+      const [{ memory }, known] = [members.find(name)!, before.get(name)];
+      if (known?.memory !== memory) changes.push(`${name} ${known?.memory ? "was replaced" : "joined"}`);
+      return [name, { memory, sinceMs: known?.sinceMs ?? uptimeMs }];
+    }));
+    if (before.size === 0 || changes.length === 0) return;
+    this.log("members", `the members are ${members.names.join(", ")}: ${changes.join(", ")}`);
+  }
+}

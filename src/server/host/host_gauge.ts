@@ -1,0 +1,166 @@
+import { statfsSync } from "node:fs";
+import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
+import { DEFAULT_SIZES, type Sizes } from "../../node/replica/sizes.ts";
+import { ignoreErrors } from "../../system/platform/errors.ts";
+import { dirname } from "../../system/platform/paths.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { serverPlatform } from "../../system/platform/server_platform.ts";
+import type { HostLimits } from "../../node/service/capacity.ts";
+import {
+  betterSample,
+  type DiskSpace,
+  type HeapSample,
+  keptOnDisk,
+  spareInHeap,
+  spareInMemory,
+  spareOnDisk,
+  WORKING_BYTES,
+} from "../../node/service/headroom.ts";
+import type { ChainState } from "../../node/state/chain_state.ts";
+import type { Draft } from "../../node/state/draft.ts";
+import { COPIES } from "../../node/replica/state_copies.ts";
+import { slotBytesFor } from "../../system/storage/state_log.ts";
+import { OwnFiles } from "../../system/storage/disk_space.ts";
+import { segmentDirectory } from "../../system/storage/segment_files.ts";
+import type { StateStore } from "../../system/storage/state_store.ts";
+import { memoryLimit } from "./memory_limit.ts";
+
+/** The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js 24 has eight times as much. */
+const MIN_YOUNG_BYTES = 24 * 2 ** 20;
+/** The margins of `spareInHeap` cover this much of it. */
+const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
+/** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
+const AMPLE_BYTES = 1_000_000_000;
+
+/** The entry sizes that a node reports. They are few, because each change costs a heartbeat. */
+const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
+/** The weight of the segments for the largest value: its change, and a page of twice that size. */
+const OVERWRITE_WEIGHT = 3_300_000;
+
+/** The magic numbers of Linux for file systems that lose their content with a reboot or with their container. */
+const VOLATILE: Readonly<Record<number, string>> = {
+  0x01021994: "tmpfs",
+  0x858458f6: "ramfs",
+  0x794c7630: "overlayfs",
+};
+
+/** Returns the type of the file system that holds a file, if it is one of those. */
+export function volatileFileSystemOf(path: string): string | undefined {
+  return platform.os === "linux" ? VOLATILE[ask("statfs", () => statfsSync(path).type >>> 0) ?? 0] : undefined;
+}
+
+/** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
+export class HostGauge {
+  readonly #files: OwnFiles;
+  #disk: DiskSpace | null = null;
+  /** The free space as the file system reports it. */
+  #freeBytes = 0;
+  #blockBytes: number | undefined;
+  #memoryBytes: number | null = ask("systemMemoryInfo", memoryLimit) || null;
+  #youngBytes = MIN_YOUNG_BYTES;
+  #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
+  /** V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers run. */
+  readonly #collections = new FinalizationRegistry<null>(() => {
+    this.#sample = { liveBytes: getHeapStatistics().used_heap_size, weight: this.state.contents?.weight ?? 0 };
+    this.#collections.register({}, null);
+  });
+
+  /** `sizes` are those of the node, and `log` names the directory of its segments. */
+  constructor(
+    private readonly state: ChainState,
+    private readonly sizes: Draft<Sizes>,
+    private readonly store: StateStore,
+    private readonly log: { readonly directory: string },
+  ) {
+    this.#files = new OwnFiles(store.machine, store.path);
+    this.#collections.register({}, null);
+  }
+
+  /** Must be called periodically. */
+  check(): void {
+    this.#memoryBytes = ask("systemMemoryInfo", memoryLimit) || null;
+    const disk = this.#measureDisk();
+    if (disk !== null) this.#files.growReserve(this.#freeBytes, disk.ownBytes);
+  }
+
+  /** Returns the scarcest resource, the weight that it still has room for, and any limit on the size of an entry. */
+  room(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
+    const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
+    const [disk, weight] = [this.#disk, this.state.contents?.weight ?? 0];
+    if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
+    return { resource, spareWeight, entryBytes: largestEntry(disk, weight) };
+  }
+
+  limits(): Required<HostLimits> {
+    const { weight = 0, bytes = 0, longestValue = 0, rows, leases } = this.state.contents ?? {};
+    const { heap_size_limit: heapBytes, used_heap_size: liveBytes, total_physical_size: resident } =
+      getHeapStatistics();
+    const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
+    const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
+    // V8 does not report that size. The new space is two thirds of it, and grows to its limit early when the store grows.
+    const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
+    this.#youngBytes = Math.max(this.#youngBytes, 1.5 * (newSpace?.space_size ?? 0));
+    const memoryBytes = this.#memoryBytes;
+    const otherBytes = Math.max(serverPlatform.residentBytes() - resident, 0);
+    return {
+      heapBytes: heapBytes || null,
+      memoryBytes,
+      diskBytes: disk && this.#freeBytes + disk.ownBytes,
+      freeDiskBytes: disk && this.#freeBytes,
+      spare: {
+        disk: disk ? spareOnDisk(disk, bytes + (leases?.bytes ?? 0), rows?.size ?? 0, longestValue) : Infinity,
+        heap: heapBytes ? spareInHeap(heapBytes - this.#youngBytes + COVERED_YOUNG_BYTES, sample, weight) : Infinity,
+        memory: memoryBytes ? spareInMemory(memoryBytes, otherBytes, sample, weight) : Infinity,
+      },
+    };
+  }
+
+  #measureDisk(): DiskSpace | null {
+    const { store, sizes, state } = this;
+    const found = ask("statfs", () => statfsSync(dirname(store.path)));
+    // Some virtual file systems report no size.
+    if (!found?.blocks) return this.#disk = null;
+    this.#blockBytes ??= blockBytesOf(dirname(store.path)) ?? found.bsize;
+    this.#freeBytes = found.bavail * this.#blockBytes;
+    const disk = this.#files.measure(segmentDirectory(store.path, this.log.directory), this.#freeBytes);
+    // Speed and the history on disk give way first. The state file has four copies of the tail.
+    store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
+    sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
+    sizes.kept = keptWeight(disk, state.contents?.bytes ?? 0);
+    return this.#disk = disk;
+  }
+}
+
+/**
+ * Returns `sizes.kept` for a store of this size. A save drops segments down to this weight, and those of its entry come on top. The history
+ * leaves room for them, because the working space must be free again for the next entry.
+ */
+export function keptWeight(disk: DiskSpace, bytes: number): number {
+  const weight = keptOnDisk(disk, bytes) - Math.min(2 * bytes, OVERWRITE_WEIGHT);
+  return Math.min(Math.max(weight, 0), DEFAULT_SIZES.kept);
+}
+
+/** Returns the size of the largest entry that the disk has the space to save. */
+export function largestEntry(disk: DiskSpace, storeWeight: number): number {
+  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk) <= disk.freeBytes) ?? 0;
+}
+
+/** Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. */
+function workingBytes(entryBytes: number, storeWeight: number, { stateFileBytes }: DiskSpace): number {
+  const { segment } = DEFAULT_SIZES;
+  const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
+  const changes = Math.max(entryBytes, segment);
+  const page = Math.min(storeWeight + entryBytes, 2 * changes);
+  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * (changes + page);
+}
+
+/** Linux counts blocks in units of `f_frsize`, which the runtimes omit or copy from `f_bsize`. On virtiofs, that can be 256 times as much. */
+function blockBytesOf(directory: string): number | null {
+  return platform.os === "linux" && Number(serverPlatform.outputOf("stat", ["-f", "-c", "%S", "--", directory])) ||
+    null;
+}
+
+/** Asks the operating system, as far as the process's permissions allow without a prompt. */
+function ask<T>(kind: "statfs" | "systemMemoryInfo", read: () => T): T | null {
+  return ignoreErrors(() => serverPlatform.mayAsk(kind) ? read() : null);
+}

@@ -1,0 +1,215 @@
+import { flowOf, type PeerMessage, type SyncMessage } from "../../node/protocol/messages.ts";
+import type { Input } from "../../node/replica/ports.ts";
+import {
+  ANY_CLUSTER,
+  type Decoded,
+  decodeDatagram,
+  encodePeerMessage,
+  encodeResponses,
+  type Sender,
+} from "../../node/wire/datagram.ts";
+import { formatAddress } from "../../system/net/addresses.ts";
+import { encodeText } from "../../system/platform/bytes.ts";
+import { type Connection, MAX_LINE_BYTES } from "../../system/net/connection.ts";
+import type { NodeLog } from "./log.ts";
+import { authFailureReason } from "../../system/security/auth_failures.ts";
+import { isSigned, PLAIN, type Refused } from "../../system/security/message_security.ts";
+import { isClientName } from "../../system/security/secret.ts";
+import { StaleKeyClients } from "../../system/security/stale_key_clients.ts";
+import type { HealthMonitor } from "./health_monitor.ts";
+import type { Origin, Transport, TransportOptions } from "./transport.ts";
+
+export interface InboundOptions extends TransportOptions {
+  /** This node's identity, which heads every message it sends. */
+  readonly sender: Sender;
+  readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch" | "onOutdated">;
+  /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
+  readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
+  /** Returns the node's cluster ID, if it has one. */
+  readonly clusterId?: () => string | undefined;
+  /** Returns the reply to a node of another cluster. */
+  readonly foreignReply?: () => SyncMessage;
+  readonly log: NodeLog;
+}
+
+type FromPeer = Extract<Decoded, { kind: "peer" }>;
+
+/** How long to wait for a peer's first heartbeat before logging a mode mismatch. */
+const HEARTBEAT_GRACE_MS = 1000;
+
+/** Maximum number of requests in one message. It is more than a datagram can hold. */
+export const MAX_REQUESTS = 2048;
+
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Authenticates and decodes incoming messages. Drops those that are malformed or from an incompatible sender. */
+export class InboundFilter {
+  readonly staleClients: StaleKeyClients | null;
+  /** When each peer was first seen in the other mode without a heartbeat. */
+  readonly #unknownSinceMs = new Map<string, number>();
+
+  constructor(private readonly options: InboundOptions, private readonly transport: Transport) {
+    this.staleClients = options.security && new StaleKeyClients(options.security);
+  }
+
+  rejectOversized(connection: Connection): void {
+    const origin = { from: connection.stream.address, connection, protection: PLAIN };
+    const { security, sender: { cluster } } = this.options;
+    // An oversized line cannot be authenticated, so it gets no response.
+    if (security !== null) connection.close();
+    else this.#refuse(undefined, `a line has at most ${MAX_LINE_BYTES} bytes`, cluster, null, origin);
+  }
+
+  /** Returns the node's inputs from one datagram or line; none if it is dropped. */
+  accept(bytes: Uint8Array, from: Deno.NetAddr, connection: Connection | null): readonly Input[] {
+    const { security, monitor, drops, allEncrypt } = this.options;
+    const origin = { from, connection, protection: PLAIN };
+    if (security === null) return this.#validate(decodeDatagram(decoder.decode(bytes)), null, origin);
+    const opened = security.open(bytes);
+    if ("refused" in opened) {
+      monitor.onAuthFailure(formatAddress(from), opened);
+      drops.count(opened.refused);
+      if (connection !== null) this.#sendAuthFailure(opened, connection);
+      return [];
+    }
+    const { sender, payload, protection } = opened;
+    // Prevents a downgrade to unencrypted messages by an attacker who drops or replays traffic.
+    if (sender !== null && !isClientName(sender) && isSigned(protection) && allEncrypt?.()) {
+      drops.count("only a signature");
+      // Only release 0.1 cannot encrypt. Other messages may have been under way during its upgrade.
+      const decoded = decodeDatagram(decoder.decode(payload));
+      if (decoded.kind === "peer" && decoded.message.type === "join") monitor.onOutdated(sender);
+      return [];
+    }
+    // An encryption probe without a message.
+    if (payload.length === 0) return [];
+    return this.#validate(decodeDatagram(decoder.decode(payload)), sender, { from, connection, protection });
+  }
+
+  /**
+   * Explains an authentication failure, so that a client with a stale secret can tell it from a dead node. TCP only, because UDP source
+   * addresses can be spoofed.
+   */
+  #sendAuthFailure(refusal: Refused, connection: Connection): void {
+    const { from: node } = this.options.sender;
+    const reason = authFailureReason(node, refusal);
+    const [text = ""] = encodeResponses([{ result: "refused", reason, requestId: "", node }], ANY_CLUSTER);
+    connection.send(encodeText(text));
+    connection.end();
+  }
+
+  /** `verifiedName` is `null` for an unauthenticated message. */
+  #validate(decoded: Decoded, verifiedName: string | null, origin: Origin): readonly Input[] {
+    const { sender, log, drops, allowsMixedMode } = this.options;
+    const { from, connection } = origin;
+    const isForAny = (decoded.kind === "requests" || decoded.kind === "bad") && decoded.cluster === ANY_CLUSTER;
+    if (decoded.cluster !== undefined && decoded.cluster !== sender.cluster && !isForAny) {
+      drops.count("a datagram of another cluster");
+      if (decoded.kind === "peer") {
+        this.#reportMismatch(decoded, `belongs to cluster ${JSON.stringify(decoded.cluster)}`, origin);
+      }
+      const reason = `node ${sender.from} belongs to cluster ${JSON.stringify(sender.cluster)}, ` +
+        `and the request is for ${JSON.stringify(decoded.cluster)}: check the configuration`;
+      if (decoded.kind === "requests") {
+        this.#refuse(decoded.requests[0]?.requestId, reason, decoded.cluster, verifiedName, origin);
+      }
+      return [];
+    }
+    switch (decoded.kind) {
+      case "peer":
+        if (decoded.from === sender.from || (verifiedName !== null && verifiedName !== decoded.from)) break;
+        if (decoded.leaseWindowMs !== sender.leaseWindowMs && !allowsMixedMode?.(decoded.from, decoded.message)) {
+          const { leaseWindowMs } = decoded;
+          const mismatch = leaseWindowMs === 0 ? "runs without --master" : `has leases of ${leaseWindowMs} ms`;
+          if (this.#isInGracePeriod(decoded)) {
+            this.options.monitor.onMismatch(decoded.from, mismatch, true);
+            drops.count("a node in another mode that has not introduced itself yet");
+          } else this.#reportMismatch(decoded, mismatch, origin);
+          break;
+        }
+        this.#recordRoute(decoded, origin);
+        this.#unknownSinceMs.delete(decoded.from);
+        // Heartbeats are accepted in any mode, so they do not show that a mismatch is resolved.
+        if (decoded.message.type !== "sync") this.options.monitor.onMatch(decoded.from);
+        if (log.showsMessages && !flowOf(decoded.message)) log.received(decoded.from, decoded.message);
+        return [{ kind: "message", from: decoded.from, message: decoded.message }];
+      case "requests": {
+        if (verifiedName !== null && !isClientName(verifiedName)) break;
+        if (decoded.requests.length > MAX_REQUESTS) {
+          const reason = `a message has at most ${MAX_REQUESTS} requests`;
+          this.#refuse(undefined, reason, sender.cluster, verifiedName, origin);
+          drops.count("too many requests in one message");
+          return [];
+        }
+        if (log.showsMessages) {
+          const address = formatAddress(from);
+          for (const request of decoded.requests) log.received(address, request);
+        }
+        this.staleClients?.heard(from, origin.protection);
+        const client = this.transport.clientAt(verifiedName, origin);
+        return decoded.requests.map((request) => ({ kind: "request", from: client, request }));
+      }
+      case "responses": {
+        const [response] = decoded.responses;
+        if (verifiedName === null || isClientName(verifiedName) || response?.result !== "refused") break;
+        this.transport.onProbeRefused(verifiedName, response.requestId);
+        return [];
+      }
+      case "bad":
+        this.#refuse(decoded.requestId, decoded.reason, sender.cluster, verifiedName, origin);
+        drops.count("a malformed datagram");
+        return [];
+    }
+    connection?.close();
+    drops.count(`${decoded.kind}: not for this node`);
+    return [];
+  }
+
+  /** A host of another cluster must not become the route to the peer of its name, unless it asks to join. It gets a direct reply, so that it reports the conflict. */
+  #recordRoute({ from: peer, message }: FromPeer, origin: Origin): void {
+    const clusterId = this.options.clusterId?.();
+    if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId || message.type === "join") {
+      return this.transport.onPeerMessage(peer, origin);
+    }
+    if (message.type !== "sync" || message.instanceNumber === 0 || origin.connection !== null) return;
+    const reply = this.options.foreignReply?.() ?? { type: "sync", instanceNumber: 0 };
+    this.#reply(origin.from, peer, { ...reply, clusterId });
+  }
+
+  /** Returns whether a peer in the other mode may just have restarted and not yet sent a heartbeat. */
+  #isInGracePeriod({ from: peer }: FromPeer): boolean {
+    if (this.options.allowsMixedMode === undefined) return false;
+    const nowMs = performance.now();
+    const sinceMs = this.#unknownSinceMs.get(peer) ?? nowMs;
+    this.#unknownSinceMs.set(peer, sinceMs);
+    return nowMs - sinceMs < HEARTBEAT_GRACE_MS;
+  }
+
+  /** Reports a peer with a different cluster or mode. A joining peer gets a reply, so that it detects the mismatch too. */
+  #reportMismatch({ from: peer, message }: FromPeer, mismatch: string, { from }: Origin): void {
+    this.options.monitor.onMismatch(peer, mismatch);
+    if (message.type === "join") this.#reply(from, peer, { type: "sync", instanceNumber: 0 });
+  }
+
+  #reply(address: Deno.NetAddr, peer: string, message: PeerMessage): void {
+    this.transport.toAddress(address, peer, encodeText(encodePeerMessage(message, this.options.sender)));
+  }
+
+  #refuse(
+    requestId: string | undefined,
+    reason: string,
+    cluster: string,
+    verifiedName: string | null,
+    origin: Origin,
+  ): void {
+    const { connection } = origin;
+    // Over UDP, a client cannot match a refusal that has no request ID.
+    if (requestId === undefined && connection === null) return;
+    const { from: node } = this.options.sender;
+    const response = { result: "refused", reason, cause: "invalid", requestId: requestId ?? "", node } as const;
+    const [text = ""] = encodeResponses([response], cluster);
+    this.transport.toClient(this.transport.clientAt(verifiedName, origin), encodeText(text));
+    // A web page can make a browser send HTTP to this port. Closing keeps its body from being parsed as a request.
+    if (requestId === undefined) connection?.end();
+  }
+}

@@ -1,0 +1,44 @@
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import type { NodeState } from "../../node/replica/node_state.ts";
+import type { Announcement } from "../../node/replica/ports.ts";
+import type { ClientRequest, ClientResponse, TransferReport } from "../../node/protocol/requests.ts";
+
+/** An event in a node's log. */
+export type NodeEvent =
+  /** The node has started. */
+  | {
+    readonly kind: "listening";
+    readonly name: string;
+    readonly address: string;
+    readonly statePath: string;
+    readonly instanceNumber: number;
+  }
+  | Exclude<Announcement, { kind: "dropped" }>
+  /** The node is receiving the store from a peer, and asks for the next piece. */
+  | ({ readonly kind: "receiving" } & TransferReport)
+  /** Something that the operator should know. News of the cluster has a `change`, such as `ready` or `quorum_lost`. */
+  | { readonly kind: "notice"; readonly text: string; readonly change?: string }
+  /** Recently discarded messages, by reason. */
+  | { readonly kind: "dropped"; readonly counts: ReadonlyMap<string, number> }
+  /**
+   * A state has been saved. `saveMs` is how long that took, in milliseconds. If the keys and leases take more than 600 kB, the snapshot
+   * lacks them, and has a `digest` with the number of `keys` and their `bytes` instead.
+   */
+  | { readonly kind: "saved"; readonly state: NodeState; readonly saveMs: number }
+  /** The node has stopped. */
+  | { readonly kind: "stopped"; readonly name: string };
+
+/** Any message between nodes and clients. */
+export type Message = PeerMessage | ClientRequest | ClientResponse;
+
+/** Receives events and messages. */
+export interface NodeLog {
+  /** Whether `sent` and `received` should be called. */
+  readonly showsMessages: boolean;
+  /** Called for each message sent to a peer or client. */
+  sent(to: string, message: Message): void;
+  /** Called when a message from a peer or client arrives. */
+  received(from: string, message: Message): void;
+  /** Called for each event. */
+  event(event: NodeEvent): void;
+}

@@ -1,0 +1,257 @@
+// Runs one node: drives its effect loop with a real socket, state file and clock, and shuts it down.
+import { FlowLoop } from "../../node/flow/flow_loop.ts";
+import { NameClashError } from "../../node/replica/name_clashes.ts";
+import { ROOM_CHANGED } from "../../node/replica/room/room.ts";
+import { isFetch } from "../../node/protocol/messages.ts";
+import type { Announcement, Outside, Store } from "../../node/replica/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
+import { formatAddress } from "../../system/net/addresses.ts";
+import { RESOLVE_INTERVAL_MS } from "../../system/net/listener.ts";
+import { asError, ConfigurationError, isOutOfDescriptors } from "../../system/platform/errors.ts";
+import { quoted } from "../../system/platform/shell.ts";
+import { keepState, keptStateTroubles } from "../../system/storage/kept_state.ts";
+import { adviceFor, nameBeforeRecovery } from "../../system/storage/state_store.ts";
+import { LEAVE } from "../../node/strategies/lease/leadership_transfer.ts";
+import { assemble, type ServerOptions, type ServerParts } from "./assembly.ts";
+import { EXECUTION } from "../../node/replica/commands/execution.ts";
+import { TIME_LIMIT } from "../../node/replica/commands/time_limit.ts";
+import { CHECK_INTERVAL_MS } from "./health_monitor.ts";
+import type { Traffic } from "./messenger.ts";
+import { savedEvent } from "./shown_state.ts";
+import { reloadSecrets, withHostStatus } from "./status.ts";
+import { ANNOUNCE } from "../../node/strategies/distinguished_learner.ts";
+
+export type { Composition } from "./assembly.ts";
+
+/** Time allowed for leadership transfer on shutdown, on top of three round trips (open instance, ticket, lease). */
+const TRANSFER_TIMEOUT_MS = 200;
+const TRANSFER_POLL_MS = 2;
+
+/** A running node. */
+export class Server {
+  /** Resolves once the node has stopped: with `null` after `stop`, otherwise with the fatal error. */
+  readonly finished: Promise<Error | null>;
+  readonly #finish: (error: Error | null) => void;
+  readonly #parts: ServerParts;
+  readonly #loop: FlowLoop;
+  #receiving: Promise<void> = Promise.resolve();
+  #isStopped = false;
+  #isTransferring = false;
+
+  /** Loads the state, opens the socket and starts the node. Rejects with a `ReportedError` if that fails. */
+  static async start(options: ServerOptions): Promise<Server> {
+    try {
+      const server = new Server(await assemble(options));
+      const error = server.#isStopped ? await server.finished : null;
+      if (error instanceof NameClashError) throw error;
+      return server;
+    } catch (error) {
+      throw error instanceof NameClashError ? new ConfigurationError(error.message, { cause: error }) : error;
+    }
+  }
+
+  private constructor(parts: ServerParts) {
+    const { node, messenger, log } = parts;
+    this.#parts = parts;
+    this.#loop = new FlowLoop(node, this.#createStore(), this.#outside(), {
+      sizeOf: (message) => messenger.encode(message).length,
+      report: (direction, peer, message) => log.showsMessages && log[direction](peer, message),
+    });
+    ({ promise: this.finished, resolve: this.#finish } = Promise.withResolvers<Error | null>());
+    parts.saver.resume = (run) => this.#step(run);
+    // A save may be under way, so the input waits for its end.
+    parts.saver.spaceChanged = () =>
+      queueMicrotask(() => this.#step(() => this.#loop.push({ kind: "timer", name: ROOM_CHANGED })));
+    parts.saver.failed = (error) => this.#shutDown(error);
+    this.#announceAddress();
+    this.#step(() => this.#loop.push({ kind: "start" }));
+    this.#scheduleHealthCheck();
+    this.#scheduleRebind();
+    this.#receiving = messenger.run((inputs) => this.#step(() => this.#loop.push(...inputs)))
+      .catch((error) => this.#shutDown(asError(error)));
+  }
+
+  /** Stops the node; pending clients fail over. A master first transfers its lease. A second call skips that wait. */
+  stop(): void {
+    const { node, timers } = this.#parts;
+    if (this.#isStopped || this.#isTransferring || node.peers.length === 0) return this.#shutDown(null);
+    this.#isTransferring = true;
+    const deadlineMs = performance.now() + TRANSFER_TIMEOUT_MS + 3 * node.heartbeats.roundTrips.quorumMs;
+    const wait = () => {
+      const isAwaited = node[EXECUTION]?.reservation.leave() || node.isMaster;
+      if (isAwaited && performance.now() <= deadlineMs) return timers.set("stop", TRANSFER_POLL_MS, wait);
+      // Announce the last decision: watchers on the peers wait for it, and without it they could not confirm this node's lease.
+      this.#step(() => this.#loop.push({ kind: "timer", name: ANNOUNCE }));
+      this.#shutDown(null);
+    };
+    node[EXECUTION]?.reservation.leave();
+    if (node.isMaster) this.#step(() => this.#loop.push({ kind: "timer", name: LEAVE }));
+    wait();
+  }
+
+  get node(): ReplicatedValue {
+    return this.#parts.node;
+  }
+
+  get hostname(): string {
+    return this.#parts.messenger.transport.address.hostname;
+  }
+
+  get traffic(): Readonly<Traffic> {
+    return this.#parts.messenger.traffic;
+  }
+
+  /** Connects a client in this process. Returns the function that sends its requests. */
+  connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void {
+    return this.#parts.messenger.connect(receive);
+  }
+
+  #scheduleHealthCheck(): void {
+    this.#parts.timers.set("watch", CHECK_INTERVAL_MS, () => {
+      this.#parts.monitor.checkClocks((pausedMs) => this.#parts.node[TIME_LIMIT]?.takeCauseOf(pausedMs));
+      this.#parts.gauge.check();
+      this.#parts.capacity.check(this.node.health.size);
+      reloadSecrets(this.#parts);
+      this.#parts.messenger.transport.maintain();
+      this.#step(() => this.#verifyStore());
+      if (!this.#isStopped) this.#scheduleHealthCheck();
+    });
+  }
+
+  #verifyStore(): void {
+    try {
+      this.#parts.saver.verify();
+    } catch (error) {
+      // Clients can use up all descriptors, which says nothing about the file. The next check tries again.
+      if (!isOutOfDescriptors(asError(error).cause)) throw error;
+    }
+  }
+
+  /** Rebinds the socket whenever the node's host name resolves to a new address. */
+  #scheduleRebind(): void {
+    const { listener, messenger, timers } = this.#parts;
+    timers.set("look again", RESOLVE_INTERVAL_MS, async () => {
+      const socket = await listener.rebindIfMoved();
+      if (this.#isStopped) return socket?.close();
+      if (socket !== null) {
+        messenger.transport.move(socket);
+        this.#announceAddress();
+      }
+      this.#scheduleRebind();
+    });
+  }
+
+  #announceAddress(): void {
+    const { owner: { name }, node: { instanceNumber }, messenger, store: { path: statePath }, log } = this.#parts;
+    log.event({
+      kind: "listening",
+      name,
+      address: formatAddress(messenger.transport.address),
+      statePath,
+      instanceNumber,
+    });
+  }
+
+  #outside(): Outside {
+    const { messenger, timers } = this.#parts;
+    return {
+      send: (to, message) =>
+        isFetch(message) ? this.#transferProgressed(() => messenger.send(to, message)) : messenger.send(to, message),
+      respond: (to, response) =>
+        messenger.respond(to, response.result === "status" ? withHostStatus(this.#parts, response) : response),
+      setTimer: (name, delayMs, fire) => timers.set(name, delayMs, () => this.#step(fire)),
+      cancelTimer: (name) => timers.cancel(name),
+      announce: (event) => this.#announce(event),
+      stopped: (error) => this.#shutDown(error),
+    };
+  }
+
+  #transferProgressed(fetch: () => void): void {
+    const { node: { transfer: { report } }, saver, log } = this.#parts;
+    if (report !== null) log.event({ kind: "receiving", ...report });
+    saver.changeLog.pace(fetch);
+  }
+
+  #announce(event: Announcement): void {
+    const { owner: { name }, store: { path }, drops, log } = this.#parts;
+    if (event.kind === "dropped") return drops.count(event.reason);
+    if (event.kind === "trouble" && event.isContradicted) return this.#keepState(event.text);
+    log.event(event);
+    if (event.kind !== "retired") return;
+    if (!event.isReplaced) {
+      const text = `to make node ${name} a member again, start it with --join, which discards its state`;
+      log.event({ kind: "notice", text });
+      return this.#shutDown(null);
+    }
+    const join = () =>
+      ` Otherwise, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path))}, and start this node again.`;
+    const advice = event.isOldCopy ? ` ${adviceFor(path)}` : event.isSuperseded ? join() : "";
+    this.#shutDown(new ConfigurationError(`${event.text}.${advice}`));
+  }
+
+  /** The node goes on even without the copy, because a wrong peer must not cost the quorum. */
+  #keepState(reason: string): void {
+    const { owner: { name }, store, log } = this.#parts;
+    const warn = (text: string) => log.event({ kind: "trouble", text });
+    warn(reason);
+    try {
+      if (!keepState(store)) warn(`node ${name} does not keep its present state, because it has kept an earlier one`);
+      for (const { text } of keptStateTroubles(name, store)) warn(text);
+    } catch (error) {
+      warn(`node ${name} cannot keep a copy of its former state: ${asError(error).message}`);
+    }
+  }
+
+  /** Measures and reports each save. */
+  #createStore(): Store {
+    const { node, store, saver, messenger, monitor, log } = this.#parts;
+    return {
+      save: (state, done) => {
+        messenger.beforeSave();
+        const startMs = performance.now();
+        saver.save(state, (error) => {
+          if (error !== null) return done(error);
+          const saveMs = performance.now() - startMs;
+          node.heartbeats.saveTimes.add(saveMs);
+          monitor.saved(saveMs, node.heartbeats.saveTimes.isSlow(node.name));
+          log.event(savedEvent(node.state, state, saveMs));
+          done(null);
+          // Only a downgrade to 0.1 needs the extra copy. It is written after sending, off the critical path.
+          if (!this.#isStopped && state.snapshot.version === undefined) this.#step(() => store.copy());
+        });
+      },
+    };
+  }
+
+  /** Runs a step with frozen clocks. An exception is fatal, because the in-memory state may be inconsistent. */
+  #step(run: () => void): void {
+    try {
+      this.#parts.clocks.hold(run);
+    } catch (error) {
+      this.#shutDown(asError(error));
+    }
+  }
+
+  #shutDown(error: Error | null): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    const { owner, store, saver, messenger, drops, timers, log } = this.#parts;
+    this.#loop.stop();
+    messenger.close();
+    drops.flush();
+    timers.clear();
+    // Persist decisions learned since the last save, so that a restart need not relearn them.
+    if (error === null) {
+      this.#step(() => {
+        saver.saveAtShutdown();
+        store.copy();
+      });
+    }
+    log.event({ kind: "stopped", name: owner.name });
+    this.#parts.marker.close();
+    const released = saver.close();
+    // The port is free only once the receive loop has exited.
+    Promise.all([this.#receiving, released]).then(() => this.#finish(error));
+  }
+}

@@ -1,0 +1,50 @@
+import type { ClientResponse, PeerReport, StatusResult } from "../../node/protocol/requests.ts";
+import { formatAddress } from "../../system/net/addresses.ts";
+import { MIN_RELOAD_INTERVAL_MS } from "../../system/security/secret_file.ts";
+import { SILENT_INTERVALS } from "../../node/service/health.ts";
+import { keptStateTroubles } from "../../system/storage/kept_state.ts";
+import type { ServerParts } from "./assembly.ts";
+import type { SilentPeer } from "./health_monitor.ts";
+
+/** Adds what a node without I/O cannot know to its status: host diagnostics and limits, and the secrets in use. */
+export function withHostStatus(parts: ServerParts, status: ClientResponse & StatusResult): ClientResponse {
+  const { messenger: { inbound: { staleClients }, transport }, monitor } = parts;
+  // An operator who has just replaced the secret file expects the status to reflect it.
+  reloadSecrets(parts);
+  const troubles = [
+    ...status.troubles,
+    ...monitor.diagnostics(silentPeers(parts, status)),
+    ...keptStateTroubles(parts.owner.name, parts.store),
+  ];
+  const [capacity, { volatileFileSystem }] = [parts.capacity.report(status), parts.capacity];
+  const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
+  // With the result of a poll, it tells `doctor` that this release understands the request for a test.
+  const hasTcp = status.tcp !== undefined || status.peers.some(({ answers }) => answers !== null);
+  const credentials = parts.credentials?.();
+  const own = {
+    ...status,
+    troubles,
+    ...(hasTcp && { tcp }),
+    ...(capacity.length > 0 && { capacity }),
+    ...(volatileFileSystem && { volatileFileSystem }),
+    ...(credentials && { credentials }),
+  };
+  if (staleClients === null) return own;
+  const { fingerprints, allowsSigned } = staleClients.security;
+  return { ...own, secrets: { fingerprints, allowsSigned, stragglers: staleClients.report() } };
+}
+
+export function reloadSecrets({ messenger: { options: { security } }, monitor }: ServerParts): void {
+  security?.refresh(MIN_RELOAD_INTERVAL_MS);
+  monitor.onSecretsReload(security?.file?.lastError ?? null);
+}
+
+function silentPeers(parts: ServerParts, { peers }: StatusResult): SilentPeer[] {
+  const { node: { settings: { syncIntervalMs } }, messenger: { options: { book } } } = parts;
+  const isSilent = ({ answers, heardMs }: PeerReport) =>
+    answers === null ? (heardMs ?? Infinity) > SILENT_INTERVALS * syncIntervalMs : !answers;
+  return peers.filter(isSilent).map(({ name }) => ({
+    name,
+    addresses: book.allAddressesOf(name).map(formatAddress),
+  }));
+}

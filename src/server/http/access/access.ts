@@ -1,0 +1,290 @@
+import type { Token } from "../../../system/security/token.ts";
+import { isCommand, isQuery } from "../../../node/state/keyed/program.ts";
+import type { Command } from "../../../node/state/state_machine.ts";
+import type { KeyLease, KeyLeaseDetails, Step } from "../../../node/state/store/steps.ts";
+import { isCustomized } from "../../../node/state/values.ts";
+import type { Target } from "../node_view.ts";
+import type { RequestTarget } from "../request_target.ts";
+import { type HttpRequest, type Requester, RequestError } from "../requests.ts";
+import { type HttpResponse, TRY_AGAIN } from "../responses.ts";
+import { MAX_WAIT_MS, type Release } from "../pool.ts";
+import { NotSent } from "./token_limits.ts";
+import { OTHERS } from "../shares.ts";
+import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
+import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
+import { keysOfCalls, takesCalls } from "./calls.ts";
+import { type Gate, unauthorized } from "./gate.ts";
+import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
+import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
+
+export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
+
+/** What is known of a request when it arrives. */
+export interface Caller extends Pick<AuditRecord, "from" | "path"> {
+  /** The token as it was sent. */
+  readonly secret: string | null;
+  /** Whether it may have waited out a pause of this process. As a write, it could then overwrite a later one. */
+  readonly mayBeStale: boolean;
+  readonly requester?: Requester;
+}
+
+export type Leases = readonly (KeyLease & KeyLeaseDetails)[];
+
+export interface LeaseViewer {
+  /** Viewers with the same ID see the same. */
+  readonly id: string;
+  readonly shown: (leases: Leases) => Leases;
+}
+
+interface Written {
+  readonly outcome: "chosen" | "not_chosen" | "unknown" | "redirected";
+  readonly reason?: string | null;
+  readonly update?: string;
+  readonly revision?: number | undefined;
+}
+
+const NO_TARGETS: readonly Target[] = [];
+const NO_KEYS: ReadonlySet<string> = new Set();
+const NEEDS_HTTP_WRITE =
+  "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
+
+/**
+ * The rights of one request. A route gets the store only by saying what it wants there, and each such method throws a
+ * `RequestError` unless the caller may do that.
+ */
+export class Access {
+  /** Whether its writes have a session of the caller, and so need none of the node's own client. */
+  bringsSession = false;
+  readonly #gate: Gate;
+  readonly #caller: Caller;
+  #token: Token | null = null;
+  #generation = -1;
+  /** The name under which the request began, for the log. */
+  #name: string | null = null;
+  /** What has been allowed so far. */
+  #reads: readonly Target[] = NO_TARGETS;
+  #isWriting = false;
+  /** Once the client may have got a refusal, nothing must be written. */
+  #refusal: RequestError | null = null;
+
+  constructor(gate: Gate, caller: Caller) {
+    this.#gate = gate;
+    this.#caller = caller;
+  }
+
+  /** Returns the caller's current rights. This alone suffices to monitor the node. */
+  authenticate(): Token {
+    if (this.#refusal !== null) throw this.#refusal;
+    if (this.#generation !== this.#gate.generation) {
+      this.#token = this.#gate.identify(this.#caller.secret);
+      this.#generation = this.#gate.generation;
+      this.#name ??= this.#token?.name ?? null;
+    }
+    return this.#token ?? this.#refuse(unauthorized(this.#caller.secret));
+  }
+
+  /** Who is charged for what the request holds. */
+  get user(): string {
+    return this.authenticate().name ?? OTHERS;
+  }
+
+  /** For facts about the cluster, and for leases that `viewer` filters. What `isPublic` needs no token. */
+  cluster(isPublic = false): StoreOptions {
+    const { closedBecause, store } = this.#gate;
+    if (closedBecause !== null) this.#refuse(new RequestError(closedBecause, 403));
+    if (!isPublic) this.authenticate();
+    return store;
+  }
+
+  /** For an answer that leaves out what the caller may not read. */
+  may(right: Right, target: Target): boolean {
+    const token = this.authenticate();
+    if (this.#gate.closedBecause !== null) return false;
+    return covers(token, right, EVERY_KEY) || (covers(token, right, target) && !this.#isOpaque);
+  }
+
+  /** Returns a filter for leases. It keeps the present rights, because other requests may share its result. */
+  viewer(): LeaseViewer {
+    const token = this.authenticate();
+    if (this.may("read", EVERY_KEY)) return { id: "", shown: (leases) => leases };
+    const isReadable = (key: string): boolean => covers(token, "read", { key });
+    return {
+      id: JSON.stringify([token.name, token.read, token.write]),
+      shown: (leases) =>
+        leases.filter((lease) => this.#mayUse(token, "read", lease))
+          .map((lease) => lease.keys ? { ...lease, keys: lease.keys.filter(isReadable) } : lease),
+    };
+  }
+
+  read(...targets: readonly Target[]): StoreOptions {
+    const store = this.cluster();
+    for (const target of targets) this.#require("read", target);
+    this.#reads = this.#reads.length === 0 ? targets : [...this.#reads, ...targets];
+    return store;
+  }
+
+  /** Like `read`, for the protocol's `get`, whose key may be a query. */
+  get(key: string): StoreOptions {
+    const keys = isQuery(key) && takesCalls(this.cluster().node) ? keysOfCalls("queries", key) : [key];
+    return this.read(...keys.map((key) => ({ key })));
+  }
+
+  /** Like `write`, for an update without steps, which may be a command. */
+  propose<T extends Written>({ key = "", value }: Command, send: (store: StoreOptions) => Promise<T>): Promise<T> {
+    if (value === null) return this.write([{ op: "delete", key }], send);
+    const isCall = isCommand({ key }) && takesCalls(this.cluster().node);
+    const steps = (isCall ? keysOfCalls("commands", value) : [key]).map((key): Step => ({ op: "set", key, value }));
+    return this.write(steps, send, isCall);
+  }
+
+  /** Refuses a write early, before its body is read. */
+  expectWrite(...targets: readonly Target[]): void {
+    this.cluster();
+    const { write } = this.authenticate();
+    if (write.length === 0 && !this.#gate.rules.tokens) this.#refuse(new RequestError(NEEDS_HTTP_WRITE, 403));
+    for (const target of targets) this.#require("write", target);
+    if (write.length === 0) this.forbid("write", describeRights(this.authenticate()), { op: "write" });
+    if (this.#caller.mayBeStale) {
+      throw new RequestError("this node was paused, so the request may be stale", 503, TRY_AGAIN);
+    }
+  }
+
+  /** Checks and logs a write. `send` must do no more than the steps that it is given, whose grants name their owner. */
+  async write<T extends Written>(
+    steps: readonly Step[],
+    send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
+    isCall = false,
+  ): Promise<T> {
+    const describe = isCall ? (step: Step): AuditedStep => ({ ...audited(step), op: "command" }) : audited;
+    this.#requireKeys(steps);
+    let missing: LeaseStep | null = null;
+    if (!this.may("write", EVERY_KEY) && steps.some(namesLease)) {
+      missing = await this.#requireLeases(steps);
+      this.#requireKeys(steps);
+    }
+    const { name } = this.authenticate();
+    // Another token could grant a missing lease before the step is applied. With an ID that nobody knows, the step is
+    // sure to fail. It is still sent, because a repeated update must get the outcome of its first copy.
+    const checked = steps.map((step) => step === missing ? { ...step, lease: missingLease() } : withOwner(name, step));
+    const turn = this.bringsSession ? undefined : this.#gate.store.shares.writes.wait(this.user, null, 1, MAX_WAIT_MS);
+    const signal = turn instanceof Promise ? this.#caller.requester?.signal : undefined;
+    const endTurn = turn instanceof Promise ? await turn : turn;
+    if (endTurn === null) throw new NotSent("too many writes wait at this node: try again later", 503, TRY_AGAIN);
+    let written: T;
+    let release: Release | null | undefined;
+    try {
+      if (turn instanceof Promise) this.#requireKeys(steps);
+      // The client may have retried elsewhere, and this copy could overwrite a later write.
+      if (signal?.aborted) throw new NotSent("the client disconnected", 503);
+      // Only running a command shows what it writes.
+      if (!isCall) release = this.#gate.rules.limits?.admit(this.authenticate(), checked);
+      this.#isWriting = true;
+      written = await send(this.#gate.store, checked);
+    } catch (error) {
+      if (error instanceof NotSent) this.#log("not_chosen", steps.map(describe));
+      throw error;
+    } finally {
+      release?.();
+      endTurn?.();
+    }
+    if (this.#gate.rules.audit) this.#log(written.outcome, steps.map(describe), written.revision, written.update);
+    return missing && written.reason
+      ? { ...written, reason: written.reason.replace(STAND_IN, missing.lease) }
+      : written;
+  }
+
+  /** Calls `end` if the token is removed, or loses a right that this request has used. Returns how to stop watching. */
+  onRevoked(end: (refusal: RequestError) => void): () => void {
+    const { reviews } = this.#gate;
+    const id = {};
+    const review = (): void => {
+      try {
+        // A refusal would claim that the write has no effect.
+        if (this.#isWriting) return;
+        this.authenticate();
+        for (const target of this.#reads) this.#require("read", target);
+      } catch (error) {
+        // Looking up a token can reload the file, and so run this review within itself.
+        if (reviews.delete(id)) end(error as RequestError);
+      }
+    };
+    reviews.set(id, review);
+    return () => void reviews.delete(id);
+  }
+
+  /** Refuses the request: the token "may not `what`". */
+  forbid(what: string, why: string, step: AuditedStep): never {
+    const who = this.#name === null ? "an HTTP client" : `token ${this.#name}`;
+    // Consul's clients look for the first two words.
+    return this.#refuse(new RequestError(`Permission denied: ${who} may not ${what}; ${why}`, 403), [step]);
+  }
+
+  /** A custom state machine without collections may read or change anything, whichever key a request names. */
+  get #isOpaque(): boolean {
+    return isCustomized(this.#gate.store.node.state.machine);
+  }
+
+  #require(right: Right, { key, prefix }: Target): void {
+    const target = prefix ? { key, prefix } : { key };
+    if (this.may(right, target)) return;
+    const why = this.#isOpaque
+      ? "with a custom state machine, a token needs the right on every key"
+      : describeRights(this.authenticate());
+    const advice = key === "" && !this.#isOpaque ? `, so name such a ${prefix ? "prefix" : "key"}` : "";
+    this.forbid(`${right} ${describeTarget(target)}`, why + advice, { op: right, ...target });
+  }
+
+  #requireKeys(steps: readonly Step[]): void {
+    this.cluster();
+    for (const step of steps) {
+      // A check without conditions is only a placeholder.
+      if (!("key" in step) || (step.op === "check" && step.key === "" && Object.keys(step).length === 2)) continue;
+      if (step.op === "check") this.#require("read", step);
+      else this.expectWrite(step);
+    }
+    this.expectWrite();
+  }
+
+  /** Checks the steps up to the first whose lease does not exist, and returns that one. */
+  async #requireLeases(steps: readonly Step[]): Promise<LeaseStep | null> {
+    const granted = new Set<string>();
+    for (const step of steps.filter(namesLease)) {
+      // The transaction fails at the grant if the ID is taken.
+      if (step.op === "grant") granted.add(step.lease);
+      if (granted.has(step.lease)) continue;
+      const lease = this.#gate.store.node.state.store?.lease(step.lease) ?? await this.#readLease(step.lease);
+      if (lease === undefined) return step;
+      const use = step.op === "set" ? "attach keys to" : step.op === "renew" ? "renew" : "end";
+      if (this.#mayUse(this.authenticate(), use, lease)) continue;
+      this.forbid(`${use} lease ${lease.id}`, "it has not granted that lease", audited(step));
+    }
+    return null;
+  }
+
+  /** For a node that may not have learned of the grant yet. */
+  async #readLease(lease: string): Promise<KeyLease | undefined> {
+    const found = await this.#gate.store.client.kv.leases({ lease, timeoutMs: TIMEOUT_MS });
+    if (found.outcome === "value") return found.leases[0];
+    throw new RequestError(`this node cannot tell who owns lease ${lease}: ${found.reason}`, 503, TRY_AGAIN);
+  }
+
+  #mayUse(token: Token, use: LeaseUse, lease: KeyLease): boolean {
+    const keys = this.#gate.store.node.state.store?.contents.keysByLease.get(lease.id) ?? NO_KEYS;
+    return mayUseLease(token, use, lease, keys);
+  }
+
+  #refuse(refusal: RequestError, steps: readonly AuditedStep[] = []): never {
+    this.#log(refusal.status === 401 ? "unauthorized" : "forbidden", steps);
+    throw this.#refusal = refusal;
+  }
+
+  #log(
+    outcome: AuditRecord["outcome"],
+    steps: readonly AuditedStep[],
+    revision: number | null = null,
+    update?: string,
+  ): void {
+    const { from, path } = this.#caller;
+    this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps, ...(update && { update }) });
+  }
+}

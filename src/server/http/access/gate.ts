@@ -1,0 +1,60 @@
+import { InFlightMap } from "../../../node/state/in_flight_map.ts";
+import { type Token, type TokenSource, UNKNOWN_TOKEN } from "../../../system/security/token.ts";
+import { RequestError, type RequestHeaders } from "../requests.ts";
+import type { StoreOptions } from "../store.ts";
+import type { Audit } from "./audit.ts";
+import type { TokenLimits } from "./token_limits.ts";
+
+export interface AccessRules {
+  /** Whether the service is bound to a loopback address, or trusts its network as much. */
+  readonly isLocal: boolean;
+  /** Whether connections are encrypted. */
+  readonly isEncrypted: boolean;
+  /** Without tokens, nobody is asked for one. */
+  readonly tokens?: TokenSource | undefined;
+  readonly limits?: TokenLimits | null;
+  /** Whether a client without a token may write. */
+  readonly mayWrite: boolean;
+  readonly audit?: Audit | undefined;
+}
+
+/** Identifies the callers of one service. */
+export class Gate {
+  /** Counts the changes of the tokens. */
+  generation = 0;
+  /** Each one checks an open request again after such a change. */
+  readonly reviews: InFlightMap<object, () => void> = new InFlightMap();
+  readonly #anonymous: Token;
+
+  constructor(readonly store: StoreOptions, readonly rules: AccessRules) {
+    this.#anonymous = { name: null, read: rules.mayWrite ? [] : [""], write: rules.mayWrite ? [""] : [] };
+    rules.tokens?.onChange(() => {
+      this.generation++;
+      for (const review of [...this.reviews.values()]) review();
+    });
+  }
+
+  /** Why nobody gets values at this address; `null` if callers do. */
+  get closedBecause(): string | null {
+    const { isLocal, isEncrypted, tokens } = this.rules;
+    if (isLocal || (isEncrypted && tokens)) return null;
+    return isEncrypted
+      ? "values are served to other hosts only with a token: start this node with --http-token"
+      : "values are served on loopback addresses only, or with --http-cert and --http-token";
+  }
+
+  identify(secret: string | null): Token | null {
+    const { tokens } = this.rules;
+    return tokens === undefined ? this.#anonymous : secret === null ? null : tokens.find(secret);
+  }
+}
+
+export function bearerOf(headers: RequestHeaders): string | null {
+  // The scheme is case-insensitive (RFC 9110, section 11.1).
+  return /^bearer +(.*)$/is.exec(headers.get("authorization") ?? "")?.[1] ?? null;
+}
+
+export function unauthorized(secret: string | null): RequestError {
+  const why = secret ? UNKNOWN_TOKEN : "send the token of this service, as in: Authorization: Bearer TOKEN";
+  return new RequestError(`Permission denied: ${why}`, 401, { "www-authenticate": 'Bearer realm="paxos"' });
+}

@@ -1,0 +1,104 @@
+// Applies a caller's rights to the requests and responses of the client protocol.
+import type { ClientRequest, ClientResponse, LeasesRequest, ProposeRequest } from "../../../node/protocol/requests.ts";
+import type { SessionTag } from "../../../node/state/entry.ts";
+import { isQuery, MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
+import type { Step } from "../../../node/state/store/steps.ts";
+import type { StoreOptions } from "../store.ts";
+import type { Access } from "./access.ts";
+import { missingLease, STAND_IN } from "./lease_steps.ts";
+import { NotSent } from "./token_limits.ts";
+import { splitNote } from "../../../system/security/lease_owner.ts";
+import { shownLeasePage, shownStatus } from "./redaction.ts";
+import { EVERY_KEY } from "./rights.ts";
+
+/** Resolves with `null` if the node does not answer. It may be called again once it has resolved. */
+export type Send = (store: StoreOptions, request: ClientRequest) => Promise<ClientResponse | null>;
+
+const NEEDS_SECRET = "run this with the cluster's configuration and secret";
+
+/** Passes a valid request on. If it throws a `RequestError`, this copy of an update has not been sent. */
+export async function relay(access: Access, request: ClientRequest, send: Send): Promise<ClientResponse | null> {
+  switch (request.operation) {
+    case "open":
+      // It changes nothing. The update is what gets refused and logged, with its key.
+      return await send(access.cluster(), request);
+    case "propose":
+      return await propose(access, request, send);
+    case "get": {
+      const { key = "" } = request;
+      const response = await send(access.get(key), request);
+      // A lagging node may still run a single-object version, which takes any key for the name of a query.
+      const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
+      return isComputed && !isQuery(key) && !access.may("read", EVERY_KEY) ? null : response;
+    }
+    case "list":
+    case "watch":
+    case "changes":
+      return await send(access.read({ key: request.key ?? "", prefix: request.prefix ?? false }), request);
+    case "leases":
+      return await leases(access, request, send);
+    case "status": {
+      if (request.tcp) return access.forbid("test connections", NEEDS_SECRET, { op: "status" });
+      const response = await send(access.cluster(), request);
+      return response?.result === "status" ? shownStatus(access, response) : response;
+    }
+    case "explain":
+      return await send(access.read(EVERY_KEY), request);
+    default:
+      access.cluster();
+      return access.forbid("administer the cluster", NEEDS_SECRET, { op: request.operation });
+  }
+}
+
+async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
+  const { steps: given, quota, restores, session: tag, ...command } = request.update;
+  const { name } = access.authenticate();
+  access.bringsSession = true;
+  if (quota !== undefined) access.forbid("set the quota", NEEDS_SECRET, { op: "quota" });
+  const session = await sessionOf(name, tag);
+  if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
+  const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
+    const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
+    const response = await send(store, { ...request, update });
+    const logged = { response, update: `${session[1]}/${session[2]}` };
+    if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
+    const outcome = response?.result === "refused"
+      ? "not_chosen"
+      : response?.result === "redirected"
+      ? "redirected"
+      : "unknown";
+    return { ...logged, outcome, reason: null } as const;
+  };
+  try {
+    const { response, reason } = await (given ? access.write(given, forward) : access.propose(command, (store) =>
+      forward(store)));
+    return response?.result === "proposed" ? { ...response, text: reason } : response;
+  } catch (error) {
+    if (!(error instanceof NotSent)) throw error;
+    // An earlier copy may have been admitted. Its session decides between that one and a step that is sure to fail.
+    const { response } = await forward(access.cluster(), [{ op: "renew", lease: missingLease() }]);
+    if (response?.result !== "proposed" || response.outcome !== "not_chosen") return response;
+    const { failedStep: _step, failure: _failure, ...refusal } = response;
+    return STAND_IN.test(response.text ?? "") ? { ...refusal, text: error.reason, cause: "no_room" } : response;
+  }
+}
+
+/** Whoever could name another client's session would get its last result, and could have its next update skipped. */
+async function sessionOf(name: string | null, [openedAt, id, sequence]: SessionTag): Promise<SessionTag> {
+  const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify([name, id])));
+  return [openedAt, new Uint8Array(digest, 0, 12).toBase64({ alphabet: "base64url" }), sequence];
+}
+
+async function leases(access: Access, request: LeasesRequest, send: Send): Promise<ClientResponse | null> {
+  const read = (page: Pick<LeasesRequest, "limit" | "after">) => send(access.cluster(), { ...request, ...page });
+  const response = await shownLeasePage(access.viewer(), request, read);
+  if (response?.result !== "leases") return response;
+  const { name } = access.authenticate();
+  // A client gets back the note that it gave.
+  const leases = response.leases.map((lease) => {
+    const { note: stored, ...rest } = lease;
+    const { owner, note } = splitNote(stored);
+    return owner === null || owner !== name ? lease : { ...rest, ...(note !== "" && { note }) };
+  });
+  return { ...response, leases };
+}

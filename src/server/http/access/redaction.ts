@@ -1,0 +1,65 @@
+// Leaves out of answers what their caller may not read.
+import type { StatusResult } from "../../../node/protocol/requests.ts";
+import { jsonBytes } from "../../../node/state/limits.ts";
+import { MAX_LIST_BYTES } from "../../../node/state/store/listing.ts";
+import type { Access, Leases, LeaseViewer } from "./access.ts";
+import { EVERY_KEY } from "./rights.ts";
+
+interface LeasePage {
+  readonly leases: Leases;
+  readonly more?: boolean;
+}
+
+/** The least number of leases to read at once while skipping those of other tokens. */
+const SCAN_LEASES = 1000;
+
+export function shownStatus<T extends StatusResult>(access: Access, status: T): T {
+  return access.may("read", EVERY_KEY) ? status : publicStatus(status);
+}
+
+/** The error that a custom state machine throws in its migration can quote its state. */
+export function publicStatus<T extends StatusResult>(status: T): T {
+  const troubles = status.troubles.map((trouble) => ({
+    ...trouble,
+    text: trouble.text.replace(/(cannot be upgraded to version \d+: ).*/s, "$1the node's log says why"),
+  }));
+  return { ...status, value: null, troubles };
+}
+
+/** Reads on until the page has a lease or is the last, because the client continues after the last one that it got. */
+export async function shownLeasePage<T extends object | null>(
+  viewer: LeaseViewer,
+  page: { readonly limit?: number; readonly after?: string },
+  read: (page: { readonly limit?: number; readonly after?: string }) => Promise<T>,
+): Promise<T> {
+  const { limit = Infinity } = page;
+  for (let found = await read(page);; found = await read(page)) {
+    const isTooLarge = found !== null && "cause" in found && found.cause === "too_large";
+    if (isTooLarge && viewer.id !== "" && page.limit === undefined) return await ownLeases(viewer, read, found);
+    if (found === null || !("leases" in found)) return found;
+    const { leases, more } = found as LeasePage;
+    const shown = viewer.shown(leases);
+    if (shown.length > limit) return { ...found, leases: shown.slice(0, limit), more: true };
+    if (shown.length > 0 || !more) return { ...found, leases: shown };
+    page = { after: leases.at(-1)!.id, limit: Math.max(page.limit ?? 0, SCAN_LEASES) };
+  }
+}
+
+/** Collects the leases that a viewer sees from a table that is too large for one read. Only if they are too, it returns `refusal`. */
+async function ownLeases<T extends object | null>(
+  viewer: LeaseViewer,
+  read: (page: { readonly limit: number; readonly after?: string }) => Promise<T>,
+  refusal: T,
+): Promise<T> {
+  const own: Leases[number][] = [];
+  for (let bytes = 0, after = {};;) {
+    const found = await read({ ...after, limit: 10 * SCAN_LEASES });
+    if (found === null || !("leases" in found)) return found;
+    const { leases, more } = found as LeasePage;
+    const shown = viewer.shown(leases);
+    if ((bytes += jsonBytes(shown)) > MAX_LIST_BYTES) return refusal;
+    own.push(...shown);
+    if (!more) return { ...found, leases: own.sort((a, b) => a.createRevision - b.createRevision) };
+    after = { after: leases.at(-1)!.id };
+  }
+}

@@ -1,0 +1,95 @@
+// `/changes`: a long poll for the changes of a key or prefix above a revision.
+import {
+  CHANGES_VERSION,
+  gapText,
+  NO_HISTORY,
+  notReached,
+  oldestRevision,
+  updatesOf,
+} from "../../client/kv/changes.ts";
+import type { ChangesResult } from "../../node/protocol/requests.ts";
+import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
+import { revisionAt } from "../../node/state/store/steps.ts";
+import { hasHistoryOf } from "./node_view.ts";
+import { allowOnly } from "./parameters.ts";
+import { parseNumber, RequestError } from "./requests.ts";
+import { type HttpResponse, json, notAllowed, text, TRY_AGAIN } from "./responses.ts";
+import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS } from "./store.ts";
+import { updateToJson } from "./store_json.ts";
+import type { Route } from "./access/access.ts";
+
+/** Without `?after`, it answers with the current revision. */
+export const changesRoute: Route = async (access, { method, signal, user }, { searchParams: query }) => {
+  if (method !== "GET") return notAllowed("GET");
+  allowOnly(query, "key", "prefix", "after");
+  const prefix = query.has("prefix");
+  if (prefix === query.has("key")) throw new RequestError("give either ?key=KEY or ?prefix=PREFIX");
+  const key = query.get(prefix ? "prefix" : "key")!;
+  if (key.length > MAX_KEY_UNITS) throw new RequestError(`no key is longer than ${MAX_KEY_UNITS} UTF-16 code units`);
+  const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
+  const { client, node, polls, stopping } = access.read({ key, prefix });
+
+  // Only a quorum can tell a node that is behind from a revision of another cluster.
+  if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {
+    const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
+    if (found.outcome !== "value") return readFailureResponse(found);
+    // A transfer shows that the peers have the version, and they answer meanwhile.
+    if (node.state.version < CHANGES_VERSION && node.transfer.stage === null) {
+      if (!node.voter.hasVote) return notJoined(node.name);
+      const reason = `/changes needs protocol version ${CHANGES_VERSION} on node ${node.name}: see paxos status`;
+      return readFailureResponse({ outcome: "refused", reason, cause: "refused", unsupported: true });
+    }
+    const last = revisionAt(found.nodeInstanceNumber) - 1;
+    if (after === null) return json(200, { revision: last, changes: [] });
+    if (after > last) return gapResponse(after, notReached(last), await oldestRevision(client, { key, prefix }));
+  }
+
+  const readId = JSON.stringify(["changes", key, prefix, after]);
+  let wokenBy: ChangesResult | null = null;
+  const subscribe = (wake: () => void) => {
+    let isParked = false;
+    const cancel = node.watchers.subscribeToChanges({ key, prefix }, after, (result) => {
+      // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
+      // that save. Only within the node's step does `hasVoted` tell.
+      const isFinal = isParked && !node.out.hasVoted;
+      // Another node may have a longer history, or more room for answers.
+      if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;
+      wake();
+    });
+    isParked = true;
+    return cancel;
+  };
+  const read = async () => {
+    const found = wokenBy !== null && node.watchers.hasChanges && hasHistoryOf(node, client.clusterId)
+      ? { ...wokenBy, outcome: "value" as const }
+      : await client.changes({ key, prefix, after, timeoutMs: TIMEOUT_MS });
+    if (found.outcome !== "value") return found;
+    const changes = updatesOf(found.changes).map(updateToJson);
+    const body = `${JSON.stringify({ revision: found.through, changes })}\n`;
+    return { outcome: found.outcome, isEmpty: changes.length === 0, body };
+  };
+  const polled = await polls.until({
+    ...{ key, prefix, readId, read, subscribe, signal, user, timeoutMs: LONG_POLL_MS },
+    isNew: (found, wasWoken) => wasWoken || found.outcome !== "value" || !found.isEmpty,
+  });
+  if (polled === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
+  if (polled === "cut_off") return readFailureResponse(CUT_OFF);
+  if (polled === "timeout" && (signal.aborted || stopping.aborted)) return json(200, { revision: after, changes: [] });
+  // The revision of a quiet key must move on too, or it would fall out of the history.
+  const found = polled === "timeout" ? await polls.read(readId, read) : polled;
+  if (found.outcome === "gap") return gapResponse(after, NO_HISTORY, found.oldest);
+  if (found.outcome !== "value") return readFailureResponse(found);
+  // Without a store this node cannot wait, and an empty answer would make the client ask again at once.
+  if (found.isEmpty && node.state.store === null) return notJoined(node.name);
+  return text(200, found.body, { "content-type": "application/json" });
+};
+
+function notJoined(name: string): HttpResponse {
+  const reason = `node ${name} does not have the store yet: try again later, or ask another node`;
+  return readFailureResponse({ outcome: "refused", reason, cause: "busy" });
+}
+
+function gapResponse(after: number, why: string, oldest: number | null): HttpResponse {
+  const reason = gapText(after, why, oldest, "Ask without ?after, and list the keys again");
+  return json(410, { outcome: "gap", reason, oldest });
+}

@@ -1,0 +1,101 @@
+// Stops short of the open-file limit, because the node needs files to save its state and to reach its peers.
+import { isIpv6 } from "../../../system/net/addresses.ts";
+import { isOutOfDescriptors } from "../../../system/platform/errors.ts";
+import type { Holder, Pool, Release } from "../pool.ts";
+import type { Link } from "./exchange.ts";
+
+/** Only its first request shows whose a connection is. So this many new ones are accepted beyond the limit. */
+const NEW_CONNECTIONS = 16;
+/** Left for those, and for the node's files and peers. */
+const RESERVED_FILES = NEW_CONNECTIONS + 40;
+/** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
+const [GRACE_MS, MIN_GRACE_MS] = [500, 20];
+/** How many more connections one measurement can allow. */
+const STEP = 64;
+const MEASURE_INTERVAL_MS = 1000;
+
+/** A connection that counts towards the limit until `giveWay` closes it. */
+export type Admitted = Link & Pick<Holder, "giveWay">;
+
+/** Admits as many connections as the open-file limit allows, and shares them among their users. */
+export class ConnectionLimit {
+  /** The connections without a user, oldest first, with the times at which they were accepted. */
+  readonly #new = new Map<Admitted, number>();
+  #graceMs = GRACE_MS;
+  #evictedAtMs = -Infinity;
+  #isExact = false;
+  #measuredAtMs = -Infinity;
+
+  constructor(
+    private readonly pool: Pool,
+    private readonly freeFiles: (atMost: number) => number,
+    private readonly now: () => number = () => performance.now(),
+  ) {}
+
+  /** Makes room for a connection that has been accepted. Returns `false` if it cannot yet. */
+  makeRoom(): boolean {
+    const [size, nowMs] = [this.pool.used + this.#new.size, this.now()];
+    if (size < NEW_CONNECTIONS) return true;
+    // A measurement ages, because the rest of the node opens and closes files too.
+    if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.pool.limit && !this.#isExact)) {
+      const spare = this.freeFiles(RESERVED_FILES + STEP) - RESERVED_FILES;
+      this.pool.limit = Math.max(size + spare, NEW_CONNECTIONS);
+      [this.#isExact, this.#measuredAtMs] = [spare < STEP, nowMs];
+    }
+    if (size < this.pool.limit || this.#new.size < NEW_CONNECTIONS) return true;
+    const [oldest, acceptedAtMs] = this.#new.entries().next().value!;
+    if (nowMs - this.#evictedAtMs > 2 * GRACE_MS) this.#graceMs = GRACE_MS;
+    if (nowMs < acceptedAtMs + this.#graceMs) return false;
+    [this.#graceMs, this.#evictedAtMs] = [Math.max(0.9 * this.#graceMs, MIN_GRACE_MS), nowMs];
+    this.pool.report(this.#new.size);
+    oldest.giveWay();
+    return true;
+  }
+
+  admit(address: Deno.NetAddr, close: () => void): Admitted {
+    let [owner, release, isOpen]: [string | null, Release | null, boolean] = [null, null, true];
+    const link: Admitted = {
+      address,
+      idleSinceMs: this.now(),
+      drain: close,
+      assign: (user) => {
+        if (user === owner || !isOpen) return isOpen;
+        release?.();
+        release = this.pool.take(user, link);
+        owner = release && user;
+        // One that is refused must still be counted, in case its client does not read the refusal.
+        if (release === null) this.#new.set(link, this.#new.get(link) ?? this.now());
+        else this.#new.delete(link);
+        return release !== null;
+      },
+      giveWay: () => {
+        isOpen = false;
+        release?.();
+        this.#new.delete(link);
+        close();
+      },
+    };
+    this.#new.set(link, this.now());
+    return link;
+  }
+}
+
+/** Counts free descriptors by taking them for a moment: Deno tells the limit only to a process with all permissions. */
+export function freeFiles(host: string, atMost: number): number {
+  using taken = new DisposableStack();
+  const hostname = spareHost(host);
+  let count = 0;
+  try {
+    for (; hostname !== undefined && count < atMost; count++) taken.use(Deno.listen({ hostname, port: 0 }));
+  } catch (error) {
+    if (isOutOfDescriptors(error)) return count;
+  }
+  return atMost;
+}
+
+/** Where a service on `host` may listen for a moment, preferably on loopback. `--allow-net` may leave nothing. */
+export function spareHost(host: string): string | undefined {
+  return ["127.0.0.1", host].find((host) =>
+    Deno.permissions.querySync({ name: "net", host: isIpv6(host) ? `[${host}]` : host }).state === "granted"
+  );
+}

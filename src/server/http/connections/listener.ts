@@ -1,0 +1,107 @@
+// Accepts connections, and serves HTTP/1.1 or HTTP/2 on them, with or without TLS.
+import { within } from "../../../system/platform/within.ts";
+import { ACCEPTS_PER_TURN, BACKLOG } from "../../../system/net/connection_listener.ts";
+import { ALPN_PROTOCOLS, secureContext, type SecureStream, terminateTls } from "../../../system/net/tls_termination.ts";
+import { isNamed, isOutOfDescriptors } from "../../../system/platform/errors.ts";
+import { streamOf } from "../../../system/platform/deno_streams.ts";
+import type { Admitted, ConnectionLimit } from "./connection_limit.ts";
+import type { Handler } from "./exchange.ts";
+import { Http1Connection } from "./http1.ts";
+import { serveHttp2 } from "./http2.ts";
+
+const RETRY_MS = 10;
+/** How long `close` waits for the requests in progress. */
+const DRAIN_TIMEOUT_MS = 1000;
+
+/** The certificate of the service, as PEM. If it changes, new connections get the new one. */
+export interface Certificate {
+  /** The certificate chain. */
+  readonly cert: string;
+  /** Its private key. */
+  readonly key: string;
+  /** The host names that it is valid for, which may begin with `*.`. */
+  readonly names?: readonly string[];
+  /** Whether it never changes, so that the runtime can terminate TLS, with less memory and CPU time. */
+  readonly isFixed?: boolean;
+}
+
+export class HttpListener {
+  readonly addr: Deno.NetAddr;
+  readonly #listener: Deno.TcpListener | Deno.TlsListener;
+  /** Each promise resolves when its connection has been closed. */
+  readonly #connections = new Map<Admitted, Promise<void>>();
+  readonly #accepting: Promise<void>;
+  #current: { readonly cert: string; readonly context: ReturnType<typeof secureContext> } | null = null;
+  #isClosed = false;
+
+  /** Throws if it cannot listen. */
+  constructor(
+    address: { readonly hostname: string; readonly port: number },
+    private readonly certificate: Certificate | undefined,
+    private readonly limit: ConnectionLimit,
+    private readonly handler: Handler,
+  ) {
+    const options = { ...address, tcpBacklog: BACKLOG };
+    this.#listener = certificate?.isFixed
+      ? Deno.listenTls({ ...options, cert: certificate.cert, key: certificate.key, alpnProtocols: ALPN_PROTOCOLS })
+      : Deno.listen(options);
+    this.addr = this.#listener.addr;
+    this.#accepting = this.#accept();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#listener.close();
+    await this.#accepting;
+    for (const link of this.#connections.keys()) link.drain();
+    await within(DRAIN_TIMEOUT_MS, Promise.all(this.#connections.values()));
+    for (const link of this.#connections.keys()) link.giveWay();
+  }
+
+  async #accept(): Promise<void> {
+    const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+    for (let count = 1; !this.#isClosed; count++) {
+      // Unlike `setImmediate`, a timer lets the runtime serve its other sockets.
+      if (count % (2 * ACCEPTS_PER_TURN) === 0) await new Promise((resolve) => setTimeout(resolve));
+      try {
+        const accepted = await this.#listener.accept();
+        while (!this.limit.makeRoom() && !this.#isClosed) await pause();
+        this.#open(accepted);
+      } catch (error) {
+        if (isNamed(error, "BadResource", "Interrupted")) return;
+        // Otherwise the client has left already.
+        if (!isOutOfDescriptors(error)) continue;
+        this.limit.makeRoom();
+        await pause();
+      }
+    }
+  }
+
+  #open(accepted: Deno.TcpConn | Deno.TlsConn): void {
+    const raw = streamOf(accepted);
+    let secure: SecureStream | null = null;
+    const link = this.limit.admit(raw.address, () => (secure ?? raw).close());
+    const serve = async (): Promise<void> => {
+      if (this.certificate && !this.certificate.isFixed) secure = await terminateTls(raw, this.#context());
+      const input = await new Http1Connection(secure ?? raw, link, this.handler).run();
+      if (input !== null) await serveHttp2(secure ?? raw, input, link, this.handler);
+      // Without the closing alert of TLS, clients report a truncated response.
+      if (secure !== null) await secure.end();
+      else if (this.certificate) await accepted.closeWrite();
+    };
+    const close = (): void => {
+      link.giveWay();
+      this.#connections.delete(link);
+      // Gives the read buffer back to the budget that all connections share.
+      raw.input[Symbol.asyncIterator]().return?.();
+    };
+    // An error ends only that connection.
+    this.#connections.set(link, serve().then(close, close));
+  }
+
+  #context(): ReturnType<typeof secureContext> {
+    const { cert, key } = this.certificate!;
+    if (this.#current?.cert !== cert) this.#current = { cert, context: secureContext(cert, key) };
+    return this.#current.context;
+  }
+}

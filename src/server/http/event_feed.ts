@@ -1,0 +1,141 @@
+import type { Message, NodeEvent, NodeLog } from "../host/log.ts";
+import { Counts } from "./counts.ts";
+import { eventFields, loggedMessage, logLine } from "./event_json.ts";
+import { withoutValues } from "./event_redaction.ts";
+
+/** Events buffered per reader. Further ones are dropped. */
+const MAX_BUFFERED = 2048;
+/** A longer event counts as several. */
+const EVENT_UNITS = 1000;
+/** Idle time after which a keepalive comment is sent. */
+const PING_MS = 10_000;
+const QUORUM_LOST = { change: "quorum_lost", text: "quorum lost: this stream may miss decisions" };
+const QUORUM_REGAINED = { change: "quorum_regained", text: "quorum regained" };
+
+export interface Audience {
+  /** Whether the reader may read every key. */
+  readonly hasValues: boolean;
+  /** Calls `end` when the reader loses its rights or its place. Returns what to call when it has left. */
+  readonly register?: (end: () => void) => () => void;
+}
+
+interface Reader {
+  readonly hasValues: boolean;
+  readonly release: (() => void) | undefined;
+  readonly stream: ReadableStreamDefaultController<string>;
+  missed: number;
+}
+
+/**
+ * Streams a node's events as server-sent events, in the JSON format of `serve --log json`, with a `state` event after each save. A slow
+ * reader loses events and receives a `missed` event with their count.
+ */
+export class EventFeed implements NodeLog {
+  readonly #readers = new Set<Reader>();
+  #pingTimer: ReturnType<typeof setTimeout> | undefined;
+  #hasQuorum = true;
+
+  /** `name` is the name of the node. */
+  constructor(readonly name: string) {}
+
+  readonly counts: Counts = new Counts();
+  /** Returns the fields added to each `state` event: the members and the lease. */
+  extraFields: () => Readonly<Record<string, unknown>> = () => ({});
+
+  get showsMessages(): boolean {
+    return this.#readers.size > 0;
+  }
+
+  sent(to: string, message: Message): void {
+    this.#publish("sent", { to, message: loggedMessage(message) });
+  }
+
+  received(from: string, message: Message): void {
+    this.#publish("received", { from, message: loggedMessage(message) });
+  }
+
+  event(event: NodeEvent): void {
+    this.counts.add(event);
+    if (this.#readers.size === 0) return;
+    if (event.kind === "saved") this.#publish("state", { ...this.extraFields(), ...eventFields(event) });
+    else this.#publish(event.kind, eventFields(event));
+  }
+
+  /** Publishes changes. Streams stay open without a quorum, because they serve to diagnose the node. */
+  reportQuorum(hasQuorum: boolean): void {
+    if (hasQuorum !== this.#hasQuorum) this.#publish("cluster", hasQuorum ? QUORUM_REGAINED : QUORUM_LOST);
+    this.#hasQuorum = hasQuorum;
+  }
+
+  /** Opens a stream that begins with the current state. */
+  open(
+    state: Readonly<Record<string, unknown>>,
+    { hasValues, register }: Audience = { hasValues: true },
+  ): ReadableStream<string> {
+    let reader: Reader;
+    return new ReadableStream({
+      start: (stream) => {
+        reader = { stream, missed: 0, hasValues, release: register?.(() => this.#end(reader)) };
+        this.#readers.add(reader);
+        stream.enqueue(this.#format("state", { ...this.extraFields(), ...state, save_ms: null }, hasValues));
+        if (!this.#hasQuorum) stream.enqueue(toMessage(logLine(this.name, "cluster", QUORUM_LOST)));
+        this.#schedulePing();
+      },
+      cancel: () => this.#unsubscribe(reader),
+    }, { highWaterMark: MAX_BUFFERED, size: (text) => Math.ceil(text.length / EVENT_UNITS) });
+  }
+
+  /** Ends all streams. */
+  close(): void {
+    for (const reader of this.#readers) this.#end(reader);
+  }
+
+  #end(reader: Reader): void {
+    reader.stream.close();
+    this.#unsubscribe(reader);
+  }
+
+  #format(event: string, fields: Readonly<Record<string, unknown>>, hasValues: boolean): string {
+    return toMessage(logLine(this.name, event, hasValues ? fields : withoutValues(event, fields)));
+  }
+
+  #publish(event: string, fields: Readonly<Record<string, unknown>>): void {
+    if (this.#readers.size === 0) return;
+    const texts: string[] = [];
+    this.#send(({ hasValues }) => texts[Number(hasValues)] ??= this.#format(event, fields, hasValues));
+    this.#schedulePing();
+  }
+
+  #send(textFor: (reader: Reader) => string): void {
+    for (const reader of this.#readers) {
+      const { stream, missed } = reader;
+      const capacity = stream.desiredSize ?? 0;
+      if (capacity < (missed > 0 ? 2 : 1)) {
+        reader.missed++;
+        continue;
+      }
+      if (missed > 0) stream.enqueue(toMessage(logLine(this.name, "missed", { count: missed })));
+      reader.missed = 0;
+      stream.enqueue(textFor(reader));
+    }
+  }
+
+  #schedulePing(): void {
+    clearTimeout(this.#pingTimer);
+    this.#pingTimer = setTimeout(() => {
+      this.#send(() => ": ping\n\n");
+      this.#schedulePing();
+    }, PING_MS);
+  }
+
+  #unsubscribe(reader: Reader): void {
+    reader.release?.();
+    this.#readers.delete(reader);
+    if (this.#readers.size === 0) clearTimeout(this.#pingTimer);
+  }
+}
+
+/** Formats a line of JSON as a server-sent event. */
+function toMessage(line: string): string {
+  return `data: ${line}\n\n`;
+}

@@ -1,0 +1,94 @@
+// Events of a node as JSON, for `serve --log json` and `/events`.
+import type { Slice } from "../../node/protocol/messages.ts";
+import { describeEntry, type Entry } from "../../node/state/entry.ts";
+import { describeApplied, whyNoEffect } from "../../node/state/entry_text.ts";
+import type { NodeState } from "./node_view.ts";
+import type { Message, NodeEvent } from "../host/log.ts";
+import { excerptOf, MAX_COMMAND_BYTES } from "../../node/state/limits.ts";
+import { proposalIdToJson, transferToJson } from "./field_json.ts";
+
+/** The length at which a description cuts values, in characters. */
+export const MAX_EXCERPT_LENGTH = 200;
+
+/** Formats an event as one line. `time` is the wall clock in UTC. */
+export function logLine(name: string, event: string, fields: Readonly<Record<string, unknown>>): string {
+  return JSON.stringify({ time: new Date().toISOString(), node: name, event, ...fields });
+}
+
+/** Returns the fields of an event without its kind. */
+export function eventFields(event: NodeEvent): Record<string, unknown> {
+  switch (event.kind) {
+    case "listening":
+      return { address: event.address, state_path: event.statePath, instance_number: event.instanceNumber };
+    case "chosen":
+      return {
+        instance_number: event.instanceNumber,
+        text: stableText(event.entry),
+        entry: event.entry,
+        description: describeApplied(event.entry, event.results, MAX_EXCERPT_LENGTH),
+        no_effect: event.entry.updates?.map((_, position) => whyNoEffect(event.results, position)) ?? [],
+      };
+    case "caught_up":
+      return { instance_number: event.instanceNumber, from: event.from };
+    case "receiving":
+      return transferToJson(event);
+    case "lease":
+      return { change: event.change, master_uid: event.holder, for_ms: round(event.forMs) };
+    case "notice":
+    case "trouble":
+    case "retired":
+      return { text: event.text };
+    case "dropped":
+      return { counts: Object.fromEntries(event.counts) };
+    case "saved":
+      return { ...stateFields(event.state), save_ms: round(event.saveMs) };
+    case "stopped":
+      return {};
+  }
+}
+
+/** Programs rely on this wording. Only values that a store without a quota could not hold are cut. */
+function stableText(entry: Entry): string {
+  const text = describeEntry(entry);
+  return text.length > MAX_COMMAND_BYTES ? describeEntry(shortened(entry)) : text;
+}
+
+/** Returns a message for a log, without what only a large store sends: the content of a slice, and very long values. */
+export function loggedMessage(message: Message): Record<string, unknown> {
+  if ("piece" in message && message.piece !== undefined) {
+    return shortened({ ...message, piece: { ...message.piece, slice: summaryOf(message.piece.slice) } });
+  }
+  const slice = "slice" in message ? message.slice : undefined;
+  return shortened({ ...message, ...(slice && { slice: summaryOf(slice) }) });
+}
+
+function summaryOf({ since, upTo, changes, page }: Slice): Record<string, number> {
+  const count = changes.reduce((sum, [, { length }]) => sum + length, 0);
+  return { since, upTo, changes: count, keys: page?.rows.length ?? 0, leases: page?.leases.length ?? 0 };
+}
+
+/** Cuts the texts that a store without a quota could not hold. Programs may rely on shorter ones being whole. */
+function shortened<T>(json: T): T {
+  if (typeof json === "string") return json.length > MAX_COMMAND_BYTES ? excerptOf(json) as T : json;
+  if (typeof json !== "object" || json === null) return json;
+  if (Array.isArray(json)) return json.map(shortened) as T;
+  return Object.fromEntries(Object.entries(json).map(([key, value]) => [key, shortened(value)])) as T;
+}
+
+/** Returns a durable state, with the same names as in a trace of the simulator. Of a large store it has only the size. */
+export function stateFields({ instanceNumber, snapshot, acceptor }: NodeState): Record<string, unknown> {
+  const { promisedId, acceptedId, acceptedValue } = acceptor;
+  const { machine, digest } = snapshot;
+  return {
+    node_instance_number: instanceNumber,
+    ...(digest === undefined ? { state: machine } : { state: null, keys: digest.keys, bytes: digest.bytes }),
+    promised_id: proposalIdToJson(promisedId),
+    accepted_id: proposalIdToJson(acceptedId),
+    accepted: acceptedValue,
+  };
+}
+
+/** Rounds to microseconds. */
+function round(ms: number): number {
+  return Math.round(ms * 1000) / 1000;
+}

@@ -1,0 +1,84 @@
+// Health checks for operators, load balancers and service managers.
+import type { PaxosClient } from "../../client/client.ts";
+import { within } from "../../system/platform/within.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
+import { isDivergence, isStall } from "../../node/protocol/diagnostic.ts";
+import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
+import { hasQuorum } from "./findings.ts";
+import { publicStatus } from "./access/redaction.ts";
+
+const STATUS_TIMEOUT_MS = 1000;
+/** How long to wait for all peers before settling for a quorum. */
+const PEER_WAIT_MS = 60;
+
+/** Answers `/healthz`, `/livez` and `/readyz`. */
+export class Health {
+  constructor(readonly client: PaxosClient, readonly name: string) {}
+
+  /** Returns the node's status after it has probed its peers; `null` on timeout. */
+  async status(): Promise<StatusResult | null> {
+    const ask = (reach: boolean) => this.client.status(this.name, { reach, timeoutMs: STATUS_TIMEOUT_MS });
+    const [beganMs, first] = [performance.now(), await ask(true)];
+    if (first === null || hasQuorum(first)) return first;
+    // A burst of requests can keep the node from reading its peers' answers in time.
+    const silent = first.peers.filter(({ answers }) => answers === false).map(({ name }) => name);
+    const wasLate = (await ask(false))?.peers.some(({ name, heardMs }) =>
+      silent.includes(name) && (heardMs ?? Infinity) < performance.now() - beganMs
+    );
+    return wasLate ? await ask(true) : first;
+  }
+
+  /** Passes if the node reaches a quorum and has no diagnostics about itself. */
+  async healthz(): Promise<HttpResponse> {
+    const status = await this.#quorumStatus();
+    if (status === null) return text(503, "the node does not answer");
+    const reasons = publicStatus(status).troubles.map(({ text }) => text);
+    // Peers ignore the probes of an empty node until it has the store.
+    if (status.transfer !== undefined) return text(503, reasons.join("\n"));
+    if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
+    // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
+    // Nor does a restore, which may need a load balancer to keep the node, or a file that waits for the operator.
+    const isHealthy = status.troubles.every(({ about, code }) =>
+      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state"
+    );
+    return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));
+  }
+
+  /** Liveness. Ignores peers, because restarting this process would not fix them. */
+  async livez(): Promise<HttpResponse> {
+    const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
+    return status === null ? text(503, "the node does not answer: restart it") : text(200, "ok");
+  }
+
+  /** Readiness, for load balancers and rolling restarts. Those stop the next node once it passes, so this one must vote. */
+  async readyz(isStopping: boolean): Promise<HttpResponse> {
+    if (isStopping) return text(503, "the node is stopping");
+    const status = await this.#quorumStatus();
+    if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
+    const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
+    // While a majority is merely unknown, this node may be right, and failing would take every node out of service.
+    const isWrong = status.outvoted || status.troubles.some(isDivergence);
+    if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
+    if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
+    return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
+  }
+
+  /** Like `status`, but does not wait for unresponsive peers once a quorum has replied. */
+  async #quorumStatus(): Promise<StatusResult | null> {
+    const complete = this.status();
+    const first = await within(PEER_WAIT_MS, complete);
+    if (first !== undefined) return first;
+    const status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });
+    return status !== null && hasQuorum(status) ? status : await complete;
+  }
+}
+
+function noQuorum({ members, voters = [], peers }: StatusResult): string {
+  const silent = peers.filter(({ answers }) => answers === false).map(({ name }) => name);
+  const others = members.map(({ name }) => name).filter((name) => !voters.includes(name) && !silent.includes(name));
+  const reasons = [
+    ...silent.length > 0 ? [`no answer from ${silent.join(", ")}`] : [],
+    ...others.length > 0 ? [`no vote of ${others.join(", ")}`] : [],
+  ];
+  return `this node reaches no quorum: ${reasons.join(", and ")}`;
+}

@@ -1,0 +1,52 @@
+// `/commands/NAME` and `/queries/NAME`: the calls of a machine from `defineMachine`.
+import { queryTooLong } from "../../node/state/limits.ts";
+import type { Access, Route } from "./access/access.ts";
+import { keyOfCall, takesCalls } from "./access/calls.ts";
+import { allowOnly } from "./parameters.ts";
+import { bodyOf, decodeKey, parseJson, RequestError } from "./requests.ts";
+import { json, notAllowed, text } from "./responses.ts";
+import { readFailureResponse, writeResponse } from "./store.ts";
+import { refuseConditions } from "./store_routes.ts";
+import { fromJson } from "../../node/state/json.ts";
+
+export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
+  if (request.method !== "POST") return notAllowed("POST");
+  allowOnly(query);
+  refuseConditions(request.headers, "check the condition in the command");
+  const name = nameOf(access, pathname);
+  access.expectWrite({ key: keyOfCall("commands", name) });
+  const [options, value] = [access.cluster(), encodeCall(name, await bodyOf(request), "the body")];
+  const outcome = await access.propose({ value }, ({ client }) => client.propose(value));
+  if (outcome.outcome !== "chosen") return writeResponse(options, outcome);
+  const { instanceNumber, node, revision, result } = outcome;
+  const answer: unknown = fromJson(result ?? "null");
+  return json(200, { outcome: "chosen", instance_number: instanceNumber, node, revision, answer });
+};
+
+export const queryRoute: Route = async (access, _, { pathname, searchParams: query }) => {
+  allowOnly(query, "argument", "local");
+  const name = nameOf(access, pathname);
+  const argument = new TextEncoder().encode(query.get("argument") ?? "");
+  const key = encodeCall(name, argument, "?argument, in which text needs quotes,");
+  const [{ reads }, tooLong] = [access.get(key), queryTooLong(key)];
+  if (tooLong !== null) return text(413, tooLong);
+  const found = await reads.text(key, query.has("local"));
+  if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
+  return found.outcome === "refused" && found.cause === "refused" ? json(409, found) : readFailureResponse(found);
+};
+
+function nameOf(access: Access, pathname: string): string {
+  if (!takesCalls(access.cluster().node)) {
+    throw new RequestError("this cluster has no commands or queries: they need defineMachine and serve --node", 501);
+  }
+  const name = decodeKey(pathname.slice(pathname.indexOf("/", 1) + 1));
+  if (!name) throw new RequestError("give a name in percent-encoded UTF-8, as in /commands/add or /queries/size");
+  return name;
+}
+
+/** Keeps the argument's text, because serializing it again could overflow the stack. */
+function encodeCall(name: string, argument: Uint8Array, source: string): string {
+  if (argument.length === 0) return JSON.stringify([name]);
+  parseJson(argument, undefined, source);
+  return `[${JSON.stringify(name)},${new TextDecoder().decode(argument).trim()}]`;
+}

@@ -1,0 +1,79 @@
+import type { PaxosClient } from "../../client/client.ts";
+import type { Access } from "./access/access.ts";
+import { shownStatus } from "./access/redaction.ts";
+import { EVERY_KEY } from "./access/rights.ts";
+import type { EventFeed } from "./event_feed.ts";
+import { stateFields } from "./event_json.ts";
+import type { TokenLimits } from "./access/token_limits.ts";
+import { nodeFindings } from "./findings.ts";
+import { type UserReport, userReports } from "./users.ts";
+import { Health } from "./health.ts";
+import { statusToJson } from "./json.ts";
+import { metricsText, metricsType } from "./metrics.ts";
+import { defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
+import type { Shares } from "./shares.ts";
+import { RequestCounts } from "./counts.ts";
+import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
+import type { HttpRequest, RequestHeaders } from "./requests.ts";
+
+export interface MonitoringOptions {
+  /** The node's name. */
+  readonly name: string;
+  readonly observed: ServerView;
+  readonly feed: EventFeed;
+}
+
+/** Answers `/metrics`, `/status` and `/events`. */
+export class Monitoring {
+  readonly health: Health;
+  readonly requests: RequestCounts = new RequestCounts();
+
+  constructor(
+    private readonly options: MonitoringOptions,
+    client: PaxosClient,
+    private readonly shares: Shares,
+    private readonly limits: TokenLimits | null,
+  ) {
+    this.health = new Health(client, options.name);
+  }
+
+  async metrics(headers: RequestHeaders): Promise<HttpResponse> {
+    const { observed: { traffic }, name, feed: { counts } } = this.options;
+    const type = metricsType(headers.get("accept"));
+    const status = await this.health.status();
+    const body = metricsText({ name, status, counts, traffic, requests: this.requests, users: this.#users() }, type);
+    return text(200, body, { "content-type": type });
+  }
+
+  async status(access: Access): Promise<HttpResponse> {
+    const { observed, name } = this.options;
+    const status = await this.health.status();
+    const value = access.may("read", EVERY_KEY) ? defaultValueOf(observed) : null;
+    const shown = status && shownStatus(access, status);
+    const more = { findings: shown ? nodeFindings(name, shown) : [], tokens: this.#users() };
+    return json(status === null ? 503 : 200, { ...statusToJson(name, shown, value), ...more });
+  }
+
+  #users(): UserReport[] {
+    return userReports(this.limits?.usage() ?? [], this.shares);
+  }
+
+  events(access: Access, { method, user }: HttpRequest): HttpResponse {
+    const { feed, observed } = this.options;
+    // nginx would hold events back until its buffer is full.
+    const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
+    if (method === "HEAD") return new HttpResponse(200, null, headers);
+    const hasValues = access.may("read", EVERY_KEY);
+    // The stream ends when the token loses this right.
+    if (hasValues) access.read(EVERY_KEY);
+    const holder = { idleSinceMs: Infinity, giveWay: () => {} };
+    const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);
+    if (release === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
+    const register = (end: () => void) => {
+      const stopWatching = access.onRevoked(holder.giveWay = end);
+      return () => (stopWatching(), release());
+    };
+    const stream = feed.open(stateFields(stateOf(observed)), { hasValues, register });
+    return new HttpResponse(200, stream.pipeThrough(new TextEncoderStream()), headers);
+  }
+}

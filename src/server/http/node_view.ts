@@ -1,0 +1,59 @@
+// All that HTTP and Consul's API know of the local node. They write and ask quorums only through their client.
+import type { LocalNode } from "../../client/api/local_node.ts";
+import type { NodeState } from "../../node/replica/node_state.ts";
+import type { ValueResult } from "../../node/protocol/requests.ts";
+import type { Traffic } from "../host/messenger.ts";
+import { shownState } from "../host/shown_state.ts";
+import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
+import { defaultKeyValue } from "../../node/service/replies.ts";
+
+export type { NodeState };
+export { SILENT_INTERVALS } from "../../node/service/health.ts";
+export { type RecentRefusals, refusalsOf } from "../../node/service/recent_refusals.ts";
+export { shortageFindings } from "../../node/service/shortages.ts";
+export type { Target } from "../../node/service/watch/subscriptions.ts";
+
+type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
+
+/** What a route may read of the node. */
+export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
+  readonly state: View<
+    Node["state"],
+    "clusterId" | "version" | "quota" | "rules" | "members" | "machine" | "runner" | "store"
+  >;
+  readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
+  readonly health: View<Node["health"], "isInTouch" | "status">;
+  readonly heartbeats: View<Node["heartbeats"], "of">;
+  readonly out: View<Node["out"], "hasVoted">;
+  readonly settings: View<Node["settings"], "syncIntervalMs">;
+  readonly stateChecksums: View<Node["stateChecksums"], "outvotedAt">;
+  readonly transfer: View<Node["transfer"], "stage">;
+  readonly voter: View<Node["voter"], "hasVote">;
+}
+
+/** The part of `Server` that the HTTP service uses. */
+export interface ServerView extends Pick<LocalNode, "connect"> {
+  readonly node: Node;
+  readonly hostname: string;
+  readonly traffic: Readonly<Traffic>;
+}
+
+/** An empty node would report that no key exists, and an outvoted one has wrong values. Other nodes may answer for them. */
+export function hasCopy({ state, stateChecksums }: NodeView): boolean {
+  return state.store !== null && !state.members.isFounding && stateChecksums.outvotedAt === undefined;
+}
+
+/** Returns whether the node's history of changes is that of this cluster. */
+export function hasHistoryOf({ state, stateChecksums }: NodeView, clusterId: string | undefined): boolean {
+  return state.store !== null && state.clusterId === clusterId && stateChecksums.outvotedAt === undefined;
+}
+
+/** The value that `/status` shows. */
+export function defaultValueOf({ node }: ServerView): Pick<ValueResult, "value" | "instanceNumber"> {
+  return defaultKeyValue(node);
+}
+
+/** The state with which `/events` begins. */
+export function stateOf({ node }: ServerView): NodeState {
+  return shownState(node.state, node.save());
+}

@@ -1,0 +1,98 @@
+// Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches them all.
+import { isLongPoll, workOf } from "../../client/transport/retry_timing.ts";
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import { addText } from "../../node/state/store/digest.ts";
+import { MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
+import { clientRequest } from "../../node/wire/client_shapes.ts";
+import { HOLD_MS, type RelayReply } from "../../node/wire/relay.ts";
+import type { Access } from "./access/access.ts";
+import { relay } from "./access/protocol.ts";
+import { admitAsRead } from "./admission.ts";
+import type { RequestCounts } from "./counts.ts";
+import type { RequestTarget } from "./request_target.ts";
+import { bodyOf, type HttpRequest, parseJson, type Requester, RequestError, validate } from "./requests.ts";
+import { type HttpResponse, json, notAllowed } from "./responses.ts";
+import type { StoreOptions } from "./store.ts";
+
+/** The largest update, with room for the rest of its request. */
+const MAX_REQUEST_BYTES = MAX_UPDATE_BYTES + 4000;
+/** Enough for the largest update on a slow link, and below the usual timeout of a proxy. */
+const MAX_WAIT_MS = 30_000;
+
+export async function relayRoute(
+  access: Access,
+  http: HttpRequest,
+  url: RequestTarget,
+  { durations }: RequestCounts,
+): Promise<HttpResponse> {
+  if (http.method !== "POST") return notAllowed("POST");
+  const [{ name, node }, beganMs] = [access.cluster(), performance.now()];
+  const sent = parseJson(await bodyOf(http, MAX_REQUEST_BYTES));
+  const request = validate<ClientRequest>("the request", clientRequest, sent);
+  const [target, work] = [url.searchParams.get("node") ?? name, workOf(request)];
+  const { read, write } = access.authenticate();
+  const rights = `${addText(1, JSON.stringify([read, write]))}`;
+  if (work !== "write") admitAsRead(http);
+  const response = await relay(access, request, (store, checked) => forward(store, target, checked, http))
+    .catch((error) => {
+      // A proxy may have sent this write before, when the token had other rights. A refusal would deny that.
+      const hadOtherRights = (url.searchParams.get("rights") ?? rights) !== rights;
+      if (work === "write" && hadOtherRights && error instanceof RequestError) return null;
+      throw error;
+    });
+  if (work !== "nothing" && response !== null && !["status", "redirected"].includes(response.result)) {
+    durations[work].add(performance.now() - beganMs);
+  }
+  const reply: RelayReply = {
+    via: name,
+    members: node.state.members.names,
+    // With the same ID, the polls that one change wakes share the memory of their answer.
+    response: response && { ...response, requestId: "-" },
+    readable: [...read, ...write].sort()[0],
+    rights,
+    master: node.leaseStatus().master,
+  };
+  // A TCP load balancer would keep sending the connection's requests to this node.
+  return json(200, reply, response === null && !node.health.isInTouch ? { connection: "close" } : {});
+}
+
+async function forward(
+  { client, polls, name, node, stopping }: StoreOptions,
+  target: string,
+  request: ClientRequest,
+  { signal: disconnected, user }: Requester,
+): Promise<ClientResponse | null> {
+  if (disconnected.aborted) return null;
+  const member = target === name ? { name, address: "" } : node.state.members.find(target);
+  // Clients go on asking a removed member. To them it is a node that is down, not a fault of this one.
+  const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
+    member ? client.relay(member, request, timeoutMs, signal) : silence(timeoutMs, signal);
+  if (!isLongPoll(request) || !("timeoutMs" in request)) {
+    // Behind a load balancer, the client's retry may reach a node that is not cut off.
+    const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
+    // The audit log needs the outcome of a write whose client has left. Waiting for a dead peer would hold its memory.
+    const outlasts = request.operation === "propose" && target === name;
+    return isOutOfReach
+      ? null
+      : await ask(request, MAX_WAIT_MS, outlasts ? new AbortController().signal : disconnected);
+  }
+  if (stopping.aborted) return null;
+  const end = new AbortController();
+  disconnected.addEventListener("abort", () => end.abort());
+  const reason = `node ${name} has too many long polls: try again later, or ask another node`;
+  const busy = { result: "refused", reason, cause: "busy", requestId: request.requestId, node: name } as const;
+  let hasGivenWay = false;
+  const release = polls.admit(user, () => end.abort(), () => hasGivenWay = true);
+  if (release === null) return busy;
+  // The target does not hear of a disconnect, and keeps the poll until its timeout.
+  const timeoutMs = Math.min(request.timeoutMs, HOLD_MS);
+  const response = await ask({ ...request, timeoutMs }, timeoutMs || HOLD_MS, end.signal).finally(release);
+  return response ?? (hasGivenWay ? busy : null);
+}
+
+function silence(timeoutMs: number, signal: AbortSignal): Promise<null> {
+  const { promise, resolve } = Promise.withResolvers<null>();
+  const timer = setTimeout(resolve, timeoutMs, null);
+  signal.addEventListener("abort", () => resolve(null));
+  return promise.finally(() => clearTimeout(timer));
+}

@@ -1,0 +1,167 @@
+// What the routes of the key-value store share: reads that can wait for a change, and the status of each outcome.
+import type {
+  KvListing,
+  KvListOptions,
+  KvPage,
+  PaxosClient,
+  ProposeOutcome,
+  RefusalCause,
+} from "../../client/client.ts";
+import { type Span, spanOf } from "../../client/kv/lists.ts";
+import type { ReadFailure } from "../../client/api/outcomes.ts";
+import { excerptOf } from "../../node/state/limits.ts";
+import { instanceOf } from "../../node/state/store/steps.ts";
+import type { DirectReads } from "./direct_reads.ts";
+import { outcomeToJson } from "./json.ts";
+import { type LongPolls, mayBeForeign } from "./long_polls.ts";
+import type { NodeView } from "./node_view.ts";
+import type { QuorumMonitor } from "./quorum_monitor.ts";
+import { type HttpResponse, json, TRY_AGAIN } from "./responses.ts";
+import type { Requester } from "./requests.ts";
+import { MAX_LONG_POLLS, type Shares } from "./shares.ts";
+import { storeOutcomeToJson } from "./store_json.ts";
+
+/** How long a read or a write may take, in milliseconds. */
+export const TIMEOUT_MS = 5000;
+/** How long `?after=` waits for a change, in milliseconds. Proxies give up after 50 seconds (haproxy) or 60 (nginx). */
+export const LONG_POLL_MS = 45_000;
+
+export interface StoreOptions {
+  readonly client: PaxosClient;
+  readonly reads: DirectReads;
+  /** The local node. */
+  readonly name: string;
+  readonly node: NodeView;
+  readonly polls: LongPolls;
+  readonly shares: Shares;
+  readonly quorum: QuorumMonitor;
+  /** Aborts when the node stops. */
+  readonly stopping: AbortSignal;
+}
+
+export type { ReadFailure };
+
+export const TOO_MANY_POLLS = `this node has ${MAX_LONG_POLLS} long polls, which is the limit`;
+
+export const CUT_OFF: ReadFailure = {
+  outcome: "unknown",
+  reason: "this node reaches no quorum, so it cannot tell what has changed: try again, or ask another node",
+};
+
+export interface KeyQuery<View> {
+  readonly key: string;
+  readonly prefix: boolean;
+  readonly keysOnly?: boolean;
+  readonly local?: boolean;
+  readonly page?: Pick<KvListOptions, "limit" | "after" | "separator" | "within">;
+  /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
+  readonly viewId: string;
+  readonly render: (listing: Omit<KvPage, "more" | "resumeRevision"> & { readonly more?: boolean }) => View;
+  /** Stands for a list that is too large for one read, which the caller will send in pages. Without it, that is refused. */
+  readonly whenTooLarge?: View;
+}
+
+export interface Rendered<View> {
+  readonly outcome: "value";
+  readonly revision: number;
+  readonly nodeInstanceNumber: number;
+  readonly view: View;
+}
+
+export interface Wait extends Requester {
+  /** The revision that the client has. */
+  readonly after: number;
+  readonly timeoutMs: number;
+}
+
+/** Reads a key or a prefix. With `wait`, it first waits for a higher revision. */
+export function readKeys<View>(options: StoreOptions, query: KeyQuery<View>): Promise<Rendered<View> | ReadFailure>;
+export function readKeys<View>(
+  options: StoreOptions,
+  query: KeyQuery<View>,
+  wait: Wait | null,
+): Promise<Rendered<View> | ReadFailure | "timeout" | "busy">;
+export function readKeys<View>(
+  options: StoreOptions,
+  query: KeyQuery<View>,
+  wait: Wait | null = null,
+): Promise<Rendered<View> | ReadFailure | "timeout" | "busy"> {
+  const { reads, polls } = options;
+  const { key, prefix, keysOnly = false, local = false, page, viewId } = query;
+  const isScanned = wait !== null && query.whenTooLarge !== undefined;
+  const readId = prefix
+    ? JSON.stringify([key, keysOnly, local, page, isScanned, viewId])
+    : `key ${keysOnly} ${local} ${viewId}\n${key}`;
+  const read = prefix
+    ? () => readPrefix(options, query, isScanned)
+    : () =>
+      reads.entry(key, local, keysOnly).then((found) => found.outcome === "value" ? rendered(query, found) : found);
+  if (wait === null) return polls.read(readId, read);
+  const isNew = (found: Rendered<View> | ReadFailure) =>
+    found.outcome !== "value" || found.revision > wait.after ||
+    (found.revision !== wait.after && mayBeForeign(instanceOf(wait.after), found.nodeInstanceNumber, local));
+  return polls.until({ key, prefix, local, readId, read, isNew, ...wait })
+    .then((found) => found === "cut_off" ? CUT_OFF : found);
+}
+
+function rendered<View>(
+  { render }: KeyQuery<View>,
+  found: KvListing & { outcome: "value"; revision: number },
+): Rendered<View> {
+  const { outcome, revision, nodeInstanceNumber } = found;
+  return { outcome, revision, nodeInstanceNumber, view: render(found) };
+}
+
+/** `isScanned`: a list that is too large must still yield its revision, for which a client waits. */
+async function readPrefix<View>(
+  { client, name }: StoreOptions,
+  query: KeyQuery<View>,
+  isScanned: boolean,
+): Promise<Rendered<View> | ReadFailure> {
+  const { key, keysOnly = false, local, page, whenTooLarge } = query;
+  const options = { ...page, keysOnly, timeoutMs: TIMEOUT_MS, ...(local && { local, node: name }) };
+  const found = await client.kv.list(key, { ...options, atomic: true });
+  if (found.outcome === "value") return rendered(query, found);
+  if (whenTooLarge === undefined || found.outcome !== "refused" || found.cause !== "too_large") return found;
+  let span: Span | undefined;
+  for await (const page of isScanned ? client.kv.pages(key, { ...options, keysOnly: true }) : []) {
+    if (page.outcome !== "value") return page;
+    span = spanOf(span, page);
+  }
+  return { outcome: "value", revision: 0, nodeInstanceNumber: 0, ...span, view: whenTooLarge };
+}
+
+/** `advice` says how to ask for less. */
+export function readFailureResponse(failure: ReadFailure, advice?: string): HttpResponse {
+  if (failure.outcome === "unknown") return json(504, failure);
+  if (failure.cause === "too_large" && advice) return json(413, { ...failure, reason: `${failure.reason}, ${advice}` });
+  return failure.unsupported ? json(501, failure) : json(503, failure, TRY_AGAIN);
+}
+
+/** HTTP status codes for writes that were not chosen. */
+const REFUSED: Readonly<Record<RefusalCause, number>> = {
+  condition: 412,
+  too_large: 413,
+  no_room: 507,
+  refused: 409,
+  busy: 503,
+};
+
+/** `value` is the text that was written, if any. */
+export function writeResponse(
+  { name, stopping }: StoreOptions,
+  outcome: ProposeOutcome,
+  value: string | null = null,
+  headers: Readonly<Record<string, string>> = {},
+): HttpResponse {
+  // A value that does not fit is usually long, and would bury the reason.
+  const isBulky = value !== null && value.length > 200 && "cause" in outcome && outcome.cause === "no_room";
+  const body = { ...outcomeToJson(isBulky ? excerptOf(value) : value, outcome), ...storeOutcomeToJson(outcome) };
+  if (outcome.outcome === "chosen") return json(200, body, headers);
+  if (outcome.outcome === "unknown") {
+    const reason = "this node was stopped; the value may still be chosen";
+    return json(504, { ...body, node: outcome.node ?? name, ...(stopping.aborted && { reason }) });
+  }
+  const status = outcome.unsupported ? 501 : REFUSED[outcome.cause ?? "refused"];
+  return json(status, body, status === 503 ? TRY_AGAIN : {});
+}

@@ -1,0 +1,73 @@
+// The JSON output of the key-value store, shared by the HTTP API and `paxos kv --json`.
+import type { KeyLease, KeyLeaseDetails, KvEntry, KvUpdate, ProposeOutcome } from "../../client/client.ts";
+import { toBase64 } from "../../client/kv/encoding.ts";
+import type { KeyHistory } from "../../client/kv/history.ts";
+import type { KeyAttributes } from "../../node/state/store/steps.ts";
+import { splitNote } from "../../system/security/lease_owner.ts";
+
+/** The field that shows each attribute; `null` if there is none. */
+const FIELDS: Record<keyof KeyAttributes, string | null> = {
+  binary: null,
+  lease: "lease",
+  flags: "flags",
+  lockIndex: null,
+};
+const SHOWN = Object.entries(FIELDS).filter(([, field]) => field !== null) as [keyof KvEntry, string][];
+
+/** A binary value has `value: null` and its bytes in `base64`. */
+export function entryToJson(entry: KvEntry): Record<string, unknown> {
+  const { key, text, bytes, revision } = entry;
+  const json: Record<string, unknown> = {
+    key,
+    value: text,
+    ...(text === null && { base64: toBase64(bytes) }),
+    revision,
+  };
+  for (const [name, field] of SHOWN) json[field] = entry[name] ?? null;
+  return json;
+}
+
+/** A missing or deleted key has the fields of an entry. */
+export function absentToJson(key: string, revision: number): Record<string, unknown> {
+  return { key, value: null, revision, ...Object.fromEntries(SHOWN.map(([, field]) => [field, null])) };
+}
+
+/** Scripts turn entries into steps, so a step may say that it has no flags in the way that an entry does. */
+export function withoutNullFlags(steps: unknown): unknown {
+  if (!Array.isArray(steps)) return steps;
+  return steps.map((step) => {
+    if (step?.flags !== null) return step;
+    const { flags: _, ...rest } = step;
+    return rest;
+  });
+}
+
+export function updateToJson({ revision, written, deleted }: KvUpdate): Record<string, unknown> {
+  return { revision, written: written.map(entryToJson), deleted };
+}
+
+export function historyToJson({ key, since, more, versions }: KeyHistory): Record<string, unknown> {
+  return {
+    key,
+    since,
+    more,
+    versions: versions.map((one) =>
+      "deleted" in one ? { ...one, ...absentToJson(key, one.revision) } : entryToJson(one)
+    ),
+  };
+}
+
+export function leaseToJson(lease: KeyLease & KeyLeaseDetails): Record<string, unknown> {
+  const { id, ttlMs = null, remainingMs = null, name, behavior = "delete", keys } = lease;
+  const { owner } = splitNote(lease.note);
+  const details = keys && { remaining_ms: remainingMs, name: name || null, behavior, keys };
+  return { lease: id, ttl_ms: ttlMs, ...details, ...(owner !== null && { token: owner }) };
+}
+
+/** The fields that the store adds to the outcome of a write. */
+export function storeOutcomeToJson(outcome: ProposeOutcome & { readonly lease?: string }): Record<string, unknown> {
+  if (outcome.outcome === "chosen") {
+    return { revision: outcome.revision, lease: outcome.lease, deleted_count: outcome.deletedCount };
+  }
+  return outcome.outcome === "not_chosen" ? { failed_step: outcome.failedStep, failure: outcome.failure } : {};
+}

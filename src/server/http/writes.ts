@@ -1,0 +1,44 @@
+// Turns the writes of the native routes into steps, which is the form in which they are checked.
+import type { KvWriteOutcome, ProposeOutcome } from "../../client/client.ts";
+import { encodeValue } from "../../client/kv/encoding.ts";
+import { withoutFailedStep } from "../../node/state/refusals.ts";
+import type { Step } from "../../node/state/store/steps.ts";
+import type { Access } from "./access/access.ts";
+import type { Condition } from "./entity_tags.ts";
+
+/** `store` holds the options of a write that needs protocol version 3. */
+export type Write =
+  | { readonly value: string | null; readonly store: null }
+  | {
+    readonly value: string | Uint8Array | null;
+    readonly store: { readonly ifRevision?: number; readonly ttlMs?: number; readonly lease?: string };
+  };
+
+/** `condition` applies to a plain write, and `ifRevision` to the others. */
+export function writeKey(
+  access: Access,
+  key: string,
+  { value, store }: Write,
+  timeoutMs: number,
+  condition: Condition,
+  ifRevision?: number,
+): Promise<ProposeOutcome> {
+  if (store === null) {
+    return access.propose({ key, value }, ({ client }) => client.propose(value, { key, timeoutMs, ...condition }));
+  }
+  const { ttlMs, ...fields } = { ...store, ...(ifRevision !== undefined && { ifRevision }) };
+  if (value === null) return writeSteps(access, [{ ...fields, op: "delete", key }], timeoutMs);
+  const set = { ...fields, op: "set", key, ...encodeValue(value) } as const;
+  if (ttlMs === undefined) return writeSteps(access, [set], timeoutMs);
+  const lease = crypto.randomUUID();
+  return writeSteps(access, [{ ttlMs, endsWhenEmpty: true, op: "grant", lease }, { ...set, lease }], timeoutMs);
+}
+
+/** Applies steps that the caller has not written, so a failure names none. If the first is a grant, the outcome has its lease. */
+export async function writeSteps(access: Access, steps: readonly Step[], timeoutMs: number): Promise<KvWriteOutcome> {
+  const outcome = await access.write(steps, ({ client }, steps) => client.kv.txn(steps, { timeoutMs }));
+  if (outcome.outcome === "chosen" && steps[0]?.op === "grant") return { ...outcome, lease: steps[0].lease };
+  if (outcome.outcome !== "not_chosen") return outcome;
+  const { failedStep: _, reason, ...rest } = outcome;
+  return { ...rest, reason: withoutFailedStep(reason) };
+}

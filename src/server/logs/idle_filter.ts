@@ -1,0 +1,194 @@
+import type { Entry } from "../../node/state/entry.ts";
+import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
+import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { Message, NodeEvent } from "../host/log.ts";
+
+/** Printed once, so that nobody takes the log for all of the traffic. */
+export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
+
+/** Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself. */
+const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version|address is not known/;
+
+/** The parts of an entry that a master adds to a renewal of its lease. */
+const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
+
+/** The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown. */
+const MAX_ROUNDS = 4;
+
+/** Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals and idle polls. */
+export class IdleFilter {
+  #instanceNumber = 0;
+  #master: string | null = null;
+  /** Whether the latest change of the lease was a renewal. It is reported before the decision that caused it. */
+  #isRenewed = false;
+  /** For the latest instances, whether all that was seen of them is a renewal. Once a message of a round is shown, the rest is too. */
+  readonly #rounds = new Map<number, boolean>();
+  /** The last request for the status that makes the node poll its peers. */
+  #statusId: string | null = null;
+  /** The instance of the last snapshot that arrived, if it was hidden. */
+  #hiddenSnapshot: number | null = null;
+  /** The peers that have been silent since this node asked them for a snapshot. */
+  readonly #silent = new Set<string>();
+  /** By peer, the hidden sync that was the last message to it, and the one that was the last message from it. */
+  readonly #syncs = { sent: new Map<string, SyncMessage>(), received: new Map<string, SyncMessage>() };
+  /** By peer, the instance of its last message. */
+  readonly #positions = new Map<string, number>();
+  /** By peer, the instance of the last message that told it a decision. */
+  readonly #announcedInstances = new Map<string, number>();
+
+  hidesSent(to: string, message: Message): boolean {
+    if (!("type" in message)) return this.#hidesCall(message);
+    // The report of a decision may wait for a save, and come later than a message from the next instance.
+    if ("instanceNumber" in message) this.#instanceNumber = Math.max(message.instanceNumber ?? 0, this.#instanceNumber);
+    if (isHeartbeat(message)) return true;
+    if (message.type === "sync" && isBareSync(message)) {
+      this.#syncs.sent.set(to, message);
+      return true;
+    }
+    if (message.type === "join" && message.for === undefined) {
+      if (this.#silent.has(to)) return true;
+      this.#silent.add(to);
+      return false;
+    }
+    this.#syncs.sent.delete(to);
+    if (message.type === "snapshot") return this.#skipsOnlyRenewals(message, this.#positions.get(to) ?? 0);
+    if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
+    const isNews = this.#announcedInstances.get(to) !== message.instanceNumber;
+    this.#announcedInstances.set(to, message.instanceNumber);
+    return this.#hidesRenewal(message) && (!isNews || this.#isHidden(message.instanceNumber - 1));
+  }
+
+  hidesReceived(from: string, message: Message): boolean {
+    if (!("type" in message)) return this.#hidesCall(message);
+    this.#silent.delete(from);
+    if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
+    if (isHeartbeat(message)) return true;
+    this.#syncs.received.delete(from);
+    if (message.type === "sync" && isBareSync(message)) {
+      const isHidden = this.#areHidden(message.instanceNumber, this.#instanceNumber);
+      if (isHidden) this.#syncs.received.set(from, message);
+      return isHidden;
+    }
+    if (message.type === "snapshot") {
+      const askedAt = this.#syncs.sent.get(from)?.instanceNumber ?? Infinity;
+      const isHidden = this.#skipsOnlyRenewals(message, Math.min(askedAt, this.#instanceNumber));
+      this.#hiddenSnapshot = isHidden ? message.instanceNumber : null;
+      return isHidden;
+    }
+    if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
+    const isNews = message.instanceNumber > this.#instanceNumber;
+    return this.#hidesRenewal(message) && (!isNews || this.#isHidden(message.instanceNumber - 1));
+  }
+
+  /**
+   * Returns the hidden sync that a snapshot answers, if any. Only the answer tells a request to catch up from a heartbeat. `direction` is
+   * that of the sync.
+   */
+  takeCause(direction: "sent" | "received", peer: string, message: Message): SyncMessage | null {
+    if (!("type" in message) || message.type !== "snapshot") return null;
+    const sync = this.#syncs[direction].get(peer);
+    this.#syncs[direction].delete(peer);
+    return sync !== undefined && sync.instanceNumber < message.instanceNumber ? sync : null;
+  }
+
+  /** Returns the part of the event that is worth printing, if any. */
+  filter(event: NodeEvent): NodeEvent | null {
+    switch (event.kind) {
+      case "listening":
+        this.#instanceNumber = event.instanceNumber;
+        return event;
+      case "caught_up":
+        if (event.instanceNumber !== this.#hiddenSnapshot) {
+          this.#instanceNumber = event.instanceNumber;
+          return event;
+        }
+        this.#instanceNumber = Math.max(event.instanceNumber, this.#instanceNumber);
+        return null;
+      case "chosen":
+        this.#instanceNumber = Math.max(instanceAfter(event.entry, event.instanceNumber), this.#instanceNumber);
+        return this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry)) ? null : event;
+      case "lease":
+        this.#isRenewed = event.change === "renewed";
+        this.#master = event.change === "granted" || this.#isRenewed ? event.holder : null;
+        // A renewal that is decided after the lease has ended grants a new one.
+        if (this.#master === null) this.#rounds.clear();
+        return this.#isRenewed ? null : event;
+      case "dropped": {
+        const counts = new Map([...event.counts].filter(([reason]) => !ROUTINE_DROP.test(reason)));
+        return counts.size === 0 ? null : { ...event, counts };
+      }
+      default:
+        return event;
+    }
+  }
+
+  /** Clients ask for the status to see who is up, and repeat a watch until something changes. */
+  #hidesCall(call: ClientRequest | ClientResponse): boolean {
+    if ("operation" in call) {
+      if (call.operation !== "status") return call.operation === "watch" || call.operation === "changes";
+      if (call.reach) this.#statusId = call.requestId;
+      return !call.reach;
+    }
+    if (call.result === "status") return call.requestId !== this.#statusId;
+    if (call.result === "changes") return call.changes.length === 0;
+    return call.result === "updates" && call.updates.length === 0;
+  }
+
+  #hidesRenewal(message: PeerMessage): boolean {
+    switch (message.type) {
+      case "prepare":
+        return this.#note(message.instanceNumber, false);
+      case "accept":
+        return this.#note(message.instanceNumber, this.#isRenewal(message.value));
+      case "accepted":
+        return this.#isHidden(message.instanceNumber);
+      case "sync":
+        return Boolean(message.decidedId) && this.#isHidden(message.instanceNumber - 1);
+      default:
+        return false;
+    }
+  }
+
+  /** A heartbeat that crosses the decision of a renewal is answered with a snapshot. `position` is the instance of its receiver. */
+  #skipsOnlyRenewals({ instanceNumber, answers, lease, slice }: SnapshotMessage, position: number): boolean {
+    if (answers !== null || typeof lease !== "object" || lease.node !== this.#master) return false;
+    if (slice?.page !== undefined || slice?.changes.some(([, { length }]) => length > 0)) return false;
+    return this.#areHidden(Math.min(position, instanceNumber - 1), instanceNumber);
+  }
+
+  /** Records what a message or a decision shows of an instance, and returns whether its round is still hidden. */
+  #note(instanceNumber: number, isRenewal: boolean): boolean {
+    const isHidden = isRenewal && this.#rounds.get(instanceNumber) !== false;
+    this.#rounds.set(instanceNumber, isHidden);
+    if (this.#rounds.size > MAX_ROUNDS) this.#rounds.delete(Math.min(...this.#rounds.keys()));
+    return isHidden;
+  }
+
+  #isHidden(instanceNumber: number): boolean {
+    return this.#rounds.get(instanceNumber) === true;
+  }
+
+  /** Whether nothing but hidden renewals lies between two positions in the chain. */
+  #areHidden(a: number, b: number): boolean {
+    for (let at = Math.min(a, b); at < Math.max(a, b); at++) if (!this.#isHidden(at)) return false;
+    return true;
+  }
+
+  #isRenewal(entry: Entry): boolean {
+    return entry.lease?.node === this.#master &&
+      Object.entries(entry).every(([part, value]) => RENEWAL_PARTS.includes(part) || !value || value.length === 0);
+  }
+}
+
+/** Poll 0 is the heartbeat of a node that reaches no quorum. */
+function isHeartbeat(message: PeerMessage): boolean {
+  if (message.type === "sync") return message.hello !== undefined;
+  if (message.type === "position_request") return message.poll === 0 && !message.wantsTicket;
+  return message.type === "position" && message.poll === 0 && message.ticket === undefined;
+}
+
+/** Whether the message tells nothing but its sender's instance. Between nodes at the same instance, it is a heartbeat. */
+function isBareSync({ decidedId, updates, fetch, piece }: SyncMessage): boolean {
+  return !(decidedId ?? updates ?? fetch ?? piece);
+}

@@ -1,0 +1,223 @@
+// The output of `paxos serve`: one line per event, as text or JSON.
+import type { LeaseEvent } from "../../node/replica/ports.ts";
+import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import type { Message, NodeEvent, NodeLog } from "../host/log.ts";
+import { eventFields, loggedMessage, logLine, MAX_EXCERPT_LENGTH } from "../http/event_json.ts";
+import {
+  describeDecided,
+  describeLiteralWrite,
+  describeMessage,
+  describeRequest,
+  describeResult,
+} from "../../node/protocol/describe_messages.ts";
+import { describeApplied, describeKey } from "../../node/state/entry_text.ts";
+import { MAX_COMMAND_BYTES } from "../../node/state/limits.ts";
+import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { SYSTEM_TIMERS, type SystemTimers } from "../../system/platform/timers.ts";
+import { LogBudget } from "./log_budget.ts";
+import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
+import { START_NOTICE, StartFilter } from "./start_filter.ts";
+import { describeTransfer } from "../../node/service/capacity.ts";
+
+/** A transfer that ends sooner is not worth a line. */
+const SILENT_MS = 1000;
+const MIN_PAUSE_MS = 2000;
+/** The pause grows with the transfer's age, so that one that never ends cannot fill a disk. */
+const PAUSE_PER_AGE = 0.25;
+
+/** Thins out the progress of a transfer, which the node reports after every slice. */
+class TransferFilter {
+  #current: { readonly beganMs: number; dueMs: number; isShown: boolean } | null = null;
+
+  constructor(private readonly now: () => number) {}
+
+  /** Returns whether to print a `receiving` event, or whether a `caught_up` event ends progress that was printed. */
+  shows({ kind }: NodeEvent): boolean {
+    if (kind !== "receiving") {
+      const isShown = this.#current?.isShown ?? false;
+      if (kind === "caught_up" || kind === "chosen") this.#current = null;
+      return isShown && kind === "caught_up";
+    }
+    const nowMs = this.now();
+    const current = this.#current ??= { beganMs: nowMs, dueMs: nowMs + SILENT_MS, isShown: false };
+    if (nowMs < current.dueMs) return false;
+    current.dueMs = nowMs + Math.max(MIN_PAUSE_MS, PAUSE_PER_AGE * (nowMs - current.beganMs));
+    return current.isShown = true;
+  }
+}
+
+export interface LogStyle {
+  readonly name: string;
+  readonly format: "text" | "json";
+  /** Whether to leave out messages and chosen instances. */
+  readonly quiet: boolean;
+  /** Disables rate limiting, and shows all messages in full. */
+  readonly verbose?: boolean;
+  /** Whether the output may be written to disk, which tightens the rate limit. */
+  readonly isPersistent?: boolean;
+  readonly print: (line: string) => void;
+}
+
+const MAX_SUMMARY_LENGTH = 160;
+
+/** Creates the printing log. Saves are omitted, because the next message shows their effect. */
+export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): NodeLog {
+  const { name, format, quiet, verbose = false, isPersistent = false, print } = style;
+  const write = (event: string, fields: () => Record<string, unknown>, text: () => string, budget?: LogBudget) => {
+    const line = format === "json" ? logLine(name, event, fields()) : escapeForTerminal(text());
+    if (!verbose) budget?.spend(line.length);
+    print(line);
+  };
+  const budgetOf = (what: string) => {
+    const reportOmitted = (count: number) =>
+      write("omitted", () => ({ what, count }), () => `... and ${count} more ${what}; --verbose prints all`);
+    return new LogBudget(reportOmitted, isPersistent, timers);
+  };
+  // Separate budgets keep message traffic from crowding out decisions.
+  const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
+  // Programs read the JSON log, and may rely on every event and decision.
+  const idle = format === "text" && !verbose ? new IdleFilter() : null;
+  const messageText = verbose ? fullText : summaryOf;
+  const transfers = new TransferFilter(() => timers.now());
+  const start = new StartFilter(() => timers.now());
+  const writeMessage = (direction: "sent" | "received", peer: string, message: Message) =>
+    start.pass(message, () => {
+      if (!messages.allows()) return;
+      const [key, arrow] = direction === "sent" ? ["to", "->"] : ["from", "<-"];
+      const fields = () => ({ [key]: peer, message: loggedMessage(message) });
+      write(direction, fields, () => `${arrow} ${peer} ${messageText(message)}`, messages);
+    });
+  return {
+    showsMessages: !quiet,
+    sent(to, message) {
+      start.sent(message);
+      if (idle?.hidesSent(to, message)) return;
+      const cause = idle?.takeCause("received", to, message);
+      if (cause) writeMessage("received", to, cause);
+      writeMessage("sent", to, message);
+    },
+    received(from, message) {
+      start.received(from, message);
+      if (idle?.hidesReceived(from, message)) return;
+      const cause = idle?.takeCause("sent", from, message);
+      if (cause) writeMessage("sent", from, cause);
+      writeMessage("received", from, message);
+    },
+    event(original) {
+      const isProgress = transfers.shows(original);
+      if (original.kind === "receiving" && !isProgress) return;
+      const event = idle === null ? original : idle.filter(original);
+      if (event === null || event.kind === "saved") return;
+      if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
+      const isDecision = event.kind === "chosen" || (event.kind === "caught_up" && !isProgress) || isRoutine(event);
+      if (isDecision && (quiet || !decisions.allows())) return;
+      const budget = isDecision && format === "text" ? decisions : undefined;
+      write(event.kind, () => eventFields(event), () => eventText(event), budget);
+      if (event.kind !== "listening" || idle === null || quiet) return;
+      print(HIDDEN_NOTICE);
+      if (event.instanceNumber > 0) return;
+      start.begin();
+      print(START_NOTICE);
+    },
+  };
+}
+
+/** Example: `accept 4.A @3 "x"`, for proposal 4.A in instance 3. */
+function summaryOf(message: Message): string {
+  if (!("type" in message)) return cut("result" in message ? responseText(message) : requestText(message));
+  if (message.type !== "accept") return cut(describeMessage(message, describeLiteralWrite));
+  // A long entry must not push out the decision that the accept carries.
+  return cut(describeMessage({ ...message, decidedId: null }, describeLiteralWrite)) + describeDecided(message);
+}
+
+function cut(text: string): string {
+  return text.length > MAX_SUMMARY_LENGTH ? `${text.slice(0, MAX_SUMMARY_LENGTH).toWellFormed()}...` : text;
+}
+
+/** Example: `accept {"instanceNumber":3,...}`. Scripts parse this, because it was the default in early releases. */
+function fullText(message: Message): string {
+  const fields = loggedMessage(message);
+  const kind = ["type", "operation", "result"].find((key) => key in fields)!;
+  const { [kind]: name, ...rest } = fields;
+  return `${name} ${JSON.stringify(rest)}`;
+}
+
+/** Says more than a simulator's story, which names the client's operation on a line of its own. */
+function requestText(request: ClientRequest): string {
+  switch (request.operation) {
+    case "get":
+      return `request to get ${request.key ? describeKey(request.key) : "the value"}${
+        request.local ? " from this node's copy" : ""
+      }`;
+    case "watch":
+      return `request to watch ${request.key ? describeKey(request.key) : "the value"}`;
+    case "open":
+      return "request to open a session";
+    case "explain":
+      return `request to explain @${request.instanceNumber}`;
+    case "status":
+    case "leases":
+      return `request for the ${request.operation}`;
+    default:
+      return describeRequest(request, describeLiteralWrite);
+  }
+}
+
+function responseText(response: ClientResponse): string {
+  const text = describeResult(response);
+  if (response.result === "refused") return `${text}: ${response.reason}`;
+  return response.result === "proposed" && response.text !== null ? `${text}: ${response.text}` : text;
+}
+
+/** Lease renewals are frequent, so `--quiet` omits them like decisions. */
+function isRoutine(event: NodeEvent): boolean {
+  return event.kind === "lease" && event.change === "renewed";
+}
+
+function eventText(event: Exclude<NodeEvent, { kind: "saved" }>): string {
+  switch (event.kind) {
+    case "listening":
+      return `node ${event.name} listens on ${event.address}, keeps its state in ${event.statePath} ` +
+        `and is at instance ${event.instanceNumber}`;
+    case "chosen":
+      return `chosen ${event.instanceNumber} ${chosenText(event)}`;
+    case "caught_up":
+      return `caught up from ${event.from} to instance ${event.instanceNumber}`;
+    case "receiving":
+      return `receiving ${describeTransfer(event)}`;
+    case "notice":
+      return `notice: ${event.text}`;
+    case "lease":
+      return leaseText(event);
+    case "trouble":
+      return `trouble: ${event.text}`;
+    case "retired":
+      return event.text;
+    case "dropped":
+      return `dropped: ${[...event.counts].map(([reason, count]) => `${count} ${reason}`).join(", ")}`;
+    case "stopped":
+      return `node ${event.name} has stopped`;
+  }
+}
+
+/** A decision that is too long for a log keeps the start of its values, its conditions and its failures. */
+function chosenText({ entry, results }: Extract<NodeEvent, { kind: "chosen" }>): string {
+  const text = describeApplied(entry, results);
+  return text.length > MAX_COMMAND_BYTES ? describeApplied(entry, results, MAX_EXCERPT_LENGTH) : text;
+}
+
+function leaseText({ change, holder, forMs }: Omit<LeaseEvent, "kind">): string {
+  const seconds = `${(forMs / 1000).toFixed(1)} s`;
+  switch (change) {
+    case "granted":
+      return `node ${holder} is master, for ${seconds} unless it renews its lease`;
+    case "renewed":
+      return `node ${holder} renewed its lease, for ${seconds}`;
+    case "lost":
+      return `node ${holder} is no longer master`;
+    case "expired":
+      return `the lease of node ${holder} has expired`;
+    case "waits":
+      return `waits ${seconds} before it votes: another node may still hold a lease that this node does not know of`;
+  }
+}

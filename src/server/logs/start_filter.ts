@@ -1,0 +1,59 @@
+import type { Message } from "../host/log.ts";
+
+/** Stands for the hidden messages. */
+export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
+
+/** An admission takes less than this. */
+const SETTLE_MS = 5000;
+/** Limits the messages of phase 1 that are kept. */
+const MAX_HELD = 16;
+
+/** Hides the dozens of messages with which new nodes admit each other, so that the first proposal stands out. */
+export class StartFilter {
+  /** `null` if the node is not new, or clients have begun to use the cluster. */
+  #untilMs: number | null = null;
+  readonly #peers = new Set<string>();
+  /** The latest phase 1. Only its accept tells a follower whether it served a client. */
+  #held: { readonly instanceNumber: number; readonly print: () => void }[] = [];
+
+  constructor(private readonly now: () => number) {}
+
+  /** Call this when a node starts without state. */
+  begin(): void {
+    this.#untilMs = this.now() + SETTLE_MS;
+  }
+
+  /** While this node is not admitted, `ClusterLog` says why. The repeated messages would push that off the screen. */
+  sent(message: Message): void {
+    if (this.#untilMs !== null && "type" in message && message.type === "join" && !message.for) this.begin();
+  }
+
+  /** Call this for every message that arrives, even a hidden one. A peer that starts later is admitted then. */
+  received(from: string, message: Message): void {
+    if (this.#untilMs === null || !("type" in message) || this.#peers.has(from)) return;
+    this.#peers.add(from);
+    this.begin();
+  }
+
+  /** Calls `print` now, later or never. */
+  pass(message: Message, print: () => void): void {
+    if (this.#untilMs === null) return print();
+    if (servesClient(message)) this.#untilMs = null;
+    if (!("type" in message)) return print();
+    if (this.#untilMs === null || this.now() >= this.#untilMs) {
+      for (const held of this.#held.splice(0)) {
+        if ("proposalId" in message && held.instanceNumber === message.instanceNumber) held.print();
+      }
+      return print();
+    }
+    if (message.type !== "prepare" && message.type !== "promise" && message.type !== "nack") return;
+    if (this.#held.push({ instanceNumber: message.instanceNumber, print }) > MAX_HELD) this.#held.shift();
+  }
+}
+
+/** A status does not count, because programs ask for it to wait for the start. */
+function servesClient(message: Message): boolean {
+  if (!("type" in message)) return "operation" in message && message.operation !== "status";
+  const updates = message.type === "accept" ? message.value.updates : message.type === "sync" ? message.updates : [];
+  return Boolean(updates?.length);
+}

@@ -1,0 +1,81 @@
+// A part of the page that refreshes itself, and the elements that the parts share.
+import { type Child, h } from "./dom.ts";
+import { ApiError, encodeQuery, type Query } from "./api.ts";
+
+export class Panel {
+  readonly #problem: HTMLElement = h("p", { class: "problem", role: "status" });
+  readonly #content: HTMLElement = h("div", { class: "stack" }, note("Loading…"));
+  readonly element: HTMLElement;
+
+  constructor(id: string, ...heading: Child[]) {
+    this.element = h("section", { id, class: "stack" }, ...heading, this.#problem, this.#content);
+  }
+
+  show(...children: Child[]): void {
+    this.#problem.textContent = "";
+    patch(this.#content, h("div", {}, ...children));
+  }
+
+  /** Repeats `refresh` with pauses until the signal aborts. After a failure, the old content is shown as stale. */
+  async repeat(signal: AbortSignal, pauseMs: number, refresh: () => Promise<void>): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await refresh();
+      } catch (error) {
+        if (signal.aborted) return;
+        // A refusal would only be repeated, and fill the audit log.
+        const isFinal = error instanceof ApiError && [400, 403].includes(error.status);
+        if (isFinal || this.#content.textContent === "Loading…") this.show();
+        this.#problem.textContent = (error as Error).message;
+        if (isFinal) return;
+      }
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    }
+  }
+}
+
+/** Keeps the elements whose attributes are unchanged, and so their focus, selection, scroll position and listeners. */
+function patch(shown: Node, wanted: Node): void {
+  const children = Array.from(wanted.childNodes);
+  for (const [index, child] of children.entries()) {
+    const old = shown.childNodes[index];
+    if (old instanceof Element && child instanceof Element) old.ariaCurrent = child.ariaCurrent;
+    if (old === undefined) shown.appendChild(child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) patch(old, child);
+    else old.replaceWith(child);
+  }
+  while (shown.childNodes.length > children.length) shown.lastChild!.remove();
+}
+
+export function note(...children: Child[]): HTMLElement {
+  return h("p", { class: "note" }, ...children);
+}
+
+export function state(text: string, isGood: boolean): HTMLElement {
+  return h("span", { class: isGood ? "good" : "bad" }, text);
+}
+
+export function table(names: readonly string[], rows: readonly Child[][]): Child {
+  const rowOf = (cells: Child[]) => h("tr", {}, ...cells.map((cell, at) => h("td", { "data-name": names[at]! }, cell)));
+  const head = h("tr", {}, ...names.map((name) => h("th", {}, name)));
+  return rows.length > 0 && h("table", {}, h("thead", {}, head), h("tbody", {}, ...rows.map(rowOf)));
+}
+
+/** Links to a view of this page. The fragment never reaches a server. */
+export function link(text: string, place: Query, isCurrent = false): HTMLElement {
+  return Object.values(place).every((value) => `${value}`.isWellFormed())
+    ? h("a", { href: `#${encodeQuery(place)}`, "aria-current": isCurrent && "true" }, text)
+    : h("span", {}, `${text} (no URL can name this key: use paxos kv list)`);
+}
+
+/** Quotes a name that is empty, or has characters that are invisible or reorder text. */
+export function visible(name: string): string {
+  if (!/^$|^["\s]|\s$|\p{C}/u.test(name)) return name;
+  return JSON.stringify(name).replace(/\p{C}/gu, (character) => `\\u{${character.codePointAt(0)!.toString(16)}}`);
+}
+
+export function duration(ms: number): string {
+  const units = [["days", 86_400_000], ["h", 3_600_000], ["min", 60_000]] as const;
+  const [unit, size] = units.find(([, size]) => ms >= 2 * size) ?? ["s", 1000];
+  return `${Math.round(ms / size)} ${unit}`;
+}

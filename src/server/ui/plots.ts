@@ -1,0 +1,65 @@
+// Plots the differences between successive readings of /metrics.
+import { h, s } from "./dom.ts";
+import { note } from "./panel.ts";
+
+const SPAN_MS = 120_000;
+/** Readings that are further apart, as around an outage or a hidden tab, leave a gap. */
+const MAX_STEP_MS = 10_000;
+
+export interface Reading {
+  readonly atMs: number;
+  /** Values by name and labels. */
+  readonly metrics: ReadonlyMap<string, number>;
+}
+
+/** Computes a point from the growth of the counters; `NaN` if there is nothing to measure. */
+type Measure = (growth: (name: string) => number) => number;
+
+export function withReading(readings: readonly Reading[], text: string, atMs: number): Reading[] {
+  const metrics = new Map([...text.matchAll(/^paxos_(.+) (\S+)$/gm)].map(([, name, value]) => [name!, Number(value)]));
+  // A load balancer may switch to another node, whose counters are unrelated.
+  const node = [...metrics.keys()].find((name) => name.startsWith("build_info"))!;
+  return [...readings.filter((old) => atMs - old.atMs <= SPAN_MS && old.metrics.has(node)), { atMs, metrics }];
+}
+
+export function plots(readings: readonly Reading[]): HTMLElement[] {
+  const rate: Measure = (growth) => growth("updates_learned_total") / growth("uptime_seconds");
+  const mean = (name: string, labels = ""): Measure => (growth) =>
+    1000 * growth(`${name}_seconds_sum${labels}`) / growth(`${name}_seconds_count${labels}`);
+  const latency = mean("http_request", '{operation="write"}');
+  return [
+    plot(readings, 0, "Writes", "/s", "All nodes and clients, with renewals", rate),
+    plot(readings, 2, "Write latency", " ms", "Mean over HTTP at this node", latency),
+    plot(readings, 1, "Disk latency", " ms", "Mean of this node's saves", mean("save")),
+  ];
+}
+
+function plot(
+  readings: readonly Reading[],
+  colour: number,
+  title: string,
+  unit: string,
+  about: string,
+  measure: Measure,
+): HTMLElement {
+  const points = readings.slice(1).map(({ atMs, metrics }, index) => {
+    const before = readings[index]!;
+    const growth = (name: string) => metrics.get(name)! - before.metrics.get(name)!;
+    const isGap = atMs - before.atMs > MAX_STEP_MS || !(growth("uptime_seconds") > 0);
+    return { x: 100 - 100 * (readings.at(-1)!.atMs - atMs) / SPAN_MS, y: isGap ? NaN : measure(growth) };
+  });
+  const peak = Math.max(...points.map(({ y }) => y).filter((y) => y >= 0));
+  const path = points.map(({ x, y }, index) =>
+    y >= 0 ? `${points[index - 1]?.y! >= 0 ? "L" : "M"}${x} ${100 - 100 * y / (peak || 1)}h0` : ""
+  );
+  const format = (y = NaN) => y >= 0 ? y.toLocaleString("en", { maximumSignificantDigits: 3 }) + unit : "–";
+  return h(
+    "article",
+    { "data-colour": colour },
+    h("h2", {}, title),
+    h("strong", {}, format(points.at(-1)?.y)),
+    note(about),
+    s("svg", { viewBox: "0 0 100 100", preserveAspectRatio: "none" }, s("path", { d: path.join("") })),
+    note(`2 min peak: ${format(peak)}`),
+  );
+}

@@ -1,0 +1,77 @@
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { MAX_SESSIONS } from "../../node/state/limits.ts";
+import type { Bug } from "../bugs/bug.ts";
+import type { Cluster } from "../world/cluster.ts";
+import type { NodeClass } from "../world/host.ts";
+import type { Subject } from "../storms/subject.ts";
+import type { Facts, Verdict } from "./facts.ts";
+
+/** The bounds of a model. The search tries everything within them, and says nothing about the rest. */
+export interface Bounds {
+  /** The proposers, each with the highest proposal number it may use. */
+  readonly numbers: Readonly<Record<string, number>>;
+  /** The receivers of each message type. Other nodes never receive it. Types without an entry reach all nodes. */
+  readonly reach: Readonly<Partial<Record<PeerMessage["type"], readonly string[]>>>;
+  /** The number of instances to decide. */
+  readonly instances: number;
+  /** Maximum number of crashes in the whole cluster. Each is followed by a restart. */
+  readonly crashes: number;
+  /** Maximum number of disk losses per node. */
+  readonly losses: Readonly<Record<string, number>>;
+  /** The number of clock ticks per lease; 0 without leases. */
+  readonly ticks: number;
+}
+
+/** A reachability condition. Some state must satisfy it, or the model passes vacuously. */
+export interface Sometimes {
+  readonly name: string;
+  readonly holds: (nodes: readonly Facts[], verdict: Verdict) => boolean;
+}
+
+/** A model definition, independent of cluster size and planted bug. */
+export interface Plan {
+  readonly name: string;
+  readonly summary: string;
+  readonly bounds: Bounds;
+  /** Whether the model includes the cluster's bootstrap in instance 0. */
+  readonly bootstraps?: boolean;
+  /** Nodes that ask to join. */
+  readonly joiners?: readonly string[];
+  /** A member that the operator wants to remove. */
+  readonly removes?: string;
+  /** Returns the class of the nodes, with a planted bug if there is one. */
+  readonly compose: (plan: Plan, bug: Bug | null) => NodeClass;
+  /** Reachability conditions for three nodes. Other cluster sizes use only the first. */
+  readonly sometimes: readonly Sometimes[];
+}
+
+/** A cluster to explore. */
+export interface Model extends Plan {
+  readonly nodes: readonly string[];
+  readonly cluster: Cluster;
+  readonly bug: Bug | null;
+  /** The classes under test, shared by the search and the simulator's replay. */
+  readonly subject: Subject & { readonly nodeClass: NodeClass };
+}
+
+/** Instantiates a plan for a cluster size, optionally with a planted bug. */
+export function modelOf(plan: Plan, nodeCount = 3, bug: Bug | null = null): Model {
+  const { nodeClass: _, ...overrides } = bug?.subject ?? {};
+  const nodeClass = plan.compose(plan, bug);
+  // Models have no clients, so the simulator's validity checker would reject every value.
+  const tolerates = [...(overrides.tolerates ?? []), "validity" as const];
+  const { joiners = [], bootstraps = false } = plan;
+  const nodes = [...["A", "B", "C", "D", "E"].slice(0, nodeCount), ...joiners];
+  const hosts = nodes.map((name, seed) => {
+    return { name, clock: { rate: 1, offsetMs: 0 }, seed, joins: joiners.includes(name) };
+  });
+  return {
+    ...plan,
+    // The other conditions depend on the quorum size.
+    sometimes: nodeCount === 3 ? plan.sometimes : plan.sometimes.slice(0, 1),
+    nodes,
+    cluster: { hosts, maxSessions: MAX_SESSIONS, founded: !bootstraps, version: 1 },
+    bug,
+    subject: { ...overrides, nodeClass, nodes: nodeCount, tolerates },
+  };
+}

@@ -1,0 +1,117 @@
+// Reachability conditions. A model that never satisfies one of its conditions would pass vacuously.
+import type { Member } from "../../node/state/members.ts";
+import type { Entry } from "../../node/state/entry.ts";
+import type { Facts } from "./facts.ts";
+import type { Sometimes } from "./model.ts";
+import { nodeOf, storageIdOf } from "./names.ts";
+
+/** Returns the node that proposed the entry. */
+function ownerOf(entry: string): string {
+  const { lease, updates }: Entry = JSON.parse(entry);
+  return updates?.[0] ? nodeOf(updates[0].session[1]) : lease?.node ?? "";
+}
+
+/** Returns whether the node's member list contains this storage ID. */
+function listsStorageId({ snapshot }: Facts, storageId: string): boolean {
+  return JSON.parse(snapshot).members.members.some((member: Member) => member.memory === storageId);
+}
+
+const chosen: Sometimes = {
+  name: "a value is chosen",
+  holds: (_, { decisions }) => decisions.size > 0,
+};
+
+const adopted: Sometimes = {
+  name: "a proposer adopts the value of another one",
+  holds: (nodes) => nodes.some(({ name, accepts }) => accepts.some(({ entry }) => ownerOf(entry) !== name)),
+};
+
+const takeover: Sometimes = {
+  name: "a proposal that no quorum has accepted is taken over: its value is chosen under the ID of another node",
+  holds: (_, { ballots, decisions }) =>
+    decisions.values().some(({ entry, proposer, acceptors }) => {
+      const owner = ownerOf(entry);
+      const isAhead = ballots.some((one) => one.proposer === owner && one.acceptors.length >= acceptors.length);
+      return owner !== proposer && !isAhead;
+    }),
+};
+
+const contested: Sometimes = {
+  name: "two proposals of one instance are accepted, each by somebody",
+  holds: (_, { ballots }) =>
+    ballots.some((a) => ballots.some((b) => a.instanceNumber === b.instanceNumber && a.entry !== b.entry)),
+};
+
+const restarted: Sometimes = {
+  name: "a node that has crashed votes for what is chosen",
+  holds: (nodes, { decisions }) =>
+    decisions.values().some(({ acceptors }) =>
+      nodes.some(({ name, crashes }) => crashes > 0 && acceptors.includes(name))
+    ),
+};
+
+const finished: Sometimes = {
+  name: "all nodes have all 2 instances",
+  holds: (nodes) => nodes.every(({ instanceNumber }) => instanceNumber === 3),
+};
+
+const skippedPrepare: Sometimes = {
+  name: "an instance is decided under an ID that was prepared for an earlier one",
+  holds: (nodes, { decisions }) =>
+    decisions.values().some(({ instanceNumber, id }) =>
+      !nodes.some(({ prepared }) => prepared.some((one) => one.instanceNumber === instanceNumber && one.id === id))
+    ),
+};
+
+const masterElected: Sometimes = {
+  name: "a node is master",
+  holds: (nodes) => nodes.some(({ isMaster }) => isMaster),
+};
+
+const masterChanged: Sometimes = {
+  name: "a node is master after another one",
+  holds: (nodes, { decisions }) =>
+    nodes.some(({ name, isMaster }) => isMaster && decisions.values().some(({ entry }) => ownerOf(entry) !== name)),
+};
+
+const added: Sometimes = {
+  name: "a master adds a value",
+  holds: (_, { decisions }) => decisions.values().some(({ entry }) => "updates" in JSON.parse(entry)),
+};
+
+const lost: Sometimes = {
+  name: "an initial member loses its disk during bootstrap",
+  holds: (nodes, { decisions }) => decisions.size > 0 && nodes.some(({ losses }) => losses > 0),
+};
+
+const readmitted: Sometimes = {
+  name: "a node that has lost its disk is admitted, and its new value is chosen",
+  holds: (_, { decisions }) => decisions.values().some(({ entry }) => entry.includes(`"${storageIdOf("B", 1)}@`)),
+};
+
+const admitted: Sometimes = {
+  name: "the first of two new disks is admitted",
+  holds: (nodes) => nodes.some((facts) => listsStorageId(facts, storageIdOf("B", 1))),
+};
+
+const admittedLast: Sometimes = {
+  name: "the second of two new disks is admitted",
+  holds: (nodes) => nodes.some((facts) => listsStorageId(facts, storageIdOf("B", 2))),
+};
+
+const replaced: Sometimes = {
+  name: "a newcomer votes for what is chosen",
+  holds: (_, { decisions }) => decisions.values().some(({ acceptors }) => acceptors.includes("D")),
+};
+
+export const DECISION: readonly Sometimes[] = [chosen, adopted, takeover, contested];
+export const CRASHES: readonly Sometimes[] = [chosen, adopted, takeover, restarted];
+export const CHAIN: readonly Sometimes[] = [chosen, takeover, finished];
+export const CHAIN_CRASH: readonly Sometimes[] = [...CHAIN, restarted];
+export const ROUND_TRIP: readonly Sometimes[] = [chosen, adopted, skippedPrepare, finished];
+export const LEASE: readonly Sometimes[] = [chosen, masterElected];
+export const HANDOVER: readonly Sometimes[] = [...LEASE, masterChanged, added];
+export const BOOTSTRAP: readonly Sometimes[] = [chosen, adopted, lost];
+export const READMISSION: readonly Sometimes[] = [chosen, readmitted];
+export const LATE_REQUEST: readonly Sometimes[] = [chosen, admitted, admittedLast];
+export const REPLACEMENT: readonly Sometimes[] = [chosen, replaced];

@@ -1,0 +1,363 @@
+import { HOLDS } from "../../node/replica/pending_updates.ts";
+import { EventQueue } from "../world/event_queue.ts";
+import { findMaster } from "../faults/targeted_faults.ts";
+import type { RecordedOperation } from "../checkers/history.ts";
+import type { SimClient } from "../world/client.ts";
+import type { Member } from "../../node/state/members.ts";
+import { APPLICATION, type Datagram } from "../world/datagram.ts";
+import type { Scheduler, WorldEvent } from "../world/events.ts";
+import type { Host } from "../world/host.ts";
+import { StatusCheck } from "../checkers/status.ts";
+import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "../faults/losses.ts";
+import { CustomCommands } from "./custom_commands.ts";
+import { runDrills } from "../drills/all.ts";
+import { Drill } from "../drills/drill.ts";
+import { isCrowded } from "../world/small_limits.ts";
+import { EARLIER_CLUSTER } from "../world/twin.ts";
+import type { Subject } from "./subject.ts";
+import { quorumLossAllowanceMs } from "./timeout_allowance.ts";
+import type { World } from "../world/world.ts";
+
+/** Time limit for recovery after the last fault, measured on the slowest clock. */
+const RECOVERY_LIMIT_MS = 30_000;
+
+/** Event limit for recovery, which detects a livelock early. Recovery usually takes a few hundred events. */
+const RECOVERY_LIMIT_EVENTS = 10_000;
+
+/** Extra writes that each client must complete if a partial partition persists. */
+const PARTITION_WRITES = 4;
+/** Time limit for those extra writes, measured on the slowest clock. */
+const PARTITION_LIMIT_MS = 3000;
+
+/** Clients reserved for the liveness phase. The others may still be waiting on earlier requests. */
+export const LIVENESS_CLIENTS = 3;
+
+const DELAY_MS = 1;
+/** Accepts are slower than prepares, so proposers that never back off livelock. */
+const ACCEPT_DELAY_MS = 4;
+const SAVE_MS = 0.3;
+
+const RETRY_MS = 400;
+
+type Item =
+  | WorldEvent
+  | { readonly kind: "due"; readonly node: string; readonly name: string; readonly ticket: number };
+
+/**
+ * Checks that the cluster recovers once faults stop. Datagrams in flight are dropped. Several clients then write
+ * concurrently, two of them to the same node. Each write must be chosen in time, and the nodes must converge.
+ *
+ * Hung disks and cut links may persist as long as a quorum is unaffected.
+ */
+export class LivenessPhase implements Scheduler {
+  #queue = new EventQueue<Item>();
+  #askedAtMs = new Map<number, number>();
+  /** How many values each client must see chosen. */
+  #writes = 1;
+  /** Nodes with a hung disk, which are exempt from the check. */
+  #hung: ReadonlySet<string> = new Set();
+
+  /** The connected majority during a partial partition; `null` if all links work. */
+  #connected: ReadonlySet<string> | null = null;
+
+  readonly #commands: CustomCommands;
+  readonly #statusCheck: StatusCheck;
+  #drill: Drill | null = null;
+  /** The event at which a write of the storm's workload was last acknowledged. */
+  #backlogEvent = 0;
+
+  /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
+  constructor(
+    readonly world: World,
+    readonly subject: Subject,
+    private readonly observe: (event: WorldEvent, atMs: number) => void = () => {},
+  ) {
+    this.#commands = new CustomCommands(world, subject, 0);
+    this.#statusCheck = new StatusCheck(world);
+  }
+
+  /** Runs until the cluster has recovered. Reports a liveness violation if that takes too long. */
+  run(): void {
+    this.#healFaults();
+    const { world } = this;
+    this.#upgradeAll();
+    if (world.options.apart) this.#fixConfigurations();
+    // A majority of the disks is lost for good. Only safety can be checked.
+    if ([...world.hosts.values()].some(({ volume }) => volume !== null)) return;
+    if (!this.#hasQuorum()) {
+      // Storms request unsafe removals only with this fault, and the nodes must refuse them.
+      const [removed] = world.options.chain?.latest.snapshot.members.removed.slice(-1) ?? [];
+      if (removed === undefined || !this.subject.faults?.includes("operator")) return;
+      return world.blame({ kind: "liveness", message: `without node ${removed.name}, no quorum has its disks` });
+    }
+    const isOver = () => this.#hasSplitBootstrap || (this.#driveWrites() && this.#converged());
+    const late = this.#runUntil(isOver, RECOVERY_LIMIT_MS);
+    if (late !== null) {
+      const message = this.#driveWrites() ? "the nodes still differ" : "a client has not seen a new value chosen";
+      return world.blame({ kind: "liveness", message: `${late} after the last fault ${message}` });
+    }
+    if (this.#hasSplitBootstrap) return;
+    if (this.#connected === null) return this.#runDrills();
+    if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
+    // Dueling proposers can still get an occasional value chosen, so require sustained progress.
+    this.#writes += PARTITION_WRITES;
+    const limitMs = PARTITION_LIMIT_MS + quorumLossAllowanceMs(this.#healthyHosts());
+    const slow = this.#runUntil(() => this.#driveWrites(), limitMs);
+    if (slow === null) return this.#checkStatus();
+    const message =
+      `${slow} were not enough for ${PARTITION_WRITES} writes of each client, although a majority is connected`;
+    world.blame({ kind: "liveness", message });
+  }
+
+  #runDrills(): void {
+    if (this.#hung.size > 0) return;
+    this.#drill = new Drill({
+      world: this.world,
+      hosts: this.#healthyHosts(),
+      step: (event) => this.#step(event),
+      runUntil: (condition, limitMs) => this.#runUntil(condition, limitMs, Infinity) === null,
+      write: () => {
+        this.#writes++;
+        this.#runUntil(() => this.#driveWrites(), RECOVERY_LIMIT_MS);
+      },
+      hasConverged: () => this.#converged(),
+    });
+    runDrills(this.#drill, this.subject);
+  }
+
+  #checkStatus(): void {
+    if (this.world.violation !== null) return;
+    for (const host of this.#healthyHosts()) this.#statusCheck.query(host);
+    this.#runUntil(() => this.#statusCheck.isDone, PARTITION_LIMIT_MS);
+  }
+
+  /** Runs until the condition holds. Returns a description of the limit that was exceeded, or `null`. */
+  #runUntil(condition: () => boolean, limitMs: number, limitEvents = RECOVERY_LIMIT_EVENTS): string | null {
+    const { world } = this;
+    const slowest = Math.min(1, ...[...world.hosts.values()].map(({ clockRate }) => clockRate));
+    const endMs = world.nowMs + limitMs / slowest;
+    let lastEvent = world.events + limitEvents;
+    while (world.violation === null && !condition()) {
+      // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
+      for (const { node } of world.hosts.values()) {
+        if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
+      }
+      // Nor is working off the hundreds of writes that a storm can leave queued.
+      lastEvent = Math.max(lastEvent, this.#backlogEvent + limitEvents);
+      if (world.events > lastEvent) return `${limitEvents} events`;
+      const next = this.#queue.nextMs;
+      if (next === null || next > endMs) {
+        world.nowMs = endMs;
+        return `${limitMs / 1000} s`;
+      }
+      const item = this.#queue.take()!;
+      if (item.kind !== "due") this.#step(this.#redirected(item), next);
+      else if (world.timers(item.node).get(item.name)?.ticket === item.ticket) {
+        this.#step({ kind: "timer", node: item.node, name: item.name }, next);
+      }
+      // After a member is removed, the quorum may need a node whose disk hangs.
+      if (this.#hung.size > 0 && !hasHealthyQuorum(world)) {
+        this.#hung = new Set();
+        this.#healDisks();
+      }
+      if (this.#connected !== null) this.#healUnlessQuorumConnected();
+      this.#upgradeAll();
+    }
+    return null;
+  }
+
+  /** Sends a retry to another node if its target is down. */
+  #redirected(event: WorldEvent): WorldEvent {
+    if (event.kind !== "retry" || this.world.hosts.get(event.node)!.up) return event;
+    return { ...event, node: this.#healthyHosts().find(({ node }) => node?.voter.hasVote)?.name ?? event.node };
+  }
+
+  datagram(datagram: Datagram): void {
+    const { id, type } = datagram;
+    this.#statusCheck.observe(datagram);
+    this.#drill?.observe(datagram);
+    if (acknowledgesWorkload(datagram)) this.#backlogEvent = this.world.events;
+    const slowMs = this.#drill === null ? 0 : this.#drill.delayMs(datagram);
+    if (slowMs === null) return this.#schedule({ kind: "drop", datagram: id }, 0);
+    this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));
+  }
+
+  timer(node: string, name: string, dueMs: number, ticket: number): void {
+    this.#queue.add(Math.max(dueMs, this.world.nowMs), { kind: "due", node, name, ticket });
+  }
+
+  saving(node: string): void {
+    this.#schedule({ kind: "saved", node }, SAVE_MS);
+  }
+
+  #step(event: WorldEvent, atMs: number = this.world.nowMs): void {
+    if (this.world.step(event, atMs)) this.observe(event, atMs);
+  }
+
+  #schedule(event: WorldEvent, delayMs: number): void {
+    this.#queue.add(this.world.nowMs + delayMs, event);
+  }
+
+  #healFaults(): void {
+    const { world } = this;
+    for (const node of world.twins.keys()) this.#step({ kind: "end_clone", node });
+    this.#healUnlessQuorumConnected();
+    if (hasHealthyQuorum(world)) {
+      this.#hung = new Set([...world.hosts.values()].filter(({ disk }) => disk.hung).map(({ name }) => name));
+    }
+    this.#healDisks();
+    for (const host of world.hosts.values()) {
+      const { name: node } = host;
+      if (host.disk.rotten && !host.up) this.#step({ kind: "wipe", node });
+      for (const kind of ["resume", "restart"] as const) this.#step({ kind, node });
+      if (host.isWriting) this.saving(node);
+      for (const [name, { dueMs, ticket }] of world.timers(node)) this.timer(node, name, dueMs, ticket);
+    }
+  }
+
+  /** Whether several clusters were bootstrapped. Fixing the configuration cannot merge them. */
+  get #hasSplitBootstrap(): boolean {
+    return (this.world.options.apart?.founded.size ?? 0) > 1;
+  }
+
+  /** Restarts every node with the correct initial members. */
+  #fixConfigurations(): void {
+    const hosts = [...this.world.hosts.values()];
+    const founders = hosts.filter(({ joins }) => !joins).map(({ name }) => name);
+    for (const { name: node } of hosts) {
+      this.#step({ kind: "crash", node });
+      this.#step({ kind: "configure", node, founders });
+    }
+  }
+
+  /** Once the protocol upgrade has begun, nodes that were downgraded must be upgraded again. */
+  #upgradeAll(): void {
+    const hosts = [...this.world.hosts.values()];
+    const old = hosts.filter(({ program }) => program === "first");
+    if (old.length === 0 || !hosts.some(needsNewest)) return;
+    for (const { name: node } of old) {
+      this.#step({ kind: "crash", node });
+      this.#step({ kind: "install", node, program: "newest" });
+    }
+  }
+
+  /** A partition may persist only while some voter reaches a majority. */
+  #healUnlessQuorumConnected(): void {
+    const { world } = this;
+    const names = [...world.hosts.keys()];
+    const lost: { from: string; to: string }[] = [];
+    for (const from of names) for (const to of names) if (world.isCut(from, to)) lost.push({ from, to });
+    // Protocol version 1 requires full connectivity.
+    const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
+      [...world.hosts.values()].every(({ program }) => program === "newest");
+    this.#connected = mayStay ? connectedMajority(world) : null;
+    // A node that has restarted or moved needs the confirmation of a majority, not only a link to the proposer.
+    // So does one that follows an earlier cluster while the live one has no ID.
+    const needsMajority = ({ node }: Host) =>
+      node?.voter.status === "recovering" ||
+      (node?.identity.isSearching && node.state.clusterId !== undefined &&
+        chainOf(world)?.latest.snapshot.clusterId === undefined);
+    const isUnconfirmed = (name: string) =>
+      needsMajority(world.hosts.get(name)!) &&
+      !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
+    // It looks for the live cluster only among the nodes in its configuration.
+    const isStranded = (name: string) => {
+      const { node, founders } = world.hosts.get(name)!;
+      return node?.state.clusterId === EARLIER_CLUSTER &&
+        ![...founders.keys()].some((other) => other !== name && isConnected(world, name, other));
+    };
+    if ([...this.#connected ?? []].some((name) => isUnconfirmed(name) || isStranded(name))) this.#connected = null;
+    if (this.#connected === null) { for (const connection of lost) this.#step({ kind: "mend", ...connection }); }
+  }
+
+  #healDisks(): void {
+    for (const node of this.world.hosts.keys()) if (!this.#hung.has(node)) this.#step({ kind: "mend_disk", node });
+  }
+
+  /** Whether a majority of the members still has its storage. Storms preserve this, but shrinking may not. */
+  #hasQuorum(): boolean {
+    const members = newestMembers(this.world);
+    const isIntact = ({ name, memory }: Member) => {
+      const node = this.world.hosts.get(name)?.node;
+      return node !== undefined && (memory === null || node === null || node.voter.storageId === memory);
+    };
+    return 2 * members.filter(isIntact).length > members.length;
+  }
+
+  /** Issues writes from idle clients, and returns whether every client has completed enough of them. */
+  #driveWrites(): boolean {
+    const clients = this.world.clients.slice(-LIVENESS_CLIENTS);
+    const up = this.#healthyHosts().filter(({ node }) => node?.voter.hasVote).map(({ name }) => name);
+    const waiting = clients.filter(({ history }) => history.filter(this.#isAnswered).length < this.#writes);
+    for (const client of waiting) {
+      if (!client.busy && this.#mayCallAgain(client)) this.#call(client, client === clients[0] ? up.at(-1) : up[0]);
+    }
+    return waiting.length === 0;
+  }
+
+  /** A rejection by a user-defined state machine also counts as progress. */
+  #isAnswered = ({ outcome }: RecordedOperation): boolean =>
+    outcome.type === "chosen" || (outcome.type === "not_chosen" && this.subject.createMachine !== undefined);
+
+  /** After an unknown outcome a client backs off, because an immediate request would fail the same way. */
+  #mayCallAgain({ number, history }: SimClient): boolean {
+    const last = history.at(-1);
+    return (last !== undefined && this.#isAnswered(last)) ||
+      this.world.nowMs >= (this.#askedAtMs.get(number) ?? -Infinity) + RETRY_MS;
+  }
+
+  /** Starts a write and schedules its retries. */
+  #call({ number, history }: SimClient, node: string | undefined): void {
+    if (node === undefined) return;
+    const { nowMs } = this.world;
+    this.#askedAtMs.set(number, nowMs);
+    const value = `${1_000_000 * (number + 1) + history.length}`;
+    const operation = this.#commands.substitute({ type: "write", value });
+    this.#step({ kind: "call", client: number, operation, node });
+    for (let waitMs = RETRY_MS; waitMs < RECOVERY_LIMIT_MS; waitMs += RETRY_MS) {
+      this.#queue.add(nowMs + waitMs, { kind: "retry", client: number, node });
+    }
+  }
+
+  /** Returns whether all nodes can vote in the same instance. It stops a state machine's timers, which may never let them rest. */
+  #converged(): boolean {
+    for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
+      if (node !== null) node.proposals[HOLDS] ??= () => false;
+    }
+    const nodes = this.#healthyHosts().filter((host) => this.#isNearMaster(host)).map(({ node }) => node);
+    return nodes.every((node) => node?.instanceNumber === nodes[0]?.instanceNumber && node?.voter.hasVote);
+  }
+
+  /** Join requests are forwarded only once, so during a partition a node must be within two hops of the master. */
+  #isNearMaster({ name }: Host): boolean {
+    const { world } = this;
+    const master = this.#connected === null ? null : findMaster(world.hosts.values());
+    return master === null ||
+      [...world.hosts.values()].some(({ name: relay, node }) =>
+        node?.voter.hasVote && isConnected(world, name, relay) && isConnected(world, relay, master)
+      );
+  }
+
+  /** Returns the hosts that must make progress, which excludes removed nodes. */
+  #healthyHosts(): Host[] {
+    const members = newestMembers(this.world);
+    // During a partition, a joining node may reach none of its configured peers, and a removed node may not reach the
+    // majority that it needs in order to exit.
+    const mayJoin = ({ joins, node }: Host) =>
+      joins && (this.#connected === null || (node!.instanceNumber > 0 && !node!.voter.wasMember));
+    const isWanted = (host: Host) =>
+      (mayJoin(host) || members.some(({ name }) => name === host.name)) && (this.#connected?.has(host.name) ?? true);
+    return [...this.world.hosts.values()].filter((host) => host.up && !this.#hung.has(host.name) && isWanted(host));
+  }
+}
+
+function acknowledgesWorkload({ to, content }: Datagram): boolean {
+  return to === APPLICATION && content.kind === "responses" &&
+    content.responses.some((response) => response.result === "proposed" && response.outcome === "chosen");
+}
+
+/** Whether the host has learned or accepted a protocol upgrade, after which the old release rejects its state file. */
+function needsNewest({ node, refusal, disk }: Host): boolean {
+  if (node === null) return refusal !== null && !disk.rotten;
+  return node.state.version > 1 || node.paxos.acceptor.acceptedValue?.version !== undefined;
+}

@@ -1,0 +1,301 @@
+import { EventQueue } from "../world/event_queue.ts";
+import { drawClocksAtBound, drawMildProfile, LeaseTargeting, preferMaster } from "../faults/targeted_faults.ts";
+import { LIVENESS_CLIENTS, LivenessPhase } from "./liveness.ts";
+import type { ClientOperation } from "../checkers/history.ts";
+import type { Datagram } from "../world/datagram.ts";
+import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
+import { type Cluster, worldOf } from "../world/cluster.ts";
+import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
+import { drawLinkFailures } from "../faults/connections.ts";
+import { drawConfigurations, drawExtraFaults, drawReleases } from "../faults/extra_faults.ts";
+import { CustomCommands } from "./custom_commands.ts";
+import { isKeyed } from "./machine_view.ts";
+import { drawHostFaults, HOST_FAULT_RATE } from "../faults/hosts.ts";
+import { drawRefills } from "../faults/refills.ts";
+import { SlowLinks } from "../faults/slow_links.ts";
+import { drawFastProfile, drawStreams, eventOf } from "../faults/steady_load.ts";
+import { FaultInjector } from "../faults/injector.ts";
+import { Random } from "../../machine/random.ts";
+import {
+  drawChurn,
+  drawClocks,
+  drawPlan,
+  drawPowerCuts,
+  drawProfile,
+  drawShutdowns,
+  type FaultProfile,
+  type Plan,
+  type Span,
+  STORM_MS,
+} from "../faults/fault_profile.ts";
+import { StoreWorkload } from "./store_workload.ts";
+import type { Genes, StormResult, Subject } from "./subject.ts";
+import { World } from "../world/world.ts";
+
+export type { Genes, StormResult, Subject } from "./subject.ts";
+
+/** Weighted towards three nodes, which expose most bugs and run fastest. */
+const NODE_COUNTS = [3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
+
+/** Fraction of storms in which an extra node joins. */
+const JOIN_RATE = 0.2;
+
+/** Fraction of storms that begin after bootstrap. */
+const BOOTSTRAPPED_RATE = 0.7;
+
+/** Fraction of storms with the fault `store` whose session table is soon full. */
+const CROWDED_RATE = 0.2;
+
+/** Fraction of storms whose hosts keep change logs without the fault `log`. A custom class of hosts may expect whole states. */
+const LOG_RATE = 0.4;
+
+const CLIENTS = 4;
+/** The mean duration of a slow command. */
+const SLOW_COMMAND_MS = 300;
+const RETRY_MS = 400;
+const CLIENT_TIMEOUT_MS = 6000;
+
+/** Runs a cluster through random faults, then through a liveness phase in which it must recover. */
+export class Storm implements Scheduler {
+  /** The cluster to test. */
+  readonly world: World;
+  /** The names of the nodes. */
+  readonly nodes: readonly string[];
+  /** The hosts and their initial configuration. */
+  readonly cluster: Cluster;
+  /** How long the faults last, in virtual milliseconds. */
+  readonly stormMs: number;
+  #random: Random;
+  #profile: FaultProfile;
+  #liveness: LivenessPhase | null = null;
+  #queue = new EventQueue<Planned>();
+  readonly #injector: FaultInjector;
+  /** Incremented on each fork, which cancels the requests and faults planned before it. */
+  #generation = 0;
+  #targeting: LeaseTargeting | null;
+  readonly #commands: CustomCommands;
+  readonly #workload: StoreWorkload;
+  readonly #links: SlowLinks | null;
+  readonly #hasLoad: boolean;
+
+  /** `observe` is called for each event. */
+  constructor(
+    readonly genes: Genes,
+    readonly subject: Subject = {},
+    readonly observe: (event: WorldEvent, atMs: number) => void = () => {},
+  ) {
+    if (subject.faults && isKeyed(subject)) {
+      // The release with protocol version 1 cannot load a keyed machine.
+      this.subject = subject = { ...subject, faults: subject.faults.filter((fault) => fault !== "versions") };
+    }
+    this.#random = new Random(genes.seed);
+    this.stormMs = subject.stormMs ?? STORM_MS;
+    const initialCount = subject.nodes ?? this.#random.pick(NODE_COUNTS);
+    const joining = subject.joining ?? Number(subject.nodes === undefined && this.#random.chance(JOIN_RATE));
+    this.nodes = ["A", "B", "C", "D", "E", "F", "G", "H"].slice(0, initialCount + joining);
+    this.#profile = subject.aimed ? drawMildProfile(this.#random) : drawProfile(this.#random);
+    // Other kinds of faults also need their share of bad networks.
+    this.#hasLoad = !subject.createMachine && subject.faults?.[genes.seed % subject.faults.length] === "load";
+    if (this.#hasLoad) this.#profile = drawFastProfile(this.#random);
+    this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;
+    const clocks = (subject.aimed ? drawClocksAtBound : drawClocks)(this.#random, this.nodes.length);
+    const programs = subject.faults?.includes("versions") && drawReleases(genes.seed, this.nodes);
+    const files = subject.faults?.includes("files") &&
+      drawConfigurations(genes.seed, this.nodes.slice(0, initialCount));
+    const isBootstrapped = subject.founded ?? (subject.aimed || this.#random.chance(BOOTSTRAPPED_RATE));
+    // Small session tables make evictions frequent.
+    const maxSessions = this.#random.pick(subject.bare ? [2, 4, null] : [2, 4, null, null, null, null]);
+    const crowded = subject.faults?.includes("store") &&
+      (subject.crowded ?? (!subject.bare && new Random(genes.seed, 95).chance(CROWDED_RATE)));
+    const logRandom = new Random(genes.seed, 96);
+    const logs = isKeyed(subject) || subject.createMachine === undefined &&
+        (subject.faults?.some((fault) => fault === "log" || fault === "disks") ||
+          (!subject.bare && !subject.hostClass && logRandom.chance(LOG_RATE)));
+    const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
+    this.cluster = {
+      ...(hasUsualSizes && { logging: SERVER_LOGGING }),
+      ...(logs && { logging: drawLogging(logRandom, this.nodes) }),
+      ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
+      founded: isBootstrapped && !files,
+      ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
+      recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),
+      hosts: this.nodes.map((name, index) => ({
+        name,
+        clock: clocks[index]!,
+        seed: genes.seed * 8 + index,
+        joins: index >= initialCount,
+        ...(programs && { program: programs[index]! }),
+        ...(files && files[index] && { file: files[index] }),
+      })),
+    };
+    this.world = new World({
+      ...worldOf(this.cluster, subject),
+      clients: CLIENTS + LIVENESS_CLIENTS,
+      scheduler: this,
+    });
+    this.#commands = new CustomCommands(this.world, subject, genes.seed);
+    const schedule = (atMs: number, item: Planned) => this.#queue.add(atMs, item);
+    this.#workload = new StoreWorkload(this.world, schedule);
+    this.#links = subject.faults?.includes("links")
+      ? new SlowLinks(this.world, genes.seed, this.stormMs, schedule)
+      : null;
+    this.#injector = new FaultInjector(this.world, this.stormMs, (event, atMs) => this.#step(event, atMs), schedule);
+    this.#plan(genes.seed, 0);
+    this.world.start();
+  }
+
+  /** Whether the storm is still in its fault phase. */
+  get raging(): boolean {
+    return this.#liveness === null;
+  }
+
+  /** Runs the fault phase and the liveness phase, stopping at the first violation. */
+  run(): StormResult {
+    const { world, genes } = this;
+    this.#runFaultPhase();
+    this.#liveness = new LivenessPhase(world, this.subject, this.observe);
+    this.#liveness.run();
+    // The linearizability checker models only the default state machine.
+    if (world.violation === null && this.subject.createMachine === undefined) world.checkHistory();
+    return { genes, events: world.events, virtualMs: world.nowMs, violation: world.violation };
+  }
+
+  /** Decides whether a datagram is lost, late or duplicated. */
+  datagram(datagram: Datagram): void {
+    if (this.#liveness !== null) return this.#liveness.datagram(datagram);
+    const { id, from, to } = datagram;
+    const { lossRate, duplicateRate, lateRate, lateFactor, delayMs, keepsOrder } = this.#profile;
+    const random = this.#random;
+    const meanMs = delayMs(from, to) * (random.chance(lateRate) ? lateFactor : 1);
+    const queuedMs = this.#links === null ? 0 : this.#links.delayMs(datagram);
+    if (queuedMs === null) return void this.#queue.add(this.world.nowMs, { kind: "drop", datagram: id });
+    const atMs = this.world.nowMs + queuedMs + (keepsOrder ? meanMs : random.wait(meanMs)) +
+      (this.#targeting?.delayMs(random, datagram, this.world.nowMs) ?? 0);
+    const isLost = random.chance(lossRate) || this.#targeting?.loses(random, datagram, this.world.nowMs);
+    const kind = isLost ? "drop" : "deliver";
+    if (random.chance(this.#targeting?.duplicateRate(datagram, duplicateRate) ?? duplicateRate)) {
+      this.#queue.add(atMs * 0.5 + this.world.nowMs * 0.5, { kind: "duplicate", datagram: id });
+    }
+    this.#queue.add(atMs, { kind, datagram: id });
+  }
+
+  /** Schedules a timer to fire when it is due. */
+  timer(node: string, name: string, dueMs: number, ticket: number): void {
+    if (this.#liveness !== null) return this.#liveness.timer(node, name, dueMs, ticket);
+    this.#queue.add(dueMs, () => {
+      if (this.world.timers(node).get(name)?.ticket === ticket) this.#step({ kind: "timer", node, name }, dueMs);
+    });
+  }
+
+  /** Decides how long a save takes. */
+  saving(node: string): void {
+    if (this.#liveness !== null) return this.#liveness.saving(node);
+    this.#queue.add(this.world.nowMs + this.#random.wait(this.#profile.saveMs), { kind: "saved", node });
+  }
+
+  #plan(seed: number, fromMs: number): void {
+    const generation = ++this.#generation;
+    const { stormMs } = this;
+    const span = { fromMs, stormMs };
+    const plan = drawPlan(this.#random, this.nodes, span, 1000 * generation, new Random(this.genes.seed, 76));
+    const { calls, faults } = this.#targeting?.thinned(this.#random, plan) ?? plan;
+    const changes = drawChurn(new Random(seed, 75), this.nodes, span, this.subject.restless ?? false);
+    const powerCuts = drawPowerCuts(new Random(seed, 77), this.nodes, span);
+    const stops = drawShutdowns(new Random(seed, 83), this.nodes, span);
+    const lost = drawLinkFailures(new Random(seed, 79), this.nodes, span);
+    const extra = drawExtraFaults(this.subject.faults ?? [], seed, this.nodes, span);
+    const random = new Random(seed, 92);
+    const hitsHosts = this.subject.faults?.includes("hosts") || (!this.subject.bare && random.chance(HOST_FAULT_RATE));
+    const hosts = hitsHosts ? drawHostFaults(random, this.nodes, span) : [];
+    const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
+    for (const { atMs, fault } of [faults, changes, powerCuts, stops, lost, extra, hosts, refills].flat()) {
+      this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
+    }
+    if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
+    if (this.subject.createMachine === undefined) this.#links?.plan(span);
+    for (const [atMs, request] of this.#hasLoad ? drawStreams(seed, this.nodes, fromMs, faults) : []) {
+      this.#queue.add(atMs, () => this.#step(eventOf(request, this.world), atMs));
+    }
+    for (const { atMs, node, operation } of calls) this.#addUntilFork(atMs, () => this.#call(node, operation, atMs));
+  }
+
+  /** Schedules a request or a fault that the next fork cancels. */
+  #addUntilFork(atMs: number, action: () => void): void {
+    const generation = this.#generation;
+    this.#queue.add(atMs, () => {
+      if (generation === this.#generation) action();
+    });
+  }
+
+  #planRefills(seed: number, span: Span): Plan["faults"] {
+    const { writesAtMs, faults } = drawRefills(new Random(seed, 98), this.nodes, span, this.#profile.delayMs("A", "B"));
+    for (const atMs of writesAtMs) this.#workload.planWrite(atMs);
+    return faults;
+  }
+
+  #runFaultPhase(): void {
+    const { world, stormMs } = this;
+    const forks = [...this.genes.forks];
+    for (let next = this.#queue.nextMs; next !== null && next <= stormMs; next = this.#queue.nextMs) {
+      const item = this.#queue.take()!;
+      if (typeof item === "function") item();
+      else this.#step(item, next);
+      if (world.violation !== null) return;
+      for (const fault of this.#targeting?.faults(this.#random, world.hosts) ?? []) this.#injector.inject(fault, next);
+      for (const { name, isBusy } of this.subject.createMachine ? world.hosts.values() : []) {
+        if (isBusy) {
+          this.#injector.inject({ kind: "pause", names: [name], forMs: this.#random.wait(SLOW_COMMAND_MS) }, next);
+        }
+      }
+      const fork = forks[0];
+      if (fork !== undefined && world.events >= fork.atEvent) {
+        this.#fork(fork.seed);
+        forks.shift();
+      }
+    }
+    world.nowMs = stormMs;
+    this.#injector.injectPermanent(new Random(this.genes.seed, 11), this.subject.losesForGood ?? true);
+  }
+
+  /** Switches to a new seed, and redraws the fate of the datagrams in flight. */
+  #fork(seed: number): void {
+    this.#random = new Random(seed, this.world.events);
+    this.#queue.keep((item) => !("datagram" in item));
+    for (const datagram of this.world.inFlight.values()) this.datagram(datagram);
+    this.#plan(seed, this.world.nowMs);
+  }
+
+  #step(event: WorldEvent, atMs: number): void {
+    if (this.world.step(event, atMs)) this.observe(event, atMs);
+  }
+
+  /** The first idle client sends a request, and repeats it until it is answered or gives up. */
+  #call(node: string, planned: ClientOperation, atMs: number): void {
+    const client = this.world.clients.slice(0, CLIENTS).findIndex(({ busy }) => !busy);
+    if (client < 0) return this.#addUntilFork(atMs + RETRY_MS, () => this.#call(node, planned, atMs + RETRY_MS));
+    const operation = this.#commands.substitute(this.#withExpectedValue(planned, client));
+    this.#step({ kind: "call", client, operation, node }, atMs);
+    const calls = this.world.clients[client]!.calls;
+    const whileWaiting = (dueMs: number, event: WorldEvent) =>
+      this.#queue.add(dueMs, () => {
+        if (this.world.clients[client]!.calls === calls) this.#step(event, dueMs);
+      });
+    for (let waitMs = RETRY_MS; waitMs < CLIENT_TIMEOUT_MS; waitMs += 2 * waitMs) {
+      // A retry may go to any node, because the session deduplicates it.
+      const target = this.#random.chance(0.5) ? node : this.#random.pick(this.nodes);
+      whileWaiting(atMs + waitMs, { kind: "retry", client, node: target });
+    }
+    whileWaiting(atMs + CLIENT_TIMEOUT_MS, { kind: "give_up", client });
+  }
+
+  /** A compare-and-set expects the last value that the client has seen. */
+  #withExpectedValue(operation: ClientOperation, client: number): ClientOperation {
+    if (operation.type !== "compareAndSet") return operation;
+    return { ...operation, expected: this.world.clients[client]!.lastSeen(operation.key) };
+  }
+}
+
+/** Runs one storm. */
+export function runStorm(genes: Genes, subject: Subject = {}): StormResult {
+  return new Storm(genes, subject).run();
+}

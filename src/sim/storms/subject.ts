@@ -1,0 +1,91 @@
+// The options and results of a simulation.
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { Checker } from "../checkers/checker.ts";
+import type { Violation } from "../world/events.ts";
+import type { ExtraFault } from "../faults/extra_faults.ts";
+import type { Host, NodeClass } from "../world/host.ts";
+
+/** The cluster to test. */
+export interface Subject {
+  /** The class of the nodes. */
+  readonly nodeClass?: NodeClass;
+  /** The class of the hosts. */
+  readonly hostClass?: typeof Host;
+  /** How long the faults last, in virtual milliseconds. The default is `STORM_MS`. */
+  readonly stormMs?: number;
+  /** Whether to target leases: clocks drift as far as allowed, and faults follow grants. */
+  readonly aimed?: boolean;
+  /** With `aimed`: which votes arrive late, so that others learn a lease before its proposer does. */
+  readonly lateVotes?: "at random" | "for one node";
+  /** Whether every storm has many lost disks and changes of members. */
+  readonly restless?: boolean;
+  /** Whether to run without rollback detection and faults of whole hosts, unless `faults` asks for them. They would hide planted bugs. */
+  readonly bare?: boolean;
+  /**
+   * With the fault `store`: whether the session table is soon full. By default the seed decides.
+   *
+   * @internal
+   */
+  readonly crowded?: boolean;
+  /**
+   * With the fault `log`: whether a node must finally catch up during writes that do not end.
+   *
+   * @internal
+   */
+  readonly steadyWrites?: boolean;
+  /** Opt-in fault kinds. */
+  readonly faults?: readonly ExtraFault[];
+  /**
+   * Whether a partial partition may persist into the liveness phase (default: true). Disable this for strategies that
+   * need full connectivity.
+   */
+  readonly losesForGood?: boolean;
+  /** The number of initial members. By default the seed selects 3 to 7. */
+  readonly nodes?: number;
+  /** The number of nodes that join at the start. The default is random if `nodes` is omitted, and 0 otherwise. */
+  readonly joining?: number;
+  /** Whether the cluster is already bootstrapped. By default the seed decides. */
+  readonly founded?: boolean;
+  /** Creates the state machine. The default is `Values`. */
+  readonly createMachine?: () => StateMachine;
+  /** Generates a command for the state machine in the given state: its collections, if it is keyed. By default clients write numbers. */
+  readonly sample?: (random: () => number, state: unknown, version?: number) => string;
+  /** Throws if the state violates an invariant of this version of the state machine. */
+  readonly check?: (state: unknown, version?: number) => void;
+  /**
+   * Describes what a node has thrown. The default is the error's message.
+   *
+   * @internal
+   */
+  readonly describeError?: (error: unknown) => string;
+  /**
+   * Interrupts a call of the state machine at its time limit. Returns whether it has ended before.
+   *
+   * @internal
+   */
+  readonly endsInTime?: (limitMs: number, call: () => void) => boolean;
+  /** @internal */
+  readonly createChecker?: () => Checker;
+  /** Violations to ignore, so that a worse one can follow. */
+  readonly tolerates?: readonly Violation["kind"][];
+}
+
+/** The seeds of a storm. They determine every event. */
+export interface Genes {
+  /** The first seed. */
+  readonly seed: number;
+  /** Later seeds, each with the event after which it applies. */
+  readonly forks: readonly { readonly atEvent: number; readonly seed: number }[];
+}
+
+/** The result of a storm. */
+export interface StormResult {
+  /** The seeds that reproduce the storm. */
+  readonly genes: Genes;
+  /** The number of events. */
+  readonly events: number;
+  /** The storm's duration, in virtual milliseconds. */
+  readonly virtualMs: number;
+  /** The violation, if there is one. */
+  readonly violation: Violation | null;
+}

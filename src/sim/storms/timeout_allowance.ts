@@ -1,0 +1,28 @@
+// A storm can leave a node with a high estimate of the round trip, so some deadlines allow for its longer timeouts.
+// The simulator's own settings cap that allowance. Otherwise a bug that inflates the timeouts would excuse itself.
+import { STORM_SETTINGS } from "../faults/fault_profile.ts";
+import type { Host } from "../world/host.ts";
+
+/**
+ * The longest retransmission timeout that a storm can cause, because `RoundTrips` ignores samples that would exceed it.
+ * Network delays are no bound: pauses, hung disks and clock drift also lengthen the samples.
+ */
+export const MAX_TIMEOUT_MS: number = STORM_SETTINGS.retransmitMaxMs;
+
+/** The estimate of the round trip that leads to that timeout. */
+export const MAX_ROUND_TRIP_MS: number = 0.8 * MAX_TIMEOUT_MS;
+
+/** Three unanswered requests, with their jitter. */
+const RESENDS_TO_NOTICE = 4;
+
+/** Returns how much longer than usual these running nodes may take to notice that they reach no quorum. */
+export function quorumLossAllowanceMs(hosts: readonly Host[]): number {
+  const { retransmitMinMs } = STORM_SETTINGS;
+  const raisedMs = hosts.map(({ node }) => node!.resendMs).filter((ms) => isRaisedByStorm(ms, retransmitMinMs));
+  return Math.round(RESENDS_TO_NOTICE * (Math.max(retransmitMinMs, ...raisedMs) - retransmitMinMs));
+}
+
+/** Whether a node's timeout or round-trip estimate is above `usualMs`, but no higher than a storm can explain. */
+export function isRaisedByStorm(reportedMs: number, usualMs: number, maxMs: number = MAX_TIMEOUT_MS): boolean {
+  return reportedMs > usualMs && reportedMs <= maxMs;
+}

@@ -1,0 +1,12 @@
+import type { Chain } from "../../node/replica/chain.ts";
+import type { PartClasses } from "../../node/replica/parts.ts";
+import type { Constructor } from "../../paxos/strategies/constructor.ts";
+
+/** Returns a node class that builds some of its parts from other classes. */
+export function withParts<B extends Constructor<Chain>>(Base: B, classes: PartClasses): B {
+  return class extends Base {
+    override partClasses(): PartClasses {
+      return { ...super.partClasses(), ...classes };
+    }
+  };
+}

@@ -1,0 +1,44 @@
+// Interrupts synchronous code, for the time limit of a state machine's calls.
+import process from "node:process";
+import vm from "node:vm";
+import type { NodeOptions } from "../../node/replica/ports.ts";
+
+/** A process that has had less of a processor than this was paused, or has slept. A loop on a crowded host gets more. */
+const PAUSED_SHARE = 0.05;
+
+/** The timer fires this much after the limit, so that a script that ends in time can return before it. */
+const MARGIN = 0.02;
+
+const globals: { run?: (() => void) | undefined } = {};
+const [context, script] = [vm.createContext(globals), new vm.Script("run()")];
+
+/** `paxos sim` replaces the global clock while a machine runs. */
+const now = performance.now.bind(performance);
+
+export const runWithin: NonNullable<NodeOptions["runWithin"]> = (limitMs, run) => {
+  const [startMs, before] = [now(), process.cpuUsage()];
+  const elapsedMs = (): number => now() - startMs;
+  let end: { readonly ms: number; readonly errors: unknown[] } | undefined;
+  globals.run = () => {
+    const errors: unknown[] = [];
+    try {
+      run(elapsedMs);
+    } catch (error) {
+      errors.push(error);
+    }
+    end = { ms: elapsedMs(), errors };
+    // An interruption that arrives after the script has returned ends the process, so a late script waits for it.
+    while (end.ms >= limitMs);
+  };
+  try {
+    script.runInContext(context, { timeout: Math.ceil(limitMs * (1 + MARGIN)) + 1 });
+  } catch (error) {
+    if (Object(error).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+  } finally {
+    globals.run = undefined;
+  }
+  if (end?.errors.length) throw end.errors[0];
+  if (end !== undefined) return end.ms;
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1000 < PAUSED_SHARE * limitMs ? null : Infinity;
+};

@@ -1,6 +1,0 @@
-import { partOf } from "../../src/exercises/answer.ts";
-import type { Answers, PartName } from "../../src/exercises/parts.ts";
-
-export async function load(name: PartName, source: string): Promise<Answers> {
-  return { [name]: partOf(name, await import(`data:text/typescript,${encodeURIComponent(source)}`)) };
-}

@@ -1,0 +1,107 @@
+import { COMBINED_GOALS, EXERCISES } from "../../../src/learn/exercises/catalog.ts";
+import { type Goal, grade, MAX_SEED } from "../../../src/learn/exercises/goal.ts";
+import { storyOf } from "../../../src/learn/exercises/narration.ts";
+import { type Answers, BASIC, compose } from "../../../src/learn/exercises/parts.ts";
+import { planOf } from "../../../src/learn/exercises/plan.ts";
+import { Simulation } from "../../../src/learn/exercises/simulation.ts";
+import { decodeRunOrStory, encodeStory } from "../../../src/learn/lab/link.ts";
+import { assert, assertEquals, assertMatch, assertThrows } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
+import { CORRECT, edited, LAZY } from "./lazy_answers.ts";
+import { load } from "./load.ts";
+import { UNUSUAL } from "./unusual_answers.ts";
+
+function failures(goals: readonly Goal[], answers: Answers): string[] {
+  return goals.flatMap((goal) => {
+    const { failure } = grade(goal, answers);
+    return failure === null ? [] : [`${goal.name}: ${storyOf("", failure, "").verdict.join(" ")}`];
+  });
+}
+
+for (const { name, goals } of EXERCISES) {
+  longTest(`exercise ${name}: the shipped part meets every goal`, () => assertEquals(failures(goals, {}), []));
+
+  longTest(`exercise ${name}: a correct answer meets every goal`, async () => {
+    assertEquals(failures(goals, await load(name, CORRECT[name])), []);
+  });
+
+  for (const [, does, ...edits] of UNUSUAL.filter(([part]) => part === name)) {
+    longTest(`exercise ${name}: an answer that ${does} meets every goal`, async () => {
+      assertEquals(failures(goals, await load(name, edited(CORRECT[name], edits))), []);
+    });
+  }
+
+  for (const [does, goalName, verdict, ...edits] of LAZY[name]) {
+    const test = name === "resolution" || name === "counting" || /most common|empty value|with a timer/.test(does)
+      ? Deno.test
+      : longTest;
+    test(`exercise ${name}: an answer that ${does} misses "${goalName}"`, async () => {
+      const goal = goals.find((goal) => goal.name === goalName)!;
+      const { failure } = grade(goal, await load(name, edited(CORRECT[name], edits)));
+      assert(failure !== null, "it meets the goal");
+      assertEquals(failure.run.thrown, null);
+      const story = storyOf(name, failure, goal.hint);
+      assertMatch(story.verdict.join(" "), verdict);
+      assert(story.events.length > 0 && story.events.length <= 60, `the story has ${story.events.length} events`);
+      assertEquals(await decodeRunOrStory(await encodeStory(story)), story);
+    });
+  }
+}
+
+longTest("the correct answers meet the combined goals, unless two share a timer's name", async () => {
+  const answers = Object.assign({}, ...await Promise.all(EXERCISES.map(({ name }) => load(name, CORRECT[name]))));
+  assertEquals(failures(COMBINED_GOALS, answers), []);
+  const clashing = await load("lease", edited(CORRECT.lease, [[/"lease"/g, '"retry"']]));
+  assert(failures(COMBINED_GOALS.slice(-1), { ...answers, ...clashing }).length > 0);
+});
+
+Deno.test("a seed draws other storms, the same each time, and the usual ones follow", () => {
+  const goal = EXERCISES[0]!.goals[0]!;
+  const plansOf = (seed?: number) => {
+    const plans: string[] = [];
+    const storms = (series: number) => Iterator.from(goal.storms!(series)).take(1);
+    grade(
+      { ...goal, storms, problem: ({ plan }) => (plans.push(JSON.stringify(plan.steps)), null) },
+      {},
+      undefined,
+      seed,
+    );
+    return plans;
+  };
+  assertEquals(plansOf(7), plansOf(7));
+  assertEquals(plansOf(7).slice(1), plansOf());
+  assertEquals(new Set([0, 7, 8, MAX_SEED].map((seed) => plansOf(seed)[0])).size, 4);
+  for (const seed of [-1, 0.5, NaN, MAX_SEED + 1]) assertThrows(() => plansOf(seed), RangeError);
+});
+
+Deno.test("promises that are copied unchanged end a run at once, with their own hint", async () => {
+  const answers = await load("skipping", edited(CORRECT.skipping, [[/\{ type: "promise".*\}/, "promises.get(name)"]]));
+  for (const goal of EXERCISES[3]!.goals.slice(0, 2)) {
+    const { failure } = grade(goal, answers);
+    assertMatch(storyOf("", failure!, goal.hint).verdict.at(-1)!, /belongs to the instance/);
+    assert(failure!.run.events.length < 100);
+  }
+});
+
+Deno.test("counted work stops an answer that waits in a loop, or never rests", async () => {
+  for (
+    const [code, reason] of [
+      ["for (const end = this.env.now() + 1; this.env.now() < end;);", /in a loop/],
+      ['while (true) this.out.setTimer("x", 1);', /in a loop/],
+      ['for (let i = 0; i < 500; i++) this.out.setTimer("x", 1);', /never come to rest: \d{3,4} events/],
+    ] as const
+  ) {
+    const answers = await load("resolution", edited(CORRECT.resolution, [["super.timerFired(name);", code]]));
+    const { run, problem } = grade(EXERCISES[1]!.goals[0]!, answers).failure!;
+    assertMatch(`${run.thrown?.error} ${problem.text}`, reason);
+  }
+});
+
+Deno.test("a pause holds back messages and timers, and late timers hold back only timers", () => {
+  for (const [kind, expected] of [["pause", [9000, 9000]], ["late timers", [5, 9000]]] as const) {
+    const plan = planOf(10_000, [{ kind, node: "A", atMs: 0, forMs: 9000 }]);
+    const { events } = new Simulation(plan, { Node: compose(BASIC, {}), takeOutput: () => [] }).run();
+    const firstMs = (input: string) => events.find((event) => event.node === "A" && event.kind === input)?.atMs;
+    assertEquals([firstMs("message"), firstMs("timer")], [...expected]);
+  }
+});

@@ -1,0 +1,59 @@
+/// <reference lib="dom" />
+import { encodeStory } from "../../../src/learn/lab/link.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { browserTest, closeBrowser } from "./browser.ts";
+import { caption, go, removePauses, settle, tap } from "./learner.ts";
+import { STORY } from "./story.ts";
+
+Deno.test.afterAll(closeBrowser);
+
+browserTest("the diagram rewinds the nodes and the code of a lesson, and the buttons stay in place", async (lab) => {
+  const page = await lab.open("#lesson-round", [1280, 760]);
+  await removePauses(page);
+  await settle(page);
+  const place = await page.locator(".buttons .main").boundingBox();
+  await page.click(".code summary");
+  for (let step = 0; step < 2; step++) {
+    await tap(page, "Continue");
+    await settle(page);
+    assertEquals(await page.locator(".buttons .main").boundingBox(), place);
+  }
+  const cards = () => page.locator(".card").allTextContents();
+  const present = await cards();
+  await page.getByRole("option", { name: "“prepare 1.A” from A to B arrives" }).click({ position: { x: 5, y: 15 } });
+  assertEquals((await cards()).map((text) => text.includes("promised 1.A")), [true, true, false]);
+  assertStringIncludes((await page.textContent(".code [aria-current]"))!, 'return { type: "promise"');
+  await page.getByRole("button", { name: "Back to now" }).click();
+  assertEquals(await cards(), present);
+  await page.press(".events", "Home");
+  assertEquals((await cards()).map((text) => text.includes("promised 1.A")), [true, false, false]);
+  await tap(page, "Continue");
+  await settle(page);
+  assertEquals(await page.locator(".stage.past").count(), 0);
+});
+
+browserTest("a story opens at its cause, steps through its events, and shows markup as text", async ({ open }) => {
+  const markup = "<img src=x>";
+  const events = STORY.events.map((event) => ({ ...event, effect: markup }));
+  const page = await open(`#run=${await encodeStory({ ...STORY, verdict: [markup], events })}`, [390, 844]);
+  assertEquals([await page.textContent("h1"), await page.textContent(".verdict")], [STORY.title, markup]);
+  assertStringIncludes((await page.textContent(".event.cause"))!, "“accept 1.A tea” from A to B is lost");
+  await page.keyboard.press("ArrowRight");
+  assertEquals(await page.textContent(".event"), `Event 7 of 13, at 1.5 sC: restartsC: ${markup}`);
+  assertStringIncludes((await page.getByRole("option", { selected: true }).textContent())!, "C: restarts");
+  assert(await page.locator(".cause .arrow").isVisible());
+  assertEquals(await page.locator("img").count(), 0);
+  await go(page, `#run=${await encodeStory({ ...STORY, nodes: [] })}`);
+  assertStringIncludes(await caption(page), "This link cannot be shown");
+});
+
+browserTest("a click in the diagram rewinds free play while a message is flying", async ({ open }) => {
+  const page = await open("#play");
+  await tap(page, "Tell A");
+  await page.waitForFunction(() => {
+    if (document.querySelector('.flying[data-key*="promise"]') === null) return false;
+    return document.querySelector(".stop")!.dispatchEvent(new Event("click", { bubbles: true }));
+  });
+  await settle(page);
+  assertEquals(await page.locator(".card .promised").allTextContents(), ["promised 7.A", "", ""]);
+});

@@ -1,0 +1,58 @@
+import { Reassembly } from "../../../src/node/flow/reassembly.ts";
+import { Random } from "../../../src/machine/random.ts";
+import { flowOf, type PeerMessage } from "../../../src/node/protocol/messages.ts";
+import { toStreamText } from "../../../src/node/flow/stream_text.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { isChosen, SlowCluster } from "../../support/slow_cluster.ts";
+
+const chunk = (id: string, length: number, offset: number, text: string) =>
+  ({ id, kind: "message", length, offset, text, sentAtMs: 0, tcp: false }) as const;
+
+Deno.test("overlapping chunks in any order yield their text once", () => {
+  for (let seed = 0; seed < 200; seed++) {
+    const random = new Random(seed);
+    const text = Array.from({ length: 1 + random.below(100) }, () => random.below(10)).join("");
+    const chunks = [...text].map((_, at) => chunk("a", text.length, at, text.slice(at, at + 1 + random.below(9))));
+    const reassembly = new Reassembly();
+    assertEquals(random.shuffled(chunks).flatMap((one) => reassembly.add(one, 0).text ?? []), [text]);
+  }
+});
+
+Deno.test("incomplete streams are dropped by number, size and age", () => {
+  for (const [count, units, nowMs, upTo] of [[10, 1, 0, 1], [300, 1, 0, 0], [20, 1e6, 0, 0], [1, 1, 31_000, 0]]) {
+    const reassembly = new Reassembly();
+    reassembly.add(chunk("first", 2, 0, "x"), 0);
+    for (let id = 0; id < count!; id++) reassembly.add(chunk(`${id}`, 2e6, 0, "x".repeat(units!)), nowMs!);
+    assertEquals(reassembly.add(chunk("first", 2, 2, ""), nowMs!).upTo, upTo);
+  }
+});
+
+Deno.test("a node survives damaged content in abridged messages and chunks", () => {
+  const cluster = new SlowCluster();
+  const samples: unknown[] = [];
+  const { isLost } = cluster;
+  cluster.isLost = (from, to, message) => {
+    const abridged = flowOf(message)?.abridged as PeerMessage | undefined;
+    if (abridged !== undefined) samples.push(abridged);
+    return (to === "C" && abridged?.type === "accept") || isLost(from, to, message);
+  };
+  cluster.propose("A", "x".repeat(900_000), { key: "k" });
+  cluster.run(6000);
+  cluster.isLost = isLost;
+  assertEquals(new Set(samples.map((sample) => Object(sample).type)), new Set(["accept", "sync", "snapshot"]));
+  const random = new Random(1);
+  const odd: unknown[] = [null, -1, "", "x".repeat(99), [], [[]], ["x", 1e9], {}, { toString: 1 }];
+  for (let round = 0; round < 1500; round++) {
+    const damaged = JSON.stringify(
+      random.pick(samples),
+      (_key, value) => random.chance(0.07) ? structuredClone(random.pick(odd)) : value,
+    );
+    const text = toStreamText(JSON.parse(damaged)).slice(random.pick([0, 0, 1]));
+    const whole = { ...chunk(`${round}`, text.length, 0, text), kind: random.pick(["message", "update"] as const) };
+    const flow = random.pick([{ abridged: JSON.parse(damaged) }, { chunk: whole }]);
+    cluster.send("A", "C", { type: "sync", instanceNumber: 0, flow });
+    cluster.run(2);
+  }
+  const answers = cluster.propose("C", "y".repeat(100_000));
+  assert(cluster.runUntil(() => isChosen(answers), 5000));
+});

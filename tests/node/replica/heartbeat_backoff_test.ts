@@ -1,0 +1,14 @@
+import { assert } from "../../assert.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+
+Deno.test("heartbeats to a peer stop backing off once it answers", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(1000);
+  cluster.cut("A", "B");
+  cluster.run(100_000);
+  cluster.heal();
+  const knowEachOther = () =>
+    cluster.node("A").heartbeats.of("B") !== null && cluster.node("B").heartbeats.of("A") !== null;
+  assert(cluster.runUntil(knowEachOther, 100_000));
+  assert(!cluster.runUntil(() => !knowEachOther(), 30_000));
+});

@@ -1,0 +1,206 @@
+// Clusters of the same name.
+import { FollowingNode, MasterNode } from "../../../../src/mod.ts";
+import { NEWEST_VERSION } from "../../../../src/node/state/rules.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
+import { longTest } from "../../../permissions.ts";
+import { VirtualCluster } from "../../../support/virtual_cluster.ts";
+
+function choose(cluster: VirtualCluster, name: string, value: string): void {
+  const answers = cluster.propose(name, value);
+  assert(cluster.runUntil(() => answers.length > 0));
+  assertEquals(Object(answers[0]).outcome, "chosen");
+}
+
+/** Returns a new cluster, and the state file of node C of an earlier one that got further. */
+function recreated(): { cluster: VirtualCluster; oldDisk: string } {
+  const old = new VirtualCluster({ logsChanges: false });
+  for (let count = 0; count < 20; count++) choose(old, "C", "old");
+  old.run(100);
+  const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
+  for (const name of "ABC") cluster.start(name);
+  cluster.run(5000);
+  choose(cluster, "A", "new");
+  cluster.run(100);
+  return { cluster, oldDisk: old.disks.get("C")! };
+}
+
+Deno.test("each bootstrap chooses its own cluster ID, which survives restarts (M13)", () => {
+  const ids = [FollowingNode, MasterNode].map((nodeClass, seed) => {
+    const cluster = new VirtualCluster({ founded: false, nodeClass, seed });
+    for (const name of "ABC") cluster.start(name);
+    cluster.run(5000);
+    const { clusterId } = cluster.node("A").state;
+    for (const name of "ABC") cluster.crash(name);
+    for (const name of "ABC") cluster.start(name);
+    cluster.run(5000);
+    assertEquals(cluster.nodes.map(({ state }) => state.clusterId), [clusterId, clusterId, clusterId]);
+    return clusterId;
+  });
+  assert(ids[0] && ids[1] && ids[0] !== ids[1]);
+});
+
+Deno.test("a node of an earlier cluster changes nothing, and both sides report it (M13)", () => {
+  const { cluster, oldDisk } = recreated();
+  const { instanceNumber, paxos: { acceptor }, state: { clusterId } } = cluster.node("A");
+  const before = acceptor.save();
+  cluster.startBeside("C", oldDisk, { recalls: false });
+  cluster.propose("C", "from the old cluster");
+  const proposalId = { number: 99, node: "C" };
+  cluster.send("C", "A", { type: "accept", instanceNumber, proposalId, value: {}, clusterId: "first" });
+  cluster.run(10_000);
+  assertEquals([cluster.node("A").instanceNumber, acceptor.save()], [instanceNumber, before]);
+  assertEquals(cluster.node("C").state.machine.read(""), "old");
+  const told = (name: string) => cluster.node(name).voter.troubles.map(({ text }) => text).join();
+  assertStringIncludes(told("A"), `node C at C has the cluster ID first, and node A has ${clusterId}`);
+  assertStringIncludes(told("C"), `has the cluster ID ${clusterId}, and node C has first`);
+});
+
+Deno.test("an empty node that first meets a node of an earlier cluster finds the live one (M13)", () => {
+  const { cluster, oldDisk } = recreated();
+  cluster.startBeside("C", oldDisk);
+  cluster.wipe("B");
+  cluster.isLost = (_from, to, { clusterId }) => to === "B" && clusterId !== "first";
+  cluster.start("B");
+  cluster.run(5000);
+  const node = cluster.node("B");
+  assertEquals(node.state.clusterId, "first");
+  assertStringIncludes(node.voter.troubles.map(({ text }) => text).join(), "cluster with ID first, but no majority");
+  cluster.heal();
+  assert(cluster.runUntil(() => node.voter.hasVote, 5000));
+  assertEquals([node.state.clusterId, node.state.machine.read("")], [
+    cluster.node("A").state.clusterId,
+    "new",
+  ]);
+});
+
+Deno.test("a member that missed the choice of the ID catches up (M13)", () => {
+  const cluster = new VirtualCluster({ version: 2 });
+  cluster.run(100);
+  cluster.isolate("C");
+  choose(cluster, "A", "x");
+  assertEquals([cluster.node("A").state.version, cluster.node("C").state.clusterId], [NEWEST_VERSION, undefined]);
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("C").state.clusterId === cluster.node("A").state.clusterId, 3000));
+  cluster.crash("B");
+  choose(cluster, "C", "y");
+});
+
+Deno.test("a request for another cluster is refused, and only tolerant clients are told the ID", () => {
+  const cluster = new VirtualCluster();
+  const ask = (requestId: string, more = {}) => cluster.request("A", { operation: "open", requestId, ...more })[0]!;
+  assertEquals([ask("1").clusterId, ask("+2").clusterId], [undefined, "first"]);
+  assertEquals(ask("+3", { clusterId: "first" }).result, "opened");
+  assertEquals(Object(ask("+4", { clusterId: "other" })).cause, "other_cluster");
+});
+
+Deno.test("initial members that meet a node of an earlier cluster keep the seats that they were just given (M13)", () => {
+  const { oldDisk } = recreated();
+  const cluster = new VirtualCluster({ founded: false });
+  // Only A learns the first decision.
+  cluster.isLost = (_from, to, { type, clusterId }) => to !== "A" && (type === "accepted" || clusterId !== undefined);
+  for (const name of "ABC") cluster.start(name);
+  assert(cluster.runUntil(() => cluster.node("A").state.clusterId !== undefined, 1000));
+  const { snapshot, instanceNumber } = JSON.parse(oldDisk);
+  const message = {
+    type: "snapshot",
+    snapshot,
+    instanceNumber,
+    lease: "none",
+    answers: null,
+    clusterId: "first",
+  } as const;
+  const { isLost } = cluster;
+  cluster.heal();
+  for (const name of "BC") cluster.send("D", name, message);
+  cluster.isLost = isLost;
+  cluster.run(10_000);
+  assertEquals(cluster.node("B").state.clusterId, "first");
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.isMember), 10_000));
+  choose(cluster, "B", "x");
+});
+
+longTest(
+  "a node that never voted leaves a dead cluster, also after a restart, whichever has a cluster ID (M13)",
+  () => {
+    for (const [deadVersion, liveVersion] of [[3, 3], [3, 1], [3, 2], [2, 3], [2, 2], [1, 1]] as const) {
+      const old = new VirtualCluster({ version: deadVersion });
+      for (const name of "ABC") old.crash(name);
+      for (const name of "ABC") old.start(name, { newestVersion: deadVersion });
+      for (let count = 0; count < 20; count++) choose(old, "C", "old");
+      old.run(100);
+      const cluster = new VirtualCluster({ founded: false, recalls: true, nodeClass: FollowingNode });
+      for (const name of "ABC") cluster.start(name, { newestVersion: liveVersion });
+      cluster.run(5000);
+      choose(cluster, "A", "new");
+      cluster.crash("C");
+      cluster.disks.set("C", old.disks.get("C")!);
+      cluster.start("C");
+      for (const name of "AB") cluster.cut(name, "D");
+      cluster.start("D", { join: true });
+      cluster.run(5000);
+      assertEquals(cluster.node("D").state.read(""), "old");
+      cluster.crash("D");
+      cluster.heal();
+      cluster.start("D", { join: true });
+      assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000), `${deadVersion} to ${liveVersion}`);
+      assertEquals(cluster.node("D").state.save(), cluster.node("A").state.save());
+    }
+  },
+);
+
+Deno.test("a node that waits for its cluster does not follow a minority of one without an ID (M13)", () => {
+  const old = new VirtualCluster({ version: 2 });
+  const { cluster } = recreated();
+  cluster.crash("C");
+  cluster.disks.set("C", old.disks.get("C")!);
+  cluster.crash("B");
+  cluster.start("D", { join: true });
+  cluster.run(1000);
+  cluster.start("C");
+  assert(!cluster.runUntil(() => cluster.node("D").state.read("") !== "new", 15_000));
+  assert(cluster.node("D").identity.isSearching);
+});
+
+Deno.test("a node that follows a dead cluster counts its own seat towards the live cluster's majority (M13)", () => {
+  const { snapshot, instanceNumber } = JSON.parse(recreated().oldDisk);
+  const cluster = new VirtualCluster({ founded: false });
+  // C is admitted to a cluster without an ID, but does not learn it.
+  cluster.isLost = (from, to, { type }) => to === "C" && (type === "accepted" || cluster.node(from).instanceNumber > 0);
+  for (const name of "ABC") cluster.start(name, { newestVersion: name === "C" ? NEWEST_VERSION : 2 });
+  cluster.run(1000);
+  const { voter } = cluster.node("C");
+  assertEquals(cluster.node("A").state.members.seatOf("C"), voter.storageId);
+  cluster.crash("B");
+  cluster.heal();
+  const message = { snapshot, instanceNumber, lease: "none", answers: null, clusterId: "first" } as const;
+  cluster.send("D", "C", { type: "snapshot", ...message });
+  assert(cluster.runUntil(() => cluster.node("C").state.clusterId === "first", 100));
+  assert(cluster.runUntil(() => voter.isMember, 15_000), "C still follows the dead cluster");
+  choose(cluster, "C", "x");
+});
+
+Deno.test("a node that follows a dead cluster also asks the members that joined the live one later (M13)", () => {
+  const { snapshot, instanceNumber } = JSON.parse(recreated().oldDisk);
+  const cluster = new VirtualCluster({ founded: false });
+  for (const name of "ABC") cluster.start(name, { newestVersion: 2 });
+  cluster.run(1000);
+  cluster.start("D", { join: true, newestVersion: 2 });
+  assert(cluster.runUntil(() => cluster.node("D").voter.hasVote, 15_000));
+  cluster.crash("C");
+  cluster.disks.delete("C");
+  for (const name of "ABD") cluster.cut(name, "C");
+  cluster.start("C");
+  const node = cluster.node("C");
+  const message = { snapshot, instanceNumber, lease: "none", answers: null, clusterId: "first" } as const;
+  cluster.send("E", "C", { type: "snapshot", ...message });
+  assert(cluster.runUntil(() => node.state.clusterId === "first", 100));
+  cluster.heal();
+  cluster.cut("C", "D");
+  cluster.run(10_000);
+  assertEquals(node.state.clusterId, "first", "A and B are no majority of four");
+  assertEquals(node.identity.searchedAddressOf("D"), cluster.node("A").state.members.find("D")!.address);
+  cluster.heal();
+  assert(cluster.runUntil(() => node.voter.isMember, 15_000), "C still follows the dead cluster");
+  choose(cluster, "C", "x");
+});

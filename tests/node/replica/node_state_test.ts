@@ -1,0 +1,42 @@
+import { decodeState, encodeState, type NodeState, StateDamage } from "../../../src/node/replica/node_state.ts";
+import { PlainNode } from "../../../src/mod.ts";
+import { assertEquals, assertThrows } from "../../assert.ts";
+import { accept, id } from "../../paxos/instance/ids.ts";
+import { answers, begin, entry } from "../../support/alone.ts";
+
+const OWNER = { name: "A", cluster: "test" };
+
+/** The state of a node that has accepted something. */
+function state(): NodeState {
+  const node = begin(PlainNode);
+  answers(node, "B", accept("5.B", entry('h\u00e9 "\n\ud800')));
+  return node.save();
+}
+
+Deno.test("a state file is read back as it was written", () => {
+  assertEquals(decodeState(encodeState(state(), OWNER), OWNER), state());
+});
+
+Deno.test("a damaged state is refused, and never taken for an empty one (S6)", () => {
+  const text = encodeState(state(), OWNER);
+  for (const damaged of ["", text.slice(0, -1), `${text}}`, text.replace('"acceptor"', '"accepter"')]) {
+    assertThrows(() => decodeState(damaged, OWNER), StateDamage);
+  }
+});
+
+Deno.test("a state whose promise is below what it has accepted is neither saved nor used (S2, S6)", () => {
+  const whole = state();
+  const broken = { ...whole, acceptor: { ...whole.acceptor, promisedId: id("4.B") } };
+  assertThrows(() => encodeState(broken, OWNER), StateDamage, "promise is below what it has accepted");
+  const text = encodeState(whole, OWNER).replace('"promisedId":{"number":5', '"promisedId":{"number":4');
+  assertThrows(() => decodeState(text, OWNER), StateDamage, "promise is below what it has accepted");
+});
+
+Deno.test("a state file from another node, cluster or newer program is refused, but not reported as damaged (S6, M1)", () => {
+  const text = encodeState(state(), OWNER);
+  const kindOf = (text: string, owner = OWNER) => assertThrows(() => decodeState(text, owner), StateDamage).kind;
+  assertEquals(kindOf(text, { ...OWNER, name: "B" }), "foreign");
+  assertEquals(kindOf(text, { ...OWNER, cluster: "other" }), "foreign");
+  assertEquals(kindOf(text.replace('"format":2', '"format":6')), "newer");
+  assertEquals(kindOf(text.replace('"watermark"', '"version":99,"watermark"')), "newer");
+});

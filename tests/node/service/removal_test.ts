@@ -1,0 +1,116 @@
+// Removing members, and rejoining after removal.
+import { MasterNode, PlainNode } from "../../../src/mod.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { formatResult } from "../../support/story.ts";
+import { type Answers, VirtualCluster } from "../../support/virtual_cluster.ts";
+
+/** Sends a request to remove `member` to node `via`. */
+function remove(cluster: VirtualCluster, via: string, member: string): Answers {
+  const memory = cluster.node(via).state.members.find(member)?.memory ?? null;
+  return cluster.request(via, {
+    operation: "remove",
+    requestId: `remove ${member}`,
+    member,
+    memory,
+    timeoutMs: 5000,
+  });
+}
+
+Deno.test("a removed member shuts down and the quorum shrinks (M7)", () => {
+  const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D"] });
+  const responses = remove(cluster, "A", "D");
+  assert(cluster.runUntil(() => !cluster.isUp("D"), 2000));
+  assertEquals(responses.map(formatResult), ["chosen 1"]);
+  assertEquals(cluster.retired.get("D"), "node D was removed from the cluster by instance 1");
+  cluster.crash("C");
+  const value = cluster.propose("A", "x");
+  cluster.run(1000);
+  assertEquals(value.map(formatResult), ["chosen 2"]);
+});
+
+Deno.test("a removed node stays up until a quorum of the remaining members has learned the removal (M7)", () => {
+  const cluster = new VirtualCluster();
+  cluster.isLost = (_from, to, { type }) => to === "C" && type !== "position_request";
+  remove(cluster, "B", "A");
+  cluster.run(10_000);
+  assertEquals(cluster.node("A").state.members.names, ["B", "C"]);
+  cluster.crash("B");
+  cluster.heal();
+  assert(cluster.runUntil(() => cluster.node("C").instanceNumber === 2, 2000), "A alone can tell C");
+  assert(cluster.isUp("A"));
+  cluster.start("B");
+  assert(cluster.runUntil(() => !cluster.isUp("A"), 5000));
+});
+
+Deno.test("a removed node rejoins only with --join and a new storage ID (M7)", () => {
+  const cluster = new VirtualCluster();
+  remove(cluster, "A", "C");
+  assert(cluster.runUntil(() => !cluster.isUp("C"), 2000));
+  cluster.wipe("C");
+  cluster.start("C");
+  cluster.run(3000);
+  assertEquals(cluster.node("A").state.members.names, ["A", "B"]);
+  assertStringIncludes(cluster.node("C").voter.troubles[0]!.text, "start it with --join");
+  cluster.crash("C");
+  cluster.start("C", { join: true });
+  assert(cluster.runUntil(() => cluster.node("C").voter.hasVote, 2000));
+  assertEquals(cluster.node("A").state.members.names, ["A", "B", "C"]);
+});
+
+Deno.test("removal accepts an initial member that never ran, but refuses the last member or a stale storage ID (M7)", () => {
+  const cluster = new VirtualCluster({ nodes: ["A", "B", "C"], founded: false });
+  cluster.start("A");
+  cluster.start("B");
+  assert(cluster.runUntil(() => cluster.nodes.every(({ voter }) => voter.wasMember), 5000));
+  const late = { operation: "remove", member: "B", memory: "gone", timeoutMs: 1000 } as const;
+  assertEquals(cluster.request("A", { ...late, requestId: "late" }).map(formatResult), ["refused"]);
+  for (const member of ["C", "B"]) {
+    const responses = remove(cluster, "A", member);
+    assert(cluster.runUntil(() => responses.length > 0, 2000), member);
+  }
+  assertEquals(remove(cluster, "A", "A").map(formatResult), ["refused"]);
+  assertEquals(cluster.node("A").state.members.names, ["A"]);
+});
+
+for (const nodeClass of [PlainNode, MasterNode]) {
+  /** Asks for the status first, as every release of the client does. Those that send it to all nodes omit `reach`. */
+  const removeAfterStatus = (cluster: VirtualCluster, via: string, member: string, reach: boolean): Answers => {
+    cluster.request(via, { operation: "status", requestId: "status", reach });
+    const answers = remove(cluster, via, member);
+    cluster.run(1500);
+    return answers;
+  };
+  const start = (): [cluster: VirtualCluster, master: string, follower: string, third: string] => {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(1000);
+    const master = cluster.masters[0] ?? "A";
+    const [follower, third] = ["A", "B", "C"].filter((name) => name !== master);
+    return [cluster, master, follower!, third!];
+  };
+
+  Deno.test(`${nodeClass.name}: a client that sends a removal to all nodes gets the reason, but no final answer`, () => {
+    for (const isMasterAsked of [true, false]) {
+      const [cluster, master, follower, third] = start();
+      cluster.crash(third);
+      const [answer] = removeAfterStatus(cluster, isMasterAsked ? master : follower, follower, false);
+      assert(answer?.result === "proposed" && answer.outcome === "unknown", JSON.stringify(answer));
+      assertStringIncludes(answer.text!, `would have no quorum (no vote from ${third})`);
+      assertEquals(cluster.node(master).state.members.names, ["A", "B", "C"]);
+    }
+  });
+
+  Deno.test(`${nodeClass.name}: a client that sends a removal to one node gets a refusal`, () => {
+    const [cluster, master, follower, third] = start();
+    cluster.crash(third);
+    cluster.request(master, { operation: "status", requestId: "first", reach: true });
+    // The command asks again without `reach` to explain a long wait.
+    assertEquals(removeAfterStatus(cluster, master, follower, false).map(formatResult), ["refused"]);
+  });
+
+  Deno.test(`${nodeClass.name}: a safe removal that is sent to all nodes is made, or redirected to the master`, () => {
+    const [cluster, , follower, third] = start();
+    const [answer] = removeAfterStatus(cluster, follower, third, false);
+    assertEquals(answer?.result, nodeClass === MasterNode ? "redirected" : "proposed");
+    assertEquals(cluster.node(follower).state.members.names.length, nodeClass === MasterNode ? 3 : 2);
+  });
+}

@@ -1,0 +1,84 @@
+// The replicated state without a cluster, and random commands for it.
+import type { Random } from "../../../src/machine/random.ts";
+import type { Entry, Update } from "../../../src/node/state/entry.ts";
+import { Members } from "../../../src/node/state/members.ts";
+import { storeOf, Values } from "../../../src/node/state/values.ts";
+import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { causeOfResult, failedStepOf } from "../../../src/node/state/refusals.ts";
+import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
+import type { SetStep, Step } from "../../../src/node/state/store/steps.ts";
+
+export type Command = Omit<Update, "session">;
+
+export class Replica {
+  readonly state: ChainState;
+  instanceNumber = 1;
+
+  constructor(version = NEWEST_VERSION, machine = new Values()) {
+    this.state = new ChainState(new Members([]), machine);
+    this.state.apply({ version }, 0);
+  }
+
+  get store() {
+    return storeOf(this.state.machine)!;
+  }
+
+  apply(commands: readonly Command[], more: Entry = {}) {
+    const at = this.instanceNumber++;
+    const updates = commands.map((command, index): Update => ({ ...command, session: [0, `${index}`, at] }));
+    return this.state.apply({ updates, ...more }, at);
+  }
+
+  /** Returns `ok`, the failure of a step, or the cause. */
+  run(...steps: Step[]): string {
+    const { applied, result = "" } = this.apply([{ value: null, steps }])[0]!;
+    return applied ? "ok" : failedStepOf(result)?.failure ?? causeOfResult(result);
+  }
+
+  expire(id: string): void {
+    this.apply([], { expired: [[id, this.store.leases.get(id)!.revision]] });
+  }
+}
+
+export const set = (key: string, value = "", more: Partial<SetStep> = {}): SetStep => ({
+  op: "set",
+  key,
+  value,
+  ...more,
+});
+
+export function randomCommand(random: Random, { store }: Replica): Command {
+  const step = (): Step => {
+    const [key, lease, value] = [
+      random.pick(["", "a", "a/1", "a/2", "b"]),
+      random.pick(["k", "l", "m"]),
+      random.pick(["", "AA==", "é"]),
+    ];
+    const conditions = random.pick([
+      ...[{}, {}, {}, { ifRevision: 0 }, { ifRevision: store.list({ key, prefix: false }, Infinity).revision }],
+      ...[{ ifValue: value }, { ifExists: random.chance(0.5) }, { ifLease: lease }],
+    ]);
+    const options = {
+      behavior: random.pick(["delete", "release"] as const),
+      lockDelayMs: random.below(2),
+      endsWhenEmpty: random.chance(0.3),
+    };
+    return random.pick<Step>([
+      set(key, value, conditions),
+      set(key, "AA==", { binary: true, flags: random.pick(["0", "9"]), keepLease: true }),
+      set(key, value, { lease, acquire: true }),
+      set(key, value, { lease }),
+      set(key, value, { keepRevision: true, ...random.pick([{}, { keepLease: true }, { lease, acquire: true }]) }),
+      { op: "grant", lease, ...options },
+      { op: random.pick(["renew", "revoke"] as const), lease },
+      { op: random.pick(["check", "delete"] as const), key, ...conditions },
+      random.chance(0.3) ? { op: "delete", key, prefix: true } : { op: "delete", key },
+    ]);
+  };
+  if (random.chance(0.8)) return { value: null, steps: Array.from({ length: 1 + random.below(3) }, step) };
+  return {
+    key: random.pick(["a", "b"]),
+    value: random.pick([null, "AA=="]),
+    ...random.pick([{}, { expect: null }, { expect: "AA==" }]),
+  };
+}

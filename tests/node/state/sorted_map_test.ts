@@ -1,0 +1,41 @@
+import { Random } from "../../../src/machine/random.ts";
+import { compareKeys } from "../../../src/node/state/store/key_order.ts";
+import { SortedMap } from "../../../src/node/state/store/sorted_map.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
+
+const UNITS = ["", "a", "b", "/", "\0", "é", "\ud7ff", "\ud83d", "\ude00", "\ue000", "\uffff", "😀"];
+
+const drawKey = (random: Random) => Array.from({ length: 4 }, () => random.pick(UNITS)).join("");
+
+Deno.test("keys are ordered like their UTF-8 bytes, and totally even with lone surrogates", () => {
+  const random = new Random(1);
+  const bytesOf = (key: string) => new TextEncoder().encode(key).toHex();
+  for (let round = 0; round < 5000; round++) {
+    const [a, b, c] = [drawKey(random), drawKey(random), drawKey(random)].sort(compareKeys) as [string, string, string];
+    assert(compareKeys(a, c) <= 0 && compareKeys(b, a) >= 0 && compareKeys(b, c) <= 0, JSON.stringify([a, b, c]));
+    assertEquals(compareKeys(a, b) === 0, a === b);
+    if (a.isWellFormed() && b.isWellFormed()) assert(bytesOf(a) <= bytesOf(b), JSON.stringify([a, b]));
+  }
+});
+
+longTest("a sorted map agrees with a Map while it grows over many leaves and shrinks again", () => {
+  const random = new Random(2);
+  const hashOf = (item: string) => Math.imul(Number(item.split("=")[1]), 0x9e3779b1);
+  const [map, model] = [new SortedMap(hashOf), new Map<string, string>()];
+  for (const setRate of [0.9, 0.5, 0, 0.9]) {
+    for (let step = 0; step < 6000; step++) {
+      const key = setRate === 0 ? model.keys().next().value ?? "" : drawKey(random);
+      if (random.chance(setRate)) { for (const target of [map, model]) target.set(key, `${key}=${step}`); }
+      else for (const target of [map, model]) target.delete(key);
+      const other = random.chance(0.5) ? key : drawKey(random);
+      if (map.get(other) !== model.get(other)) throw new Error(`they differ at ${JSON.stringify(other)}`);
+    }
+    const keys = [...model.keys()].sort(compareKeys);
+    assertEquals([map.size, map.toArray()], [model.size, keys.map((key) => model.get(key))]);
+    assertEquals(map.sum, model.values().reduce((sum, item) => sum + hashOf(item) | 0, 0));
+    const from = drawKey(random);
+    assertEquals([...map.from(from)], keys.filter((key) => compareKeys(key, from) >= 0).map((key) => model.get(key)));
+    assert(setRate === 0 ? model.size === 0 : model.size > 2000);
+  }
+});

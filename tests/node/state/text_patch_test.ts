@@ -1,0 +1,55 @@
+import { Random } from "../../../src/machine/random.ts";
+import { jsonBytes } from "../../../src/node/state/limits.ts";
+import { Overlay } from "../../../src/node/state/speculation.ts";
+import { Contents } from "../../../src/node/state/store/contents.ts";
+import { applyPatch, patchBetween } from "../../../src/node/state/text_patch.ts";
+import { assert, assertEquals } from "../../assert.ts";
+
+Deno.test("a patch restores the new text after random edits, also through JSON and within surrogate pairs", () => {
+  const random = new Random(1);
+  for (let round = 0; round < 2000; round++) {
+    const alphabet = random.pick([["a"], ["a", "b"], ["\u{1f600}", "\u{1f601}"], [...'0123456789"\\']]);
+    const textOf = (max: number) => Array.from({ length: random.below(max) }, () => random.pick(alphabet)).join("");
+    const old = textOf(random.pick([3, 60, 6000]));
+    let text = old;
+    for (let edits = random.below(random.pick([4, 80])); edits > 0; edits--) {
+      const at = random.below(text.length + 1);
+      text = text.slice(0, at) + textOf(30) + text.slice(at + random.below(30));
+    }
+    const patch = patchBetween(old, text);
+    assertEquals(applyPatch(old, JSON.parse(JSON.stringify(patch))), text);
+    assert(jsonBytes(patch) < jsonBytes(text) + 1000);
+  }
+});
+
+Deno.test("a patch for distant changes of a large object is small", () => {
+  const items = Array.from({ length: 5000 }, (_, id) => ({ id, state: "open", owner: null as string | null }));
+  const old = JSON.stringify({ next: 999, items });
+  items[2500]!.owner = "ann";
+  items.splice(100, 1);
+  items.push({ id: 5000, state: "open", owner: null });
+  const patch = patchBetween(old, JSON.stringify({ next: 1000, items }));
+  assert(jsonBytes(patch) < 600, JSON.stringify(patch).slice(0, 1000));
+});
+
+Deno.test("an overlay reads like the table with its writes applied", () => {
+  const random = new Random(2);
+  const key = () => String(random.below(30));
+  for (let round = 0; round < 300; round++) {
+    const [base, expected] = [new Contents().rows, new Contents().rows];
+    for (let count = random.below(20); count > 0; count--) {
+      const row = [key(), "old", 1] as const;
+      for (const table of [base, expected]) table.put(row[0], row);
+    }
+    const overlay = new Overlay(base);
+    for (let count = random.below(20); count > 0; count--) {
+      const [name, value] = [key(), random.chance(0.5) ? null : "new"];
+      overlay.add([[name, value]]);
+      expected.put(name, value === null ? undefined : [name, value, 1]);
+    }
+    const start = key();
+    const pairs = (rows: Iterable<readonly unknown[]>) => Array.from(rows, (row) => row.slice(0, 2));
+    assertEquals(pairs(overlay.from(start)), pairs(expected.from(start)));
+    assertEquals(overlay.get(start)?.[1], expected.get(start)?.[1]);
+  }
+});

@@ -1,0 +1,25 @@
+import { keptWeight, largestEntry } from "../../../src/server/host/host_gauge.ts";
+import { keptOnDisk } from "../../../src/node/service/headroom.ts";
+import { assert, assertEquals } from "../../assert.ts";
+
+const STATE_FILE_BYTES = 2 ** 22;
+const disk = (limitBytes: number, segmentBytes = 0) => {
+  const ownBytes = STATE_FILE_BYTES + segmentBytes;
+  return { freeBytes: limitBytes - ownBytes, ownBytes, stateFileBytes: STATE_FILE_BYTES };
+};
+
+Deno.test("the history and the segments of one large overwrite leave a small disk the space for the next", () => {
+  const storeBytes = 2_000_000;
+  // A disk of 40 MB has 33.5 MB beside the reserve file.
+  for (let limitBytes = 33_500_000; limitBytes < 120_000_000; limitBytes += 500_000) {
+    const weight = keptWeight(disk(limitBytes), storeBytes) + 3_000_000;
+    assert(largestEntry(disk(limitBytes, 2 * weight), storeBytes) > 1_000_000, `${limitBytes} bytes`);
+  }
+});
+
+Deno.test("a small store gives up hardly any history, and an ample disk none", () => {
+  const small = disk(30_000_000);
+  assert(keptWeight(small, 10_000) > 0.99 * keptOnDisk(small, 10_000));
+  assertEquals(keptWeight(disk(1e10), 2_000_000), keptWeight(disk(1e10), 0));
+  assertEquals(keptWeight(disk(10_000_000), 2_000_000), 0);
+});

@@ -1,0 +1,77 @@
+// Two hosts under one name, on real sockets.
+import { cpSync } from "node:fs";
+import { FollowingNode, type NodeOptions } from "../../../src/mod.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
+import { Servers } from "../../support/servers.ts";
+
+function hasTold(servers: Servers, name: string, text: string): boolean {
+  return servers.events.some(([node, event]) => node === name && event.kind === "trouble" && event.text.includes(text));
+}
+
+async function bootstrap(servers: Servers, master = false): Promise<void> {
+  await Promise.all([..."ABC"].map((name) => servers.start(name, { master })));
+  await servers.admitted("A", "B", "C");
+  await servers.until(
+    "the ID is chosen",
+    () => [...servers.running.values()].every(({ node }) => node.state.clusterId),
+  );
+}
+
+longTest("a node of an earlier cluster and the live nodes report each other, and keep their values", async () => {
+  await using old = new Servers();
+  await bootstrap(old);
+  assertEquals((await (await old.client()).propose("old", { node: "C" })).outcome, "chosen");
+  for (const name of "ABC") await old.stop(name);
+  await using live = new Servers();
+  await bootstrap(live);
+  const client = await live.client();
+  assertEquals((await client.propose("new")).outcome, "chosen");
+  await old.start("C", { config: { nodes: { ...live.nodes, C: old.nodes.C } } });
+  await live.until("A reports the old node", () => hasTold(live, "A", `node C at 127.0.0.1:${old.nodes.C!.port} has`));
+  await old.until("the old node reports A", () => hasTold(old, "C", "node A has the cluster ID"));
+  for (const node of "ABC") assertEquals(Object(await client.get({ node })).value, "new");
+});
+
+longTest("a clone of the master has no vote, and status names it", async () => {
+  await using servers = new Servers();
+  await bootstrap(servers, true);
+  const client = await servers.client();
+  const name = (await client.propose("x")).node!;
+  await using clones = new Servers();
+  cpSync(servers.directory, clones.directory, { recursive: true });
+  const nodes = { ...servers.nodes, [name]: clones.nodes[name] };
+  const { node: clone } = await clones.start(name, { master: true, config: { nodes } });
+  const peer = servers.running.get(name === "A" ? "B" : "A")!.node;
+  // Lease renewals are events, so the condition is checked often.
+  await servers.until("a peer has noticed", () => clone.voter.hasVote || peer.voter.troubles.length > 0);
+  assert(!clone.voter.hasVote);
+  assertStringIncludes((await client.status(peer.name))!.troubles[0]!.text, `a copy of the state file of node ${name}`);
+  assertEquals((await client.propose("y")).outcome, "chosen");
+});
+
+longTest("a node that follows a dead cluster reaches a live member that its configuration does not list", async () => {
+  class WithoutClusterId extends FollowingNode {
+    constructor(options: NodeOptions) {
+      super({ ...options, newestVersion: 2 });
+    }
+  }
+  await using live = new Servers();
+  for (const name of "ABC") await live.start(name, { nodeClass: WithoutClusterId });
+  await live.admitted("A", "B", "C");
+  const { node: late } = await live.start("D", { nodeClass: WithoutClusterId, join: true });
+  await live.until("D has joined", () => late.voter.hasVote);
+  await live.stop("C");
+  await using dead = new Servers();
+  await bootstrap(dead);
+  for (const name of "AB") await dead.stop(name);
+  await using own = new Servers();
+  const join = ({ nodes }: Servers) => own.start("E", { join: true, config: { nodes: { ...nodes, E: own.nodes.A } } });
+  const { node: misled } = await join(dead);
+  await own.until("E follows the dead cluster", () => misled.state.clusterId !== undefined);
+  await own.stop("E");
+  const { node } = await join(live);
+  assertEquals(node.state.clusterId, misled.state.clusterId);
+  await own.until("E has joined the live cluster", () => node.voter.isMember);
+  assertEquals([...node.state.members.names], [..."ABCDE"]);
+});

@@ -1,0 +1,35 @@
+import { FollowingNode } from "../../../src/mod.ts";
+import type { Input } from "../../../src/node/replica/ports.ts";
+import { ROOM_CHANGED } from "../../../src/node/replica/room/room.ts";
+import type { FileSystem } from "../../../src/system/storage/atomic_file.ts";
+import { REAL_HOST } from "../../../src/system/storage/state_store.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { systemTest } from "../../permissions.ts";
+import { Servers } from "../../support/servers.ts";
+
+systemTest("a node that gives up its reserve logs that, and measures its room at once", async () => {
+  await using servers = new Servers();
+  let [failures, hasMeasured] = [0, false];
+  const openSync: FileSystem["openSync"] = (path, mode) => {
+    // The first failure only makes the node try a smaller file.
+    if (path.endsWith("A.json.tmp") && failures-- > 0) throw Object.assign(new Error("planted"), { code: "ENOSPC" });
+    return Deno.openSync(path, mode);
+  };
+  class ObservedNode extends FollowingNode {
+    override step(input: Input): void {
+      hasMeasured ||= input.kind === "timer" && input.name === ROOM_CHANGED;
+      super.step(input);
+    }
+  }
+  await servers.start("A", { machine: { ...REAL_HOST, files: { ...Deno, openSync } }, nodeClass: ObservedNode });
+  await Promise.all(["B", "C"].map((name) => servers.start(name)));
+  const client = await servers.client();
+  await client.propose("first", { node: "A" });
+  await servers.until("there is a quota", () => servers.running.get("A")!.node.state.quota !== undefined);
+  await client.propose("second", { node: "A" });
+  Deno.writeTextFileSync(servers.stateFile("A").replace(/json$/, "reserve"), "");
+  failures = 2;
+  assertEquals((await client.propose("x".repeat(200_000), { node: "A" })).outcome, "chosen");
+  assert(servers.events.some(([, event]) => event.kind === "trouble" && event.text.includes("deleted its reserve")));
+  assert(hasMeasured);
+});

@@ -1,0 +1,106 @@
+// The list of shortages, and the views that show it.
+import type { NodeFinding } from "../../../src/server/http/findings.ts";
+import { CapacityMonitor } from "../../../src/server/host/capacity_monitor.ts";
+import { RecentRefusals } from "../../../src/node/service/recent_refusals.ts";
+import { type Levels, shortageFindings, WRITE_REFUSED } from "../../../src/node/service/shortages.ts";
+import { MAX_KEYS } from "../../../src/node/state/limits.ts";
+import { assertEquals, assertStringIncludes } from "../../assert.ts";
+import { systemTest } from "../../permissions.ts";
+import { until } from "../../support/until.ts";
+import { startWithTokens, TOKEN_A, TOKEN_B } from "./token_cluster.ts";
+
+const USAGE = { bytes: 0, maxBytes: 1000, quota: 1000, keys: 0, leases: 0, leaseBytes: 0, maxLeaseBytes: 1000 };
+const refusal = (code: string, token?: string) => ({ code, ...(token && { token }), text: code, next: "act" });
+
+Deno.test("each level of the store becomes a finding at its threshold", () => {
+  const codesAt = (usage: object, more: Levels = {}) =>
+    shortageFindings("A", { usage: { ...USAGE, ...usage }, ...more }).map(({ code }) => code);
+  assertEquals(codesAt({ bytes: 899, leaseBytes: 799, keys: 0.9 * MAX_KEYS - 1 }), []);
+  assertEquals(codesAt({ bytes: 900, leaseBytes: 800, keys: 0.9 * MAX_KEYS }), [
+    "full_store",
+    "full_leases",
+    "full_keys",
+  ]);
+  assertEquals(codesAt({}, { noRoom: [{ name: "B", resource: "disk" }] }), ["no_room"]);
+  assertEquals(shortageFindings("A", {}), [], "an older node reports no usage");
+
+  const refusals = [refusal(WRITE_REFUSED), refusal("token_bytes", "a")];
+  assertEquals(codesAt({}, { refusals }), [WRITE_REFUSED, "token_bytes"]);
+  assertEquals(codesAt({ bytes: 1000 }, { refusals }), ["full_store", "token_bytes"]);
+});
+
+Deno.test("a refusal is listed once per code and token, for a minute after the last one or until it is over", () => {
+  let [nowMs, isOver] = [0, false];
+  const recent = new RecentRefusals(() => nowMs);
+  const [ofA, ofB] = [refusal("polls", "a"), refusal("polls", "b")];
+  for (const one of [ofA, ofB, { ...refusal("room"), isOver: () => isOver }]) recent.add(one);
+  assertEquals(recent.list(), [ofA, ofB, refusal("room")]);
+  [nowMs, isOver] = [60_000, true];
+  recent.add(ofB);
+  assertEquals(recent.list(), [ofA, ofB]);
+  nowMs++;
+  assertEquals(recent.list(), [ofB]);
+  for (let token = 0; token < 100; token++) recent.add(refusal("polls", `t${token}`));
+  assertEquals([recent.list().length, recent.list().at(-1)!.token], [16, "t99"]);
+});
+
+Deno.test("the log has a shortage once per token, and again after it was absent for ten minutes", () => {
+  let nowMs = 0;
+  const logged: unknown[] = [];
+  const monitor = new CapacityMonitor("A", () => ({}) as never, (event) => logged.push(event), () => nowMs);
+  const countAt = (atMs: number, ...tokens: string[]) => {
+    nowMs = atMs;
+    monitor.check({ refusals: tokens.map((token) => refusal("polls", token)) });
+    return logged.length;
+  };
+  assertEquals([countAt(0, "a"), countAt(1000, "a", "b"), countAt(600_000, "a"), countAt(700_000, "a", "b")], [
+    1,
+    2,
+    2,
+    3,
+  ]);
+  assertEquals(logged[0], { kind: "trouble", text: "polls; act" });
+});
+
+systemTest("the log, status, doctor, /status and the metrics show the same shortages, and no probe fails", async () => {
+  await using it = await startWithTokens({ a: { ...TOKEN_A, maxLeases: 0 }, b: TOKEN_B });
+  const get = async (path: string) => (await it.ask("b", `GET ${path}`)).text;
+  const warnings = async (): Promise<NodeFinding[]> =>
+    JSON.parse(await get("/status")).findings.filter(({ level }: NodeFinding) => level === "warning");
+  await it.setQuota(1000);
+  assertEquals(await warnings(), []);
+  assertEquals((await it.ask("b", "PUT /values/b/1", "x".repeat(950))).status, 200);
+  assertEquals((await it.ask("a", "POST /leases?ttl=1h")).status, 507);
+
+  const findings = await warnings();
+  assertEquals(findings.map(({ code, token }) => [code, token]), [["full_store", undefined], ["token_leases", "a"]]);
+  const [status, doctor, asJson] = [await it.run("status"), await it.run("doctor"), await it.run("doctor --json")];
+  assertEquals([status.code, doctor.code, asJson.code], [0, 1, 1]);
+  const metrics = await get("/metrics");
+  for (const { code, token = "", text, next } of findings) {
+    for (const { printed } of [status, doctor]) {
+      assertStringIncludes(printed.join(" ").replace(/\s+/g, " "), text.slice(1));
+    }
+    assertStringIncludes(asJson.printed.join().replaceAll(" ", ""), `"code":"${code}"`);
+    assertStringIncludes(metrics, `paxos_findings{code="${code}",level="warning",token="${token}"} 1\n`);
+    const isLogged = ([name, event]: [string, object]) =>
+      name === "A" && "text" in event && event.text === `${text}; ${next}`;
+    await until(`the log has ${code}`, () => it.servers.events.some(isLogged));
+  }
+  for (const line of ['stored_bytes{token="b"} 963', 'keys{token="b"} 1', 'limit_leases{token="a"} 0']) {
+    assertStringIncludes(metrics, `paxos_token_${line}\n`);
+  }
+  for (const path of ["/readyz", "/healthz", "/livez"]) assertEquals((await it.ask("", `GET ${path}`)).status, 200);
+});
+
+systemTest("a write that is too large for the remaining room is a finding until the quota is raised", async () => {
+  await using it = await startWithTokens();
+  const codes = async () =>
+    JSON.parse((await it.ask("b", "GET /status")).text).findings
+      .flatMap(({ level, code }: NodeFinding) => level === "warning" ? [code] : []);
+  await it.setQuota(1000);
+  assertEquals((await it.ask("b", "PUT /values/b/1", "x".repeat(2000))).status, 507);
+  assertEquals(await codes(), [WRITE_REFUSED]);
+  await it.setQuota(5000);
+  assertEquals(await codes(), []);
+});

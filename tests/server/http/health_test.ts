@@ -1,0 +1,149 @@
+import type { StatusOptions, StatusResult } from "../../../src/client/client.ts";
+import type { Diagnostic } from "../../../src/node/protocol/diagnostic.ts";
+import { Health } from "../../../src/server/http/health.ts";
+import { PaxosClient } from "../../../src/client/client.ts";
+import { openSocket } from "../../../src/system/net/datagram_socket.ts";
+import { newSecret } from "../../../src/system/security/secret.ts";
+import { encodePeerMessage } from "../../../src/node/wire/datagram.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { until } from "../consul/programs.ts";
+import { systemTest } from "../../permissions.ts";
+import { HttpCluster } from "./service.ts";
+
+type Peer = "votes" | "waits" | "is down";
+
+/** Node A of a cluster of three. */
+function healthOf(
+  peers: Readonly<Record<"B" | "C", Peer>>,
+  troubles: readonly Pick<Diagnostic, "about" | "text" | "code">[] = [],
+  probeTimeoutMs = Infinity,
+  votes = true,
+): Health {
+  const all = Object.entries(peers);
+  const status = async ({ reach = false }: StatusOptions = {}) => {
+    const isDown = all.some(([, is]) => is === "is down");
+    // Probing blocks on the peer that is down.
+    if (reach && isDown) await (probeTimeoutMs === Infinity ? new Promise(() => {}) : null);
+    return {
+      members: ["A", "B", "C"].map((name) => ({ name })),
+      peers: all.map(([name, is]) => ({ name, answers: reach ? is !== "is down" : null })),
+      votes,
+      voters: [...votes ? ["A"] : [], ...all.filter(([, is]) => is === "votes").map(([name]) => name)],
+      troubles,
+    } as unknown as StatusResult;
+  };
+  return new Health(
+    { status: (_name: string, options: StatusOptions) => status(options) } as unknown as PaxosClient,
+    "A",
+  );
+}
+
+const statuses = (answers: readonly { status: number }[]) => answers.map(({ status }) => status);
+
+Deno.test("health checks pass without waiting for a dead peer if a quorum responds", async () => {
+  for (const C of ["votes", "waits", "is down"] as const) {
+    const health = healthOf({ B: "votes", C });
+    assertEquals(statuses(await Promise.all([health.healthz(), health.livez(), health.readyz(false)])), [
+      ...[200, 200, 200],
+    ]);
+  }
+});
+
+Deno.test("non-voting peers do not count towards the health check's quorum", async () => {
+  const health = healthOf({ B: "waits", C: "is down" }, [], 0);
+  const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz(false)]);
+  assertEquals(statuses([healthz, readyz]), [503, 503]);
+  assertEquals(healthz.body, "this node reaches no quorum: no answer from C, and no vote of B\n");
+});
+
+Deno.test("a node that reaches a quorum is not ready until it votes", async () => {
+  const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "node A has no vote yet" }], 0, false);
+  const answer = await health.readyz(false);
+  assertEquals([answer.status, answer.body], [503, "node A has no vote yet\n"]);
+});
+
+Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async () => {
+  const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "the disk is slow" }]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
+  assertEquals(statuses(answers), [503, 200, 200]);
+  assertEquals(answers[0]!.body, "the disk is slow\n");
+  const stopping = await health.readyz(true);
+  assert(stopping.status === 503, "a node that stops gets no more requests");
+});
+
+Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", async () => {
+  const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", code: "stalled", text: "updates wait" }]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
+  assertEquals(statuses(answers), [503, 200, 503]);
+  assertEquals(answers[2]!.body, "updates wait\n");
+});
+
+Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {
+  const health = healthOf({ B: "votes", C: "votes" }, [{ about: "C", text: 'node C belongs to cluster "bank"' }]);
+  assertEquals((await health.healthz()).status, 200);
+});
+
+/** Asserts that node A is still healthy after receiving what `send` sends. */
+async function assertStaysHealthy(cluster: HttpCluster, send: () => Promise<unknown>): Promise<void> {
+  const { traffic } = cluster.servers.running.get("A")!;
+  const { received } = traffic;
+  await send();
+  // The health check uses the node's UDP socket too, so earlier datagrams have been processed when it returns.
+  assertEquals((await cluster.ask("GET", "/healthz")).slice(0, 3), [200, null, "ok\n"]);
+  assert(traffic.received > received);
+  assertEquals(JSON.parse((await cluster.ask("GET", "/status"))[2]).troubles, []);
+}
+
+systemTest("malformed and foreign datagrams do not affect a node's health", async () => {
+  await using cluster = await HttpCluster.start();
+  const socket = openSocket({ hostname: "127.0.0.1", port: 0 });
+  const { host, port } = cluster.servers.nodes.A!;
+  const to = { transport: "udp", hostname: host, port } as const;
+  const { snapshot } = cluster.servers.running.get("A")!.node.save();
+  const sync = { type: "sync", instanceNumber: 0 } as const;
+  const later = { type: "snapshot", instanceNumber: 9, snapshot: { ...snapshot, version: 99 }, lease: "none" } as const;
+  const datagrams = [
+    "GET / HTTP/1.1",
+    encodePeerMessage(sync, { cluster: "bank", from: "B", leaseWindowMs: 0 }),
+    encodePeerMessage(sync, { cluster: "test", from: "C", leaseWindowMs: 150 }),
+    encodePeerMessage({ ...later, answers: null }, { cluster: "test", from: "Z", leaseWindowMs: 0 }),
+  ];
+  for (const text of datagrams) {
+    await assertStaysHealthy(cluster, () => socket.send(new TextEncoder().encode(text), to));
+  }
+  socket.close();
+});
+
+systemTest("a client with a stale secret does not affect a node's health", async () => {
+  const directory = Deno.makeTempDirSync();
+  const [secretFile, old] = ["secret", "old"].map((name) => `${directory}/${name}`);
+  for (const path of [secretFile!, old!]) Deno.writeTextFileSync(path, newSecret(), { mode: 0o600 });
+  await using cluster = await HttpCluster.start({ config: { secretFile } });
+  const { nodes } = cluster.servers;
+  const client = await PaxosClient.open({ cluster: "test", nodes, secretFile: old! });
+  await assertStaysHealthy(cluster, async () => assertEquals(await client.status("A", { timeoutMs: 100 }), null));
+  client.close();
+  Deno.removeSync(directory, { recursive: true });
+});
+
+systemTest("an outvoted node fails /healthz and /readyz, and answers reads from the other nodes", async () => {
+  await using cluster = await HttpCluster.start({ config: { syncIntervalMs: 200 } });
+  const { node } = cluster.servers.running.get("C")!;
+  await until("a write succeeds", async () => (await cluster.ask("PUT", "/values/k", { body: "right" }))[0] === 200);
+  await until("C has the value", () => node.state.read("k") === "right");
+  await until("C is outvoted", async () => {
+    // A snapshot may repair the state, and an instance that has a checksum already gets no second one.
+    if (node.state.read("k") === "right") {
+      node.state.restore(JSON.parse(JSON.stringify(node.state.save()).replaceAll('"right"', '"wrong"')));
+      await cluster.ask("PUT", "/values/other", { body: "1" });
+    }
+    return node.isOutvoted;
+  });
+  const codes = (path: string) =>
+    Promise.all([..."ABC"].map(async (name) => (await cluster.ask("GET", path, { name }))[0]));
+  await until("only C is unhealthy", async () => `${await codes("/healthz")}` === "200,200,503");
+  assertEquals([await codes("/readyz"), await codes("/livez")], [[200, 200, 503], [200, 200, 200]]);
+  assertEquals((await cluster.ask("GET", "/values/k", { name: "C" }))[2], "right");
+  assert((await cluster.ask("GET", "/values/k?local", { name: "C" }))[2] !== "wrong");
+  assertEquals((await cluster.ask("PUT", "/values/k", { name: "C", body: "new" }))[0], 200);
+});

@@ -1,0 +1,199 @@
+import { PaxosClient } from "../../../src/client/client.ts";
+import type { AuditRecord } from "../../../src/server/http/access/audit.ts";
+import { Access } from "../../../src/server/http/access/access.ts";
+import { Gate } from "../../../src/server/http/access/gate.ts";
+import { relay } from "../../../src/server/http/access/protocol.ts";
+import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { systemTest } from "../../permissions.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { TestTokens } from "./access.ts";
+import { HttpCluster, pollsOf } from "./service.ts";
+
+/** Takes 100,000 bytes as JSON, and twice that in a response. */
+const LONGEST = '"'.repeat(49_999);
+
+const Notes = defineMachine({
+  name: "notes",
+  collections: { notes: collection<string, string>() },
+  commands: {
+    add({ notes }, text: string | undefined, { id }) {
+      notes.set(id, text ?? "");
+      return text;
+    },
+    addAll() {},
+    "add/all"() {},
+    long({ notes }, _: undefined, { id }) {
+      notes.set(id, "");
+      return LONGEST;
+    },
+    fail(_, text: string) {
+      throw new TypeError(text);
+    },
+  },
+  queries: { all: ({ notes }) => notes.scan({ limit: 1000 }).length, echo: (_, given: unknown) => given },
+});
+
+systemTest("HTTP beside a keyed machine", async (test) => {
+  const records: AuditRecord[] = [];
+  await using cluster = await HttpCluster.start({
+    createMachine: () => new Notes(),
+    hasEvents: true,
+    audit: (record) => records.push(record),
+    tokens: new TestTokens({
+      root: { write: [""] },
+      machine: { write: ["_machine/"] },
+      producer: { write: ["_machine/commands/add/"], read: ["_machine/queries/echo/"] },
+      keys: { write: ["[", "a", "_machine/notes/"] },
+    }),
+  });
+  const ask = async (token: string, line: string, body?: string, headers = {}) => {
+    const [method, path] = line.split(" ");
+    const all = { authorization: `Bearer ${token}`, ...headers, ...(body !== undefined && { body }) };
+    const [status, , text] = await cluster.ask(method!, path!, all);
+    return { status, text: text.trim() };
+  };
+  let sessions = 0;
+  const rpc = (token: string, request: object) =>
+    ask(token, "POST /rpc?node=B", JSON.stringify({ requestId: "1", timeoutMs: 5000, ...request }));
+  const propose = (token: string, update: object) =>
+    rpc(token, { operation: "propose", update: { value: null, session: [1, `s${sessions++}`, 1], ...update } });
+
+  await test.step("calls return JSON, and each failure has its status", async () => {
+    assertEquals(JSON.parse((await ask("producer", "POST /commands/add", '"constructor"')).text).answer, "constructor");
+    assertEquals(await ask("producer", "GET /queries/echo?argument=[1]&local"), { status: 200, text: "[1]" });
+    const cases: [number, string, string?, object?][] = [
+      [200, "POST /commands/add%2Fall"],
+      [409, "POST /commands/fail", '"no"'],
+      [409, "POST /commands/missing"],
+      [409, "GET /queries/missing"],
+      [400, "POST /commands/"],
+      [400, "POST /commands/add", '1],["addAll"'],
+      [400, "POST /commands/add?cas=1"],
+      [400, "POST /commands/add", "1", { "if-match": '"1"' }],
+      [403, "POST /commands/add", "1", { origin: "http://other.test" }],
+      [400, "GET /queries/echo?argument=word"],
+      [413, `GET /queries/echo?argument=${"1".repeat(4000)}`],
+      [405, "GET /commands/add"],
+      [405, "POST /queries/all"],
+      [409, "PUT /values/_machine/notes/x", "1"],
+      [409, "PUT /values/_machine/notes/x?ttl=5", "1"],
+      [409, "DELETE /values/_machine/"],
+      [409, "DELETE /values?prefix=_machine/"],
+      [409, "DELETE /values?prefix=_machine/&atomic=false"],
+      [409, "POST /txn", '[{"op":"set","key":"_machine/x","value":"1"}]'],
+      [403, "PUT /v1/kv/_machine/x", "1"],
+      [403, "DELETE /v1/kv/_machine/?recurse"],
+      [403, "PUT /v1/txn", '[{"KV":{"Verb":"set","Key":"_machine/x"}}]'],
+    ];
+    const wrong = [];
+    for (const [status, ...request] of cases) {
+      const answer = await ask("machine", ...request);
+      if (answer.status !== status) wrong.push([request, answer]);
+    }
+    assertEquals(wrong, []);
+  });
+
+  await test.step("a right covers one name, however the call is written", async () => {
+    for (const value of ["add", ' ["\\u0061dd"]', '[["add"],["add","x"]]']) {
+      assertEquals(JSON.parse((await propose("producer", { value })).text).response.outcome, "chosen");
+      assertEquals((await propose("keys", { value, key: "" })).status, 403);
+      assertEquals((await ask("keys", "PUT /value", value)).status, 403);
+    }
+    for (const value of ["addAll", '["add\\u0041ll"]', '[["add"],["addAll"]]', '["add/all"]', "add/all", "[]", ""]) {
+      assertEquals((await propose("producer", { value })).status, 403, value);
+    }
+    for (const token of ["producer", "keys"]) {
+      assertEquals((await ask(token, "POST /commands/addAll")).status, 403);
+      assertEquals((await ask(token, "GET /queries/all")).status, 403);
+      assertEquals((await rpc(token, { operation: "get", key: '["all"]', local: true })).status, 403);
+    }
+  });
+
+  await test.step("a key that looks like a query is an ordinary key", async () => {
+    for (const key of ["all", encodeURIComponent('["all"]')]) {
+      assertEquals((await ask("keys", `GET /values/${key}`)).status, 404);
+      assertEquals((await ask("keys", `PUT /values/${key}`, "mine", { "if-none-match": "*" })).status, 200);
+      for (const path of [`/values/${key}`, `/values/${key}?after=0`, `/v1/kv/${key}?raw`]) {
+        assertEquals((await ask("keys", `GET ${path}`)).text, "mine");
+      }
+    }
+  });
+
+  await test.step("a restore needs the whole prefix", async () => {
+    const update = { steps: [{ op: "set", key: "_machine/notes/x", value: '""' }], restores: true };
+    assertEquals((await propose("keys", update)).status, 403);
+    assertEquals(JSON.parse((await propose("machine", update)).text).response.outcome, "chosen");
+  });
+
+  await test.step("logs and monitoring name no argument or result", async () => {
+    const events = await fetch(cluster.url("/events"), { headers: { authorization: "Bearer keys" } });
+    const secret = JSON.stringify("classified".repeat(30));
+    await ask("machine", "POST /commands/fail", secret);
+    await ask("keys", `GET /queries/echo?argument=${secret}`);
+    await ask("machine", `GET /queries/echo?argument=${secret}`);
+    await ask("root", "PUT /value", `add ${secret}`);
+    const { instance_number: instanceNumber } = JSON.parse((await ask("root", "PUT /value", `["add",${secret}]`)).text);
+    assertEquals(records.at(-1)!.steps, [{ op: "command", key: "_machine/commands/add/" }]);
+    let shown = JSON.stringify([
+      records,
+      await ask("keys", "GET /status"),
+      await rpc("keys", { operation: "explain", instanceNumber, timeoutMs: undefined }),
+      await ask("root", "GET /leases?details"),
+    ]);
+    await ask("keys", "PUT /values/a");
+    for await (const text of events.body!.pipeThrough(new TextDecoderStream())) {
+      if ((shown += text).includes(`"instanceNumber":${instanceNumber + 1}`)) break;
+    }
+    assert(!shown.includes("classified"), shown);
+  });
+
+  await test.step("the longest result arrives whole on every transport, from one run", async () => {
+    assertEquals(JSON.parse((await ask("machine", "POST /commands/long")).text).answer, LONGEST);
+    using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "machine" });
+    const count = async () => Number((await ask("machine", "GET /queries/all")).text);
+    const before = await count();
+    for (const client of [relayed, await cluster.servers.client()]) {
+      const notes = client.machine<typeof Notes>({ node: "B" });
+      for (const done of await Promise.all([notes.do("long"), notes.do("long")])) {
+        assert(done.outcome === "chosen" && done.answer === LONGEST, done.outcome);
+      }
+      const refused = await notes.ask("echo", LONGEST);
+      assert(refused.outcome === "refused" && refused.reason.includes("4000 is the limit"));
+    }
+    assertEquals(await count(), before + 4);
+  });
+});
+
+systemTest("HTTP calls a single-object machine, with the right on every key", async () => {
+  const Sum = defineMachine({
+    name: "sum",
+    initial: { sum: 0 },
+    commands: { add: (state, count: number) => state.sum += count },
+    queries: { sum: ({ sum }) => sum },
+  });
+  const tokens = new TestTokens({ root: { write: [""] }, machine: { write: ["_machine/"] } });
+  await using cluster = await HttpCluster.start({ createMachine: () => new Sum(), tokens });
+  assertEquals((await cluster.ask("POST", "/commands/add", { body: "1", authorization: "Bearer machine" }))[0], 403);
+  await cluster.ask("POST", "/commands/add", { body: "2", authorization: "Bearer root" });
+  for (const path of ["/queries/sum", '/values/["sum"]']) {
+    assertEquals((await cluster.ask("GET", path, { authorization: "Bearer root" }))[2].trim(), "2");
+  }
+});
+
+Deno.test("/rpc withholds what a node on a single-object version computes for an ordinary key", async () => {
+  const Old = defineMachine({ name: "notes", initial: {}, commands: {}, queries: { all: () => 7 } });
+  const [lagging, current] = [Old, Notes].map((Machine) => new VirtualCluster({ createMachine: () => new Machine() }));
+  const answers = lagging!.get("A", { key: "all" });
+  lagging!.runUntil(() => answers.length > 0);
+  const tokens = new TestTokens({ root: { read: [""] }, keys: { read: ["a"] } });
+  const gate = new Gate(pollsOf(current!.node("A")), { isLocal: true, isEncrypted: false, mayWrite: true, tokens });
+  const request = { operation: "get", key: "all", local: true, requestId: "1", timeoutMs: 1000 } as const;
+  const ask = (secret: string) =>
+    relay(
+      new Access(gate, { secret, from: null, path: "", mayBeStale: false }),
+      request,
+      () => Promise.resolve(answers[0]!),
+    );
+  assertEquals([Object(await ask("root")).value, await ask("keys")], ["7", null]);
+});

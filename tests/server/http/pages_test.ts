@@ -1,0 +1,126 @@
+// A store that is too large for one answer, through the library, the command line and both HTTP APIs.
+import type { KvStep } from "../../../src/client/client.ts";
+import { streamList } from "../../../src/server/consul/streams.ts";
+import { createShares } from "../../../src/server/http/shares.ts";
+import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
+import { assert, assertEquals, assertMatch, assertRejects } from "../../assert.ts";
+import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
+import { ask } from "../consul/programs.ts";
+import { longTest, systemTest } from "../../permissions.ts";
+import { HttpCluster } from "./service.ts";
+import { fullAccess } from "./access.ts";
+import { received } from "./messages.ts";
+
+async function start() {
+  const http = await HttpCluster.start();
+  const { servers } = http;
+  await servers.until("there is a quota", () => [...servers.running.values()].every(({ node }) => node.state.quota));
+  const config = `${servers.directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
+  const { kv } = await servers.client();
+  const write = async (steps: KvStep[]) => {
+    for (let at = 0; at < steps.length; at += 1000) {
+      assertEquals((await kv.txn(steps.slice(at, at + 1000), { timeoutMs: 30_000 })).outcome, "chosen");
+    }
+  };
+  const run = (line: string, terminal = new FakeTerminal(new Uint8Array(), { PAXOS_CONFIG: config })) =>
+    paxos(line.split(" "), terminal);
+  return { http, kv, write, run };
+}
+
+async function followLinks(url: string): Promise<unknown[][]> {
+  const response = await fetch(url);
+  const next = /^<(.*)>; rel="next"$/.exec(response.headers.get("link") ?? "")?.[1];
+  return [await response.json(), ...next ? await followLinks(new URL(next, url).href) : []];
+}
+
+async function firstEvent(http: HttpCluster): Promise<string> {
+  let text = "";
+  for await (const chunk of (await fetch(http.url("/events"))).body!.pipeThrough(new TextDecoderStream())) {
+    if ((text += chunk).includes("\n")) break;
+  }
+  return text.slice("data: ".length, text.indexOf("\n"));
+}
+
+systemTest("lists take a limit and a cursor, whatever the keys are", async () => {
+  const { http, write, run } = await start();
+  await using _ = http;
+  const keys = ['"q', "a&b +", "z", "\ud800"];
+  await write(["", ...keys].map((key) => ({ op: "set", key, value: "v" })));
+  for (const lease of "bca") await write([{ op: "grant", lease }]);
+  assertEquals(await followLinks(http.url("/values?prefix=&keys&limit=1")), ["", ...keys].map((key) => [key]));
+  const leases = async (query: string) =>
+    (await followLinks(http.url(`/leases${query}`))).map((page) => page.map((item) => Object(item).lease).join(""));
+  assertEquals([await leases(""), await leases("?limit=2")], [["bca"], ["ab", "c"]]);
+  for (
+    const query of ["values?prefix=&limit=0", "values?prefix=&limit=x", 'values?prefix=&cursor="', "leases?cursor=%20"]
+  ) {
+    assertEquals((await http.ask("GET", `/${query}`))[0], 400, query);
+  }
+  const first = await run("kv list --keys --limit 2");
+  assertEquals([first.printed, first.noted], [keys.slice(0, 2), [
+    "there are more keys: continue with --after='a&b +'",
+  ]]);
+  const { entries, more } = JSON.parse((await run("kv list --after b --limit 2 --json")).printed[0]!);
+  assertEquals([entries.length, more], [2, false]);
+  assertEquals(JSON.parse(await firstEvent(http)).state.length, 5);
+  assertEquals([(await run("kv del --all")).code, (await run("kv list")).code], [0, 1]);
+});
+
+longTest("a store above 2 MB is listed in pages or refused, and can be emptied", async () => {
+  const { http, kv, write, run } = await start();
+  await using _ = http;
+  const [a, b] = http.urls;
+  const keys = Array.from({ length: 2400 }, (_, index) => `t/${index % 3}/${index}`.padEnd(1000, "k")).sort();
+  await write(keys.map((key) => ({ op: "set", key, value: "v" })));
+  const assertAll = (found: string[]) => assert(found.join() === keys.join(), `${found.length} keys`);
+
+  const whole = await kv.list("t/");
+  assert(whole.outcome === "value");
+  assertAll(whole.entries.map(({ key }) => key));
+  assertAll(JSON.parse((await run("kv list --json")).printed.join("")).entries.map(({ key }: never) => key));
+  for (const path of ["/values", "/values?prefix=t/"]) assertEquals((await http.ask("GET", path))[0], 413);
+  const event = await firstEvent(http);
+  assertMatch(event, /"state":null,"keys":2400,"bytes":\d+/);
+  const lab = new LiveCluster();
+  lab.take(event);
+  assertEquals(lab.moment().nodes.get("A")!.drink!.value, "2,400 keys");
+
+  assertEquals((await ask(a, "GET", "kv/t/?keys&separator=/")).json, ["t/0/", "t/1/", "t/2/"]);
+  const read = (Verb: string, ...keys: string[]) => ask(a, "PUT", "txn", keys.map((Key) => ({ KV: { Verb, Key } })));
+  assertEquals((await read("get", keys[0]!, keys.at(-1)!)).json.Results.length, 2);
+  assertEquals((await read("get-tree", "t/")).status, 413);
+  const before = await ask(a, "GET", "kv/t/?recurse");
+  assertAll(before.json.map(({ Key }: never) => Key));
+  const blocked = ask(b, "GET", `kv/t/?keys&index=${before.index}`);
+  await write([{ op: "set", key: "elsewhere", value: "" }]);
+  await write([{ op: "set", key: "t/new", value: "" }]);
+  const after = await blocked;
+  assertEquals([after.json.at(-1), after.index > before.index], ["t/new", true]);
+
+  assertMatch((await http.ask("DELETE", "/values?prefix=t/")).join(), /^413,.*atomic=false/);
+  assertEquals((await ask(a, "DELETE", "kv/t/?recurse")).text, "true");
+  assertEquals((await run("kv list --keys")).printed, ["elsewhere"]);
+
+  const ids = Array.from({ length: 4500 }, (_, index) => `${9999 - index}`);
+  await write(ids.map((lease) => ({ op: "grant", lease, name: "n".repeat(200), note: "n".repeat(200) })));
+  assertEquals((await ask(a, "GET", "session/list")).json.map(({ ID }: never) => ID), ids.toSorted());
+  const found = await kv.leases();
+  assert(found.outcome === "value" && found.leases.length === ids.length);
+  assertEquals(found.leases[0]!.id, "9000", "the oldest come first");
+});
+
+Deno.test("a streamed list breaks off if a page fails, and gives its place to the next", async () => {
+  const shares = createShares("A", { add() {} });
+  const options = { shares, quorum: { isCutOff: false }, stopping: new AbortController().signal } as never;
+  async function* pages() {
+    yield { outcome: "value", revision: 1, node: "A" } as const;
+    yield { outcome: "unknown", reason: "no answer" } as const;
+  }
+  const open = () =>
+    streamList(fullAccess(options), { pages: pages(), itemsOf: () => [1], indexOf: () => 1 }).then(received);
+  const [first, ...others] = await Promise.all(Array.from({ length: shares.lists.limit }, open));
+  await assertRejects(open, Error, "which is the limit");
+  await assertRejects(() => first!.text(), Error, "incomplete");
+  for (const { body } of [...others, await open()]) await body!.cancel();
+});

@@ -1,0 +1,107 @@
+import { CONSUL_API } from "../../../src/server/consul/api.ts";
+import { EventFeed } from "../../../src/server/http/event_feed.ts";
+import { type HttpOptions, HttpService } from "../../../src/server/http/http_service.ts";
+import type { PaxosClient } from "../../../src/client/client.ts";
+import { LongPolls } from "../../../src/server/http/long_polls.ts";
+import { QuorumMonitor } from "../../../src/server/http/quorum_monitor.ts";
+import { createShares } from "../../../src/server/http/shares.ts";
+import type { StoreOptions } from "../../../src/server/http/store.ts";
+import type { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
+import { parseConfiguration } from "../../../src/system/config/configuration.ts";
+import { Servers, type StartOptions } from "../../support/servers.ts";
+import { TestTokens } from "./access.ts";
+
+/** Options applied to every node and its HTTP service. */
+interface HttpClusterOptions extends Partial<HttpOptions>, Pick<StartOptions, "master" | "createMachine" | "config"> {
+  readonly host?: string;
+  readonly token?: string;
+  /** Whether `/events` gets more than its first state. */
+  readonly hasEvents?: boolean;
+}
+
+/** What the routes need, for a virtual node and a fake client. Only the test calls `quorum.check`. */
+export function pollsOf(
+  node: ReplicatedValue,
+  fake: object = {},
+  stopping = new AbortController().signal,
+): StoreOptions {
+  const client = fake as PaxosClient;
+  const quorum = new QuorumMonitor(node, client, stopping);
+  const reads = { entry: async (key: string, local: boolean) => await client.kv.get(key, { local }) } as never;
+  const shares = createShares(node.name, { add() {} });
+  const polls = new LongPolls(node, quorum, stopping, shares.polls);
+  return { client, reads, name: node.name, node, polls, shares, quorum, stopping };
+}
+
+/** The nodes share the test's event loop. With real clocks, they would take a busy test for a pause, and refuse its writes. */
+const STOPPED_CLOCKS = { monotonicMs: () => 0, wallMs: () => 0 };
+
+/** Three nodes in this process, each with its HTTP service. */
+export class HttpCluster implements AsyncDisposable {
+  readonly servers: Servers = new Servers();
+  readonly #services = new Map<string, HttpService>();
+
+  static async start(
+    { host = "127.0.0.1", mayWrite = true, master = false, createMachine, config = {}, ...more }: HttpClusterOptions =
+      {},
+  ): Promise<HttpCluster> {
+    if (more.token !== undefined) more.tokens = TestTokens.only(more.token);
+    const cluster = new HttpCluster();
+    const { servers } = cluster;
+    const names = Object.keys(servers.nodes);
+    const feeds = new Map(names.map((name) => [name, new EventFeed(name)]));
+    await Promise.all(
+      names.map((name) =>
+        servers.start(name, {
+          master,
+          config,
+          log: more.hasEvents ? feeds.get(name) : undefined,
+          ...(createMachine && { createMachine }),
+        })
+      ),
+    );
+    await servers.admitted(...names);
+    const configuration = parseConfiguration(
+      JSON.stringify({ cluster: "test", nodes: servers.nodes, ...config }),
+      "test.json",
+    );
+    for (const name of names) {
+      const [observed, feed, address] = [servers.running.get(name)!, feeds.get(name)!, { host, port: 0 }];
+      const own = { address, name, configuration, observed, feed, mayWrite, adapter: CONSUL_API };
+      cluster.#services.set(name, await HttpService.start({ ...own, clocks: STOPPED_CLOCKS, ...more }));
+    }
+    return cluster;
+  }
+
+  url(path: string, name = "A"): string {
+    return this.#services.get(name)!.url.replace("0.0.0.0", "127.0.0.1") + path;
+  }
+
+  get metricsUrl(): string {
+    return this.#services.get("A")!.metricsUrl;
+  }
+
+  /** The base URLs of A, B and C. */
+  get urls(): readonly [string, string, string] {
+    return [this.url("", "A"), this.url("", "B"), this.url("", "C")];
+  }
+
+  /** Sends a request, by default to node A. */
+  async ask(
+    method: string,
+    path: string,
+    { body, name = "A", ...headers }: Record<string, string> = {},
+  ): Promise<[status: number, etag: string | null, body: string]> {
+    const response = await fetch(this.url(path, name), { method, headers, ...(body !== undefined && { body }) });
+    return [response.status, response.headers.get("etag"), await response.text()];
+  }
+
+  async closeServices(): Promise<void> {
+    await Promise.all([...this.#services.values()].map((service) => service.close()));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.closeServices();
+    await this.servers[Symbol.asyncDispose]();
+  }
+}

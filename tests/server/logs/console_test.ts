@@ -1,0 +1,379 @@
+// What a node prints by default, for the traffic of a virtual cluster.
+import { explanationJson, explanationLines } from "../../../src/cli/explain/explanation.ts";
+import { ClusterLog } from "../../../src/server/host/cluster_log.ts";
+import { HIDDEN_NOTICE } from "../../../src/server/logs/idle_filter.ts";
+import { nodeLog } from "../../../src/server/logs/node_log.ts";
+import { START_NOTICE } from "../../../src/server/logs/start_filter.ts";
+import { eventFields, logLine } from "../../../src/server/http/event_json.ts";
+import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
+import { MasterNode, PlainNode } from "../../../src/mod.ts";
+import type { Effect, Input } from "../../../src/node/replica/ports.ts";
+import type { NodeLog } from "../../../src/server/host/log.ts";
+import { describeApplied } from "../../../src/node/state/entry_text.ts";
+import { ChainState } from "../../../src/node/state/chain_state.ts";
+import { describeEntry, type Entry, type Update } from "../../../src/node/state/entry.ts";
+import { Members } from "../../../src/node/state/members.ts";
+import { withoutLaterKeys } from "../../../src/node/wire/protocol_v1.ts";
+import { assert, assertEquals, assertMatch } from "../../assert.ts";
+import { FakeSystem } from "../../system/platform/fake_system.ts";
+import { hasLines } from "../../support/doc_steps.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
+
+/** Starts a new cluster. `take` removes and returns the lines of a node. */
+function loggedCluster(Base: typeof PlainNode = PlainNode, { verbose = false, names = "ABC", forMs = 10_000 } = {}) {
+  const lines = new Map(["A", "B", "C"].map((name) => [name, [] as string[]]));
+  class LoggedNode extends Base {
+    readonly #log: NodeLog = nodeLog(
+      { name: this.name, format: "text", quiet: false, verbose, print: (line) => lines.get(this.name)!.push(line) },
+      Object.assign(new FakeSystem(), { now: () => this.env.now() }),
+    );
+
+    override step(input: Input): void {
+      const { name, instanceNumber } = this;
+      if (input.kind === "start") {
+        this.#log.event({ kind: "listening", name, address: "", statePath: "", instanceNumber });
+      }
+      if (input.kind === "message") this.#log.received(input.from, input.message);
+      if (input.kind === "request") this.#log.received("client", input.request);
+      super.step(input);
+    }
+
+    override takeEffects(): Effect[] {
+      const effects = super.takeEffects();
+      for (const effect of effects) {
+        if (effect.kind === "send") this.#log.sent(effect.to, effect.message);
+        if (effect.kind === "respond") this.#log.sent("client", effect.response);
+        if (effect.kind === "chosen" || effect.kind === "caught_up" || effect.kind === "lease") this.#log.event(effect);
+      }
+      return effects;
+    }
+  }
+  const cluster = new VirtualCluster({ nodeClass: LoggedNode, founded: false });
+  for (const name of names) cluster.start(name);
+  cluster.run(forMs);
+  const take = (name: string) => lines.get(name)!.splice(0);
+  const clear = () => lines.forEach((_, name) => take(name));
+  return { cluster, take, clear };
+}
+
+function assertShows(lines: readonly string[], wanted: readonly string[]): void {
+  assert(hasLines(lines, wanted), lines.join("\n"));
+}
+
+Deno.test("the start of new nodes takes a few lines, also if one starts late", () => {
+  for (const nodeClass of [PlainNode, MasterNode]) {
+    const { cluster, take } = loggedCluster(nodeClass, { names: "AB" });
+    cluster.start("C");
+    cluster.run(10_000);
+    for (const lines of ["A", "B", "C"].map(take)) {
+      assertEquals(lines.filter((line) => line.includes("--verbose")), [HIDDEN_NOTICE, START_NOTICE]);
+      assertEquals(lines.filter((line) => /^(->|<-)/.test(line)), []);
+      assert(lines.length <= 10, lines.join("\n"));
+    }
+  }
+});
+
+Deno.test("a proposal right after the start shows both phases at the proposer and at a follower", () => {
+  const { cluster, take } = loggedCluster(PlainNode, { forMs: 1000 });
+  cluster.propose("A", "x");
+  cluster.run(100);
+  assertShows(take("A"), ["-> B prepare ...", "<- B promise ...", '-> B accept ... "x"...', "chosen 1 x"]);
+  const follower = take("B");
+  assertShows(follower, ["<- A prepare ...", "-> A promise ...", '<- A accept ... "x"...', "chosen 1 x"]);
+  assertEquals(follower.filter((line) => /\d\.[ABC] @0/.test(line)), []);
+});
+
+Deno.test("a node whose admission is stuck says why once, and its peer shows the messages", () => {
+  const { cluster, take } = loggedCluster();
+  cluster.crash("B");
+  cluster.wipe("C");
+  cluster.start("C");
+  cluster.run(10_000);
+  assertEquals(take("C").filter((line) => /^(->|<-)/.test(line)), []);
+  const reasons: string[] = [];
+  const log = new ClusterLog(cluster.node("C"), (change, text) => change === "waiting" && reasons.push(text));
+  log.check();
+  log.check();
+  assertEquals(reasons, ["node C has no vote yet and waits to be admitted; no answer from B"]);
+  assertShows(take("A"), ["<- C asks for a snapshot and admission"]);
+});
+
+Deno.test("a verbose console shows the admission", () => {
+  const text = ["A", "B", "C"].flatMap(loggedCluster(PlainNode, { verbose: true }).take).join("\n");
+  assertMatch(text, /^-> . join /m);
+  for (const type of ["prepare", "promise", "accept", "accepted"]) {
+    assertMatch(text, new RegExp(`^-> . ${type} .*"instanceNumber":0\\b`, "m"));
+  }
+});
+
+Deno.test("the console of an idle cluster shows no heartbeat and no renewal", () => {
+  for (const nodeClass of [PlainNode, MasterNode]) {
+    const { cluster, take, clear } = loggedCluster(nodeClass);
+    assertEquals([cluster.nodes.length, cluster.masters.length], [3, nodeClass === MasterNode ? 1 : 0]);
+    clear();
+    cluster.run(20_000);
+    assertEquals(["A", "B", "C"].flatMap(take), []);
+  }
+});
+
+Deno.test("the console shows the poll behind a read", () => {
+  const { cluster, take, clear } = loggedCluster();
+  clear();
+  cluster.get("A");
+  cluster.run(100);
+  assertShows(take("A"), [
+    "<- client request to get the value",
+    "-> B poll",
+    "<- B poll answer: is at ..., accepted none",
+    "-> client value none",
+  ]);
+  assertShows(take("B"), ["<- A poll", "-> A poll answer: ..."]);
+});
+
+Deno.test("the console shows the sync and the snapshot by which a node catches up", () => {
+  const { cluster, take, clear } = loggedCluster();
+  cluster.crash("C");
+  cluster.propose("A", "x");
+  cluster.run(1000);
+  clear();
+  cluster.start("C");
+  cluster.run(1000);
+  assertShows(take("C"), ["-> A sync, is at ...", "<- A snapshot of ...", "caught up from A to instance 2"]);
+  assertShows(take("A"), ["<- C sync, is at ...", "-> C snapshot of ..."]);
+});
+
+Deno.test("a follower's console shows the master's first lease, and the message that tells it a decision", () => {
+  const { cluster, take } = loggedCluster(MasterNode);
+  const [master] = cluster.masters;
+  const follower = master === "A" ? "B" : "A";
+  assertMatch(take(master!).join("\n"), /^chosen \d+ .*lease for /m);
+  // The write must not cross a heartbeat.
+  cluster.run(200);
+  take(follower);
+  cluster.propose(master!, "x");
+  cluster.run(100);
+  assertShows(take(follower), ['<- ... accept ... "x"...', "<- ... sync, is at ...; ... chose ...", "chosen 9 x"]);
+});
+
+Deno.test("the console and explain show a condition, and that the update had no effect", () => {
+  const { cluster, take } = loggedCluster();
+  cluster.propose("A", "db-1");
+  cluster.run(100);
+  const { instanceNumber } = cluster.node("B");
+  cluster.propose("B", "db-2", { expect: "db-4" });
+  cluster.run(100);
+  const text = 'db-2 if the value is "db-4" (no effect: the value is "db-1", not "db-4")';
+  for (const node of cluster.nodes) {
+    assertShows(take(node.name), ['... accept ... "db-2" if the value is "db-4"', `chosen ${instanceNumber} ${text}`]);
+    const decision = node.decisions.recall(instanceNumber)!;
+    const explanation = { decision, members: ["A", "B", "C"], withoutPromises: "" };
+    assert(explanationLines(explanation)[0]!.includes(text));
+    const { chose, description } = JSON.parse(explanationJson(explanation));
+    assertEquals([decision.text, chose, description], ["db-2", "db-2", text]);
+  }
+});
+
+function applied(updates: readonly Update[]) {
+  const entry = { updates };
+  return { entry, results: new ChainState(new Members(new Map([["A", "a"]]))).apply(entry, 5) };
+}
+
+Deno.test("the JSON log says for each update why it had no effect", () => {
+  const first: Update = { value: "a", expect: null, session: [0, "s", 2] };
+  const late: Update = { value: "old", session: [0, "s", 1] };
+  const { entry, results } = applied([first, first, late, { key: "*", value: "b", session: [0, "t", 1] }]);
+  assertEquals(eventFields({ kind: "chosen", instanceNumber: 5, entry, results }).no_effect, [
+    null,
+    "a duplicate from instance 5",
+    "a late retry, or its session has expired",
+    'no value can be called "*"',
+  ]);
+});
+
+Deno.test("a shortened description keeps the condition and counts the other updates without effect", () => {
+  const value = "x".repeat(1000);
+  const { entry, results } = applied([
+    { value, expectInstance: 3, session: [0, "s", 1] },
+    { value, session: [0, "t", 1] },
+    { value, expect: null, session: [0, "u", 1] },
+  ]);
+  assertEquals(
+    describeApplied(entry, results, 5),
+    "xxxxx... if instance 3 set the value (no effect: there is no value, not instance 3), and 2 more (1 with no effect)",
+  );
+});
+
+Deno.test("the description of a transaction has the conditions of its steps", () => {
+  const steps = [
+    { op: "check", key: "a", ifRevision: 7, ifLease: "L" },
+    { op: "set", key: "b", value: "", lease: "L", acquire: true },
+    { op: "set", key: "c", value: "", lease: "L", ifExists: false },
+    { op: "delete", key: "d", ifValue: "x" },
+  ] as const;
+  assertEquals(
+    describeApplied({ updates: [{ value: null, steps, session: [0, "s", 1] }], expired: [["M", 1]] }, []),
+    "transaction (check a if it has revision 7 and lease L holds it; set b if lease L can lock it; " +
+      'set c with lease L if it is absent; delete d if it is "x"), expiry of lease M or its lock delay if it has revision 1',
+  );
+});
+
+Deno.test("a description stays short with long keys and many expiries", () => {
+  const steps = Array.from({ length: 64 }, () => ({ op: "delete", key: "k".repeat(1024) }) as const);
+  const expired = Array.from({ length: 200 }, (_, index) => [`L${index}`, 1] as const);
+  const text = describeApplied({ updates: [{ value: null, steps, session: [0, "s", 1] }], expired }, [], 200);
+  assertEquals([text.length < 600, text.endsWith("and 196 more expiries")], [true, true], text);
+});
+
+Deno.test("describeEntry and the JSON log's text keep the wording of e2bfcbf", () => {
+  const session = [0, "s", 1] as const;
+  const long = "x".repeat(200_000);
+  const cases: [Entry, string][] = [
+    [
+      { updates: [{ value: "b", expect: "a", session }, { key: "k", value: null, expectInstance: 1, session }] },
+      "b, k = (deleted)",
+    ],
+    [{ updates: [{ value: "lease for A", session }] }, "lease for A"],
+    [
+      { updates: [{ value: null, steps: [{ op: "delete", key: "a b", prefix: true }], session }] },
+      "transaction (delete a b)",
+    ],
+    [{ updates: [{ value: long, session }, { value: long, session }] }, `${long}, ${long}`],
+    [{ expired: [["L", 1]] }, "expiry of lease L"],
+    [{ clusterId: "c", idleUpTo: 3 }, ""],
+  ];
+  for (const [entry, text] of cases) {
+    assertEquals(describeEntry(entry), text);
+    assertEquals(eventFields({ kind: "chosen", instanceNumber: 5, entry, results: [] }).text, text);
+  }
+  const { text, description } = eventFields({
+    kind: "chosen",
+    instanceNumber: 5,
+    ...applied([{ value: "b", expect: "a", session }]),
+  });
+  assertEquals(text, "b");
+  assertMatch(String(description), /^b if the value is "a" \(no effect: /);
+});
+
+Deno.test("a description quotes only the keys and values that could pass for its own words", () => {
+  const described = (value: string, key = "") =>
+    describeApplied({ updates: [{ key, value, session: [0, "s", 1] }] }, []);
+  const parts: Entry[] = [
+    { members: [{ kind: "admit", name: "B" }] as never },
+    { members: [{ kind: "remove", name: "B" }] as never },
+    { lease: { node: "A", memory: "" } },
+    { expired: [["L", 1]] },
+    { updates: [{ value: null, steps: [{ op: "renew", lease: "L" }], session: [0, "s", 1] }] },
+    ...["version", "machineVersion", "skipTo", "leaseClockMs", "quota", "clusterId", "idleUpTo"].map((part) => ({
+      [part]: 4,
+    })),
+  ];
+  const lookalikes = [
+    'c (no effect: the value is "a")',
+    "b if there is no value",
+    "(deleted)",
+    "a, b",
+    "k = v",
+    "",
+    '"x"',
+    "x...",
+  ];
+  for (const value of [...lookalikes, ...parts.map((entry) => describeApplied(entry, []))]) {
+    assertEquals(described(value), JSON.stringify(value));
+  }
+  for (const value of ["green tea", '{"a":[1,2]}', "a=b", "version"]) {
+    assertEquals(described(value, "a/b"), `a/b = ${value}`);
+  }
+  assertEquals(described("v", "a = b"), '"a = b" = v');
+});
+
+Deno.test("the console shows a value that looks like a command as it was written, with its key", () => {
+  const { cluster, take, clear } = loggedCluster();
+  clear();
+  cluster.propose("A", '["admin","bob"]', { key: "k" });
+  cluster.run(100);
+  const write = 'k = ["admin","bob"]';
+  assertShows(take("A"), [`<- client request to set ${write}`, `-> B accept ... ${write}`, `chosen 2 ${write}`]);
+});
+
+/** The console of node B, which has accepted a renewal of A's lease in instance 7. */
+function followerConsole() {
+  const lines: string[] = [];
+  const log = nodeLog({ name: "B", format: "text", quiet: false, print: (line) => lines.push(line) }, new FakeSystem());
+  const proposalId = { number: 3, node: "A" };
+  const lease = { node: "A", memory: "a" };
+  const accept = (instanceNumber: number, value: Entry = { lease }) =>
+    ({ type: "accept", instanceNumber, proposalId, value, decidedId: proposalId }) as const;
+  const snapshot = (instanceNumber: number) =>
+    ({ type: "snapshot", instanceNumber, snapshot: { machine: [] } as never, lease, answers: null }) as const;
+  const sync = (instanceNumber: number) => ({ type: "sync", instanceNumber }) as const;
+  log.event({ kind: "listening", name: "B", address: "", statePath: "", instanceNumber: 7 });
+  log.event({ kind: "lease", change: "renewed", holder: "A", forMs: 1000 });
+  log.received("A", accept(7));
+  lines.length = 0;
+  return { log, lines, accept, snapshot, sync, proposalId };
+}
+
+const WRITE: Entry = { updates: [{ value: "x", session: [0, "s", 1] }] };
+
+Deno.test("the console shows a renewal's accept if it is the first to tell the decision of a write", () => {
+  const { log, lines, accept } = followerConsole();
+  log.received("A", accept(8, WRITE));
+  for (const instanceNumber of [9, 10]) log.received("A", accept(instanceNumber));
+  for (const instanceNumber of [9, 9, 10]) log.sent("C", accept(instanceNumber));
+  assertEquals(lines.slice(1), ["<- A", "-> C"].map((peer) => `${peer} accept 3.A @9 lease for A; @8 chose 3.A`));
+});
+
+Deno.test("the console keeps the decision at the end of an accept that it cuts", () => {
+  const { log, lines, accept } = followerConsole();
+  log.received("A", accept(8, { updates: Array(100).fill(WRITE.updates![0]) }));
+  assertMatch(lines[0]!, /\.\.\.; @7 chose 3\.A$/);
+});
+
+Deno.test("the console shows the message that decides a renewal after the lease has expired", () => {
+  const { log, lines, sync, proposalId } = followerConsole();
+  log.event({ kind: "lease", change: "expired", holder: "A", forMs: 0 });
+  log.received("A", { ...sync(8), decidedId: proposalId });
+  assertEquals(lines.at(-1), "<- A sync, is at @8; @7 chose 3.A");
+});
+
+Deno.test("the console hides a snapshot, its request and the catch-up only if they skip nothing but renewals", () => {
+  for (const [next, isShown] of [[undefined, false], [WRITE, true], [null, true]] as const) {
+    const { log, lines, accept, snapshot, sync } = followerConsole();
+    if (next !== null) log.received("A", accept(8, next));
+    lines.length = 0;
+    log.received("C", sync(7));
+    log.sent("A", sync(7));
+    log.received("A", snapshot(9));
+    log.event({ kind: "caught_up", from: "A", instanceNumber: 9 });
+    log.sent("C", snapshot(9));
+    const text = "snapshot of @9, no value, master A";
+    const all = [
+      "-> A sync, is at @7",
+      `<- A ${text}`,
+      "caught up from A to instance 9",
+      "<- C sync, is at @7",
+      `-> C ${text}`,
+    ];
+    assertEquals(lines, isShown ? all : []);
+  }
+});
+
+Deno.test("the lab's live view shows a condition, and that the update had no effect", () => {
+  const chosen = applied([{ value: "b", expect: "a", session: [0, "s", 1] }]);
+  const lab = new LiveCluster();
+  lab.take(logLine("A", "chosen", eventFields({ kind: "chosen", instanceNumber: 5, ...chosen })));
+  assertMatch(lab.lines[0]!, /chose b if the value is "a" \(no effect: /);
+});
+
+Deno.test("a client of protocol version 1 gets a decision without the description, which it would reject", () => {
+  const proposalId = { number: 1, node: "A" };
+  const decision = { instanceNumber: 1, proposalId, text: "b", acceptedBy: [], promises: null, promisedEarlier: false };
+  const response = { result: "explained", requestId: "1", node: "A", nodeInstanceNumber: 2, decision } as const;
+  assertEquals(withoutLaterKeys({ ...response, decision: { ...decision, description: "b if" } }), response);
+});
+
+Deno.test("a client that rejects unknown keys gets no count of deleted keys", () => {
+  const outcome = { result: "proposed", outcome: "chosen", instanceNumber: 1, text: null } as const;
+  const response = { ...outcome, requestId: "1", node: "A" };
+  assertEquals(withoutLaterKeys({ ...response, revision: 4096, deletedCount: 2 }), response);
+});

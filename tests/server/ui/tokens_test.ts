@@ -1,0 +1,33 @@
+import { assertEquals } from "../../assert.ts";
+import { TestTokens } from "../http/access.ts";
+import { chromiumTest, closeBrowser } from "../../learn/lab/browser.ts";
+import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
+import { visit } from "./visit.ts";
+
+Deno.test.afterAll(closeBrowser);
+
+chromiumTest("the page says what is running short, and what each token uses", async () => {
+  const tokens = new TestTokens({
+    shop: { write: ["shop/"], maxBytes: 20_000, maxLeases: 5 },
+    mail: { write: ["m/"] },
+  });
+  await using tab = await visit({ tokens });
+  const { http, http: { servers }, page, sees } = tab;
+  const config = `${servers.directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
+  await servers.until("there is a quota", () => servers.running.get("A")!.node.state.quota !== undefined);
+  assertEquals((await paxos(["quota", "10kB"], new FakeTerminal(null, { PAXOS_CONFIG: config }))).code, 0);
+  await http.ask("PUT", "/values/shop/k?ttl=1h", { body: "x".repeat(10_000), authorization: "Bearer shop" });
+
+  await page.goto(http.url("/"));
+  await tab.signIn("mail");
+  await sees("#overview h2", "Running short");
+  await sees("#overview p", /the store holds .* raise the quota/);
+  const cells = await page.locator("#overview tr", { hasText: "shop" }).locator("td").allTextContents();
+  assertEquals(cells.slice(0, 4), ["shop", "10.1 kB of 20 kB", "1", "1 of 5"]);
+  await page.setViewportSize({ width: 360, height: 740 });
+  assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 360, "the page fits on a phone");
+
+  await tab.client.kv.delete("shop/k");
+  await sees("#overview h2", "Healthy");
+});

@@ -1,0 +1,35 @@
+// Opens the page at /ui in headless Chromium.
+import { uiFiles } from "../../../src/cli/serve/ui_files.ts";
+import { assertEquals } from "../../assert.ts";
+import { HttpCluster } from "../http/service.ts";
+import { newContext } from "../../learn/lab/browser.ts";
+
+/** Starts a cluster and a blank tab. Disposal fails if the page has thrown or violated its policy. */
+export async function visit(options: Parameters<typeof HttpCluster.start>[0] = {}) {
+  const [http, context] = await Promise.all([HttpCluster.start({ ui: uiFiles, ...options }), newContext()]);
+  const [page, client] = [await context.newPage(), await http.servers.client()];
+  const [errors, requests]: [string[], string[]] = [[], []];
+  page.on("pageerror", (error) => void errors.push(error.message));
+  page.on("console", (message) => void (/Security Policy/.test(message.text()) && errors.push(message.text())));
+  page.on("request", (request) => void requests.push(request.url()));
+  return {
+    ...{ http, page, client, requests },
+    sees: (selector: string, hasText: string | RegExp) => page.locator(selector, { hasText }).first().waitFor(),
+    follow: (name: string) => page.getByRole("link", { name, exact: true }).first().click(),
+    async signIn(token: string) {
+      await page.getByLabel("Token").fill(token);
+      await page.keyboard.press("Enter");
+    },
+    async [Symbol.asyncDispose]() {
+      await context.close();
+      await http[Symbol.asyncDispose]();
+      assertEquals(errors, []);
+    },
+  };
+}
+
+export const FAILED_JOB = {
+  op: "set",
+  value: "failed 3 web-1 2026-01-31T03:00:00Z 5f3a91c2",
+  flags: "710001000001007",
+} as const;

@@ -1,0 +1,31 @@
+import { FollowingNode } from "../../../src/mod.ts";
+import { replay } from "../../../src/sim/shrink/replay.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { longTest } from "../../permissions.ts";
+import { scheduleOf, type Step } from "../shrink/schedule_builder.ts";
+
+/** Proposes one update at a time, like a node with the tiny entries of `--faults log`. */
+class UnbatchedNode extends FollowingNode {
+  override nextEntry() {
+    const entry = super.nextEntry();
+    return entry?.updates ? { ...entry, updates: entry.updates.slice(0, 1) } : entry;
+  }
+}
+
+longTest("working off a storm's queued writes does not count as a livelock", () => {
+  const steps = Array.from({ length: 900 }, (_, index): Step[] => {
+    const requestId = `+${index}`;
+    const update = { key: "x/1", value: requestId, session: [1, requestId, 1] } as const;
+    return [
+      { kind: "request", node: "A", request: { operation: "propose", requestId, timeoutMs: 30_000, update } },
+      "application>A requests",
+    ];
+  }).flat();
+  const schedule = scheduleOf(steps, "liveness", 0);
+  const hosts = [..."ABCDEFG"].map((name, seed) => ({ ...schedule.hosts[0]!, name, seed }));
+  const { violation, events } = replay({ ...schedule, hosts, shortcuts: [] }, {
+    nodeClass: UnbatchedNode,
+  });
+  assertEquals(violation, null);
+  assert(events - steps.length > 10_000, `only ${events} events`);
+});

@@ -1,0 +1,30 @@
+import { MasterNode } from "../../../src/mod.ts";
+import { REPLACING, WITH_CHURN, WITH_MASTER } from "../../../src/sim/bugs/bug.ts";
+import { WITH_ZOMBIE } from "../../../src/sim/bugs/reads.ts";
+import type { Subject } from "../../../src/sim/storms/subject.ts";
+import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
+import Counter from "../../support/counter.ts";
+
+/** Configurations of the real node that the options of `paxos sim` cannot select. */
+export const SUBJECTS: Readonly<Record<string, Subject>> = {
+  "nodes with a master, aimed at leases": WITH_MASTER,
+  "membership changes": WITH_CHURN,
+  "membership changes with a master": { ...WITH_CHURN, nodeClass: MasterNode },
+  "members that replace each other": REPLACING,
+  "membership changes during bootstrap": { ...WITH_CHURN, founded: false },
+  "rollbacks during bootstrap": { founded: false, faults: ["copies"] },
+  "rollbacks during bootstrap with a master": {
+    founded: false,
+    faults: ["copies"],
+    nodeClass: MasterNode,
+    stormMs: MASTER_STORM_MS,
+  },
+  "replaced hosts that keep running": WITH_ZOMBIE,
+  "clones, moves, old nodes and lost majorities": { faults: ["hosts"], nodes: 3, stormMs: MASTER_STORM_MS },
+  "a custom state machine": { createMachine: () => new Counter() },
+  "a custom state machine with a master": {
+    createMachine: () => new Counter(),
+    nodeClass: MasterNode,
+    stormMs: MASTER_STORM_MS,
+  },
+};

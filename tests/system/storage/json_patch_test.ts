@@ -1,0 +1,50 @@
+import { applyPatch, diff, diffQueues } from "../../../src/system/storage/json_patch.ts";
+import { assertEquals } from "../../assert.ts";
+import { randomFrom } from "../../sim/checkers/histories.ts";
+
+Deno.test("a patch reproduces any edit of JSON data, including key order", () => {
+  const random = randomFrom(1);
+  const pick = <T>(...items: T[]): T => items[Math.floor(random() * items.length)]!;
+  const key = () => pick("a", "b", "1", "0", "__proto__", "constructor", "\n\ud800");
+  const some = <T>(make: () => T) => Array.from({ length: pick(0, 0, 0, 1, 3) }, make);
+  const leaf = () => pick<unknown>(null, 0, 1, key(), [], {}, [key(), 0]);
+  const edit = (value: unknown): unknown => {
+    if (random() < 0.3) return pick(value, value, value, leaf());
+    if (Array.isArray(value)) {
+      return [...value.flatMap((item) => pick([], [edit(item)], [leaf(), item])), ...some(leaf)];
+    }
+    if (typeof value !== "object" || value === null) return leaf();
+    const kept = Object.entries(value).map(([name, item]) => [name, random() < 0.1 ? undefined : edit(item)]);
+    return Object.fromEntries([...pick(kept, kept, kept.toReversed()), ...some(() => [key(), leaf()])]);
+  };
+  const copy = (value: unknown) => JSON.parse(JSON.stringify(value));
+  for (let round = 0, before: unknown = {}; round < 10_000; round++) {
+    const after = edit(before);
+    const patch = diff(before, after);
+    assertEquals(
+      JSON.stringify(patch === null ? before : applyPatch(copy(before), JSON.parse(patch))),
+      JSON.stringify(after),
+    );
+    before = after;
+  }
+});
+
+Deno.test("a patch holds only the changed rows, whether or not the others are shared", () => {
+  const rows = Array.from({ length: 1000 }, (_, index) => [`key${index}`, "old"]);
+  const after = rows.with(900, ["key900", "new"]).toSpliced(500, 2, ["other", "new"]).slice(1);
+  const expected = JSON.stringify({ 0: [1], 500: [2, ["other", "new"]], 900: [1, ["key900", "new"]] });
+  assertEquals([diff(rows, after), diff(structuredClone(rows), after)], [expected, expected]);
+});
+
+Deno.test("the patch of a queue reproduces it, and holds no item that stays", () => {
+  const items = Array.from({ length: 4 }, (_, index) => [`item${index}`]);
+  const queues = [0, 1, 2, 3, 4].flatMap((from) => [0, 1, 2, 3, 4].map((to) => items.slice(from, to)));
+  for (const before of queues) {
+    for (const after of queues) {
+      const patch = diffQueues(before, after);
+      assertEquals(patch === null ? before : applyPatch([...before], JSON.parse(patch)), after);
+      assertEquals(patch === null, before.join() === after.join());
+    }
+  }
+  assertEquals(diffQueues(items.slice(0, 3), items.slice(1)), '{"0":[1],"3":[0,["item3"]]}');
+});

@@ -1,0 +1,239 @@
+// State formats 4 and 5 on a fault-injecting disk, and truncated files of every format.
+import { Buffer } from "node:buffer";
+import { encodeState, type NodeState } from "../../../src/node/replica/node_state.ts";
+import { COPIES } from "../../../src/node/replica/state_copies.ts";
+import { StateError } from "../../../src/system/platform/errors.ts";
+import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
+import { readFormat1 } from "../../../src/system/storage/format_1.ts";
+import { readState } from "../../../src/system/storage/saved_state.ts";
+import { newestText } from "../../../src/system/storage/state_slots.ts";
+import type { InstanceChanges } from "../../../src/node/state/store/changes.ts";
+import { StateStore } from "../../../src/system/storage/state_store.ts";
+import { assert, assertEquals, assertThrows } from "../../assert.ts";
+import { longTest, systemTest } from "../../permissions.ts";
+import { randomFrom } from "../../sim/checkers/histories.ts";
+import { CrashDisk } from "./crash_disk.ts";
+import { FakeDisk } from "./fake_disk.ts";
+
+const PATH = "state/A.json";
+const OWNER = { name: "A", cluster: "test" };
+const BASE = bootstrappedStates(["A"], undefined, 1).get("A")!;
+
+/** A state with one value of `bytes` bytes that differs in each instance, and one that never changes. */
+function state(instanceNumber: number, bytes: number, version = 3, ballast = "é"): NodeState {
+  const machine = [["ballast", ballast, 0], ["key", String(instanceNumber % 10).repeat(bytes), instanceNumber]];
+  return { ...BASE, instanceNumber, snapshot: { ...BASE.snapshot, version, machine } };
+}
+
+const open = (files: FakeDisk) => StateStore.open(PATH, { files, os: "linux" });
+const textOf = (bytes: Uint8Array | null): string | null => bytes && (Object(newestText(bytes)).text ?? "refused");
+
+/** Migrates from format 2 through 3 to 4, appends, checkpoints both pairs, appends again and grows. */
+const HISTORY = [
+  state(0, 1, 1),
+  state(1, 1, 2),
+  ...[9000, 10, 9000, 9000, 2000, 10, 10, 30_000, 10].map((bytes, index) => state(index + 2, bytes)),
+];
+
+/** Cuts the power at every file system call, and checks each disk that `outcomes` says it can leave. */
+function searchCrashes(outcomes: (disk: FakeDisk, keepsNames: boolean) => Iterable<FakeDisk>, dataSync = true): void {
+  for (let failAt = 0;; failAt++) {
+    const disk = Object.assign(new FakeDisk({ dataSync }), { failAt, failure: "power" as const });
+    let allowed: (string | null)[] = [null];
+    try {
+      const store = open(disk);
+      for (const next of HISTORY) {
+        allowed.push(encodeState(next, OWNER));
+        store.saveState(next, OWNER);
+        allowed = allowed.slice(-1);
+      }
+    } catch (error) {
+      assert(error instanceof StateError, String(error));
+    }
+    const check = (text: string | null) => assert(allowed.includes(text), `lost a save at call ${failAt}`);
+    for (const keepsNames of [false, true]) {
+      for (const left of outcomes(disk, keepsNames)) check(textOf(left.bytes(PATH)));
+    }
+    check(open(disk.afterKill()).load());
+    if (disk.calls.length <= failAt) return;
+  }
+}
+
+Deno.test("a crash at any call of a migration, append or checkpoint loses no save", () => {
+  const outcomes = (disk: FakeDisk, keepsNames: boolean) => [disk.afterPowerFailure(keepsNames)];
+  searchCrashes(outcomes);
+  assertThrows(() => searchCrashes(outcomes, false), Error, "lost a save");
+});
+
+longTest("torn writes of a migration, append or checkpoint plus one corrupt copy lose no save", () => {
+  searchCrashes((disk, keepsNames) => disk.afterPowerFailures(keepsNames, PATH, keepsNames ? COPIES : 0));
+});
+
+/** Returns a store that has saved these states. */
+function saved(states: readonly NodeState[]): { disk: FakeDisk; store: StateStore; file: Uint8Array } {
+  const disk = new FakeDisk();
+  const store = open(disk);
+  for (const next of states) store.saveState(next, OWNER);
+  return { disk, store, file: disk.bytes(PATH)! };
+}
+
+longTest("a save appends only its change, whatever is stored", () => {
+  const ballast = "x".repeat(250_000);
+  const { file } = saved([0, 1, 2].map((at) => state(at, 1, 3, ballast)));
+  assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [
+    '{"patch":{"instanceNumber":[1],"snapshot":{"machine":{"1":[1,["key","1",1]]}}}}',
+    '{"patch":{"instanceNumber":[2],"snapshot":{"machine":{"1":[1,["key","2",2]]}}}}',
+  ]);
+});
+
+Deno.test("saves and checkpoints take one sync each, and the file shrinks with the state", () => {
+  const { disk, store } = saved([state(0, 100_000)]);
+  for (let at = 1; at < 60; at++) {
+    disk.calls.length = 0;
+    store.saveState(state(at, 9000), OWNER);
+    assertEquals(textOf(disk.bytes(PATH)), encodeState(state(at, 9000), OWNER));
+    if (at < 30) continue;
+    assertEquals(disk.calls, [`write ${PATH}`, `write ${PATH}`, `sync-data ${PATH}`]);
+    assertEquals(disk.bytes(PATH)!.length, 131_072);
+  }
+});
+
+Deno.test("fields that a strategy adds, mutates or removes are saved", () => {
+  const { disk, store } = saved([state(0, 1)]);
+  const save: number[] = [];
+  for (const extra of [{ save }, { save }, {}]) {
+    save.push(1);
+    const next = { ...state(0, 1), ...extra };
+    store.saveState(next, OWNER);
+    assertEquals(textOf(disk.bytes(PATH)), encodeState(next, OWNER));
+  }
+});
+
+Deno.test("corruption anywhere in one log is tolerated and repaired, and a replaced file is detected", () => {
+  const { disk, store, file } = saved([0, 1, 2].map((at) => state(at, 1)));
+  for (let at = 0; at < 800; at++) {
+    file[at]! ^= 1;
+    assertEquals(textOf(file), encodeState(state(2, 1), OWNER));
+    file[at]! ^= 1;
+  }
+  file[200]! ^= 1;
+  store.verify();
+  store.saveState(state(3, 1), OWNER);
+  assertEquals(disk.bytes(PATH), saved([state(3, 1)]).file);
+  disk.put(PATH, file);
+  assertThrows(() => store.verify(), StateError, "changed or replaced");
+});
+
+/** A state of format 5 whose tail has the changes of these instances. */
+/** As in a node, consecutive tails share their records. */
+const records = new Map<string, InstanceChanges>();
+
+function withTail(from: number, upTo: number, valueBytes = 300): NodeState {
+  const tail = Array.from({ length: upTo - from }, (_, index) => {
+    const at = from + index;
+    const id = `${at} ${valueBytes}`;
+    if (!records.has(id)) records.set(id, [at, [[`key${at}`, "v".repeat(valueBytes), at]]]);
+    return records.get(id)!;
+  });
+  const log = { directory: "d", generation: 1, first: 0, next: 0, historyFrom: 0, tail };
+  return { ...BASE, snapshot: { ...BASE.snapshot, version: 4 }, log };
+}
+
+Deno.test("a patch has only the ends of a tail that grows and loses its front", () => {
+  const { file } = saved([withTail(0, 1000, 1), withTail(0, 1001, 1), withTail(700, 1002, 1)]);
+  assertEquals(Buffer.from(file).toString().split("\n").slice(3, 5), [
+    '{"patch":{"log":{"tail":{"1000":[0,[1000,[["key1000","v",1000]]]]}}}}',
+    '{"patch":{"log":{"tail":{"0":[700],"1001":[0,[1001,[["key1001","v",1001]]]]}}}}',
+  ]);
+});
+
+Deno.test("under a growing tail, no save writes a blank file or blanks a whole log", async () => {
+  const disk = new CrashDisk(randomFrom(1));
+  const store = StateStore.open(PATH, { files: disk, os: "linux" });
+  store.saveState(withTail(0, 14, 3000), OWNER);
+  let calls = 0;
+  disk.before = () => calls++;
+  for (let at = 15; at < 150; at++) {
+    const [next, before] = [withTail(Math.max(at - 25, 0), at, 3000), disk.bytesWritten];
+    calls = 0;
+    store.saveState(next, OWNER);
+    assert(calls <= 8, `${calls} calls in save ${at}`);
+    assert(at < 60 || disk.bytesWritten - before < 250_000, `${disk.bytesWritten - before} bytes in save ${at}`);
+    await store.idle();
+  }
+  const file = disk.readFileSync(PATH);
+  assertEquals([file.length, textOf(file)], [COPIES * 262_144, encodeState(withTail(124, 149, 3000), OWNER)]);
+  const slots = Buffer.from(file).toString().split(/(?=\{"save":0,)/);
+  assertEquals(slots.map((slot) => /"checksum":"\w{8}"\} +\n$/.test(slot)), [true, true, true, true]);
+});
+
+Deno.test("verify reads a bounded part of a large file, and still finds damage anywhere", () => {
+  const disk = new CrashDisk(randomFrom(1));
+  const store = StateStore.open(PATH, { files: disk, os: "linux" });
+  const [next, slotBytes] = [withTail(0, 1, 300_000), 524_288];
+  store.saveState(next, OWNER);
+  const verify = (count: number) => {
+    const before = disk.bytesRead;
+    for (; count > 0; count--) store.verify();
+    return disk.bytesRead - before;
+  };
+  assert(verify(6) < 6 * 263_000);
+  const whole = disk.readFileSync(PATH);
+  disk.damage(PATH, (bytes) => bytes.fill(0, 3 * slotBytes + 290_000, 3 * slotBytes + 290_001));
+  verify(6);
+  assert(verify(1) < 200, "damage that is known is not read again");
+  store.saveState(next, OWNER);
+  assertEquals(Buffer.compare(disk.readFileSync(PATH), whole), 0);
+  disk.damage(PATH, (bytes) => bytes.subarray(0, -1));
+  assertThrows(() => store.verify(), StateError, "changed or replaced");
+});
+
+Deno.test("a truncated state file is refused in formats 2 to 4", () => {
+  for (const version of [1, 2, 3]) {
+    const { file } = saved([20_000, 1, 1, 1].map((bytes, at) => state(at, bytes, version)));
+    // `cc7f528` writes no tabs.
+    const whole = version === 2 ? file.map((byte) => byte === 0x09 ? 0x20 : byte) : file;
+    assertEquals(textOf(whole), encodeState(state(3, 1, version), OWNER));
+    for (let end = 0; end < whole.length; end += 2048) assertEquals(textOf(whole.subarray(0, end)), "refused");
+    if (version === 3) assertEquals(textOf(whole.fill(0, whole.length / 2)), "refused");
+  }
+});
+
+systemTest("readState reads the files of all releases, and a truncated format 1 file is refused", () => {
+  const promises = `${import.meta.dirname}/../promises`;
+  for (const directory of ["8854041/killed", "ed101d4/state/recorded", "cc7f528/state/recorded"]) {
+    const { state, owner } = readState(`${promises}/${directory}/A.json`)!;
+    assertEquals([owner.name, state.wasMember], ["A", true]);
+  }
+  assertEquals(readState(`${promises}/absent.json`), null);
+  const file = Deno.readFileSync(`${promises}/8854041/killed/A.json`);
+  for (let end = 0; end < file.length; end += 512) assertEquals(readFormat1(file.subarray(0, end)), null);
+});
+
+Deno.test("a start on a full disk saves in the existing file, and loses nothing at any power cut", () => {
+  for (let failAfter = 0, isDone = false; !isDone; failAfter++) {
+    const disk = new FakeDisk();
+    const earlier = open(disk);
+    for (const number of [1, 2, 3, 4]) earlier.saveState(state(number, 100), OWNER);
+    const openSync = disk.openSync.bind(disk);
+    disk.openSync = (path, mode) => {
+      if (mode?.createNew) throw Object.assign(new Error("planted"), { code: "ENOSPC" });
+      return openSync(path, mode);
+    };
+    const store = open(disk);
+    let allowed = [store.load()];
+    Object.assign(disk, { failAt: disk.calls.length + failAfter, failure: "power" });
+    try {
+      for (const next of [state(5, 10), state(6, 10), state(7, 10)]) {
+        allowed.push(encodeState(next, OWNER));
+        store.saveState(next, OWNER);
+        allowed = allowed.slice(-1);
+      }
+      store.verify();
+      isDone = true;
+    } catch (error) {
+      assert(String(error).includes("the power is off"), String(error));
+    }
+    for (const left of disk.afterPowerFailures(true, PATH)) assert(allowed.includes(textOf(left.bytes(PATH))));
+  }
+});
