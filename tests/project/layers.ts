@@ -75,6 +75,9 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "release": [PLATFORM, "cli", "learn/lab", "version.ts"],
 };
 
+/** Paths that exported files had in earlier releases. They forward to today's, and belong to no layer. */
+const FORMER_PATHS: readonly string[] = ["src/node.ts", "src/runtime/run_node.ts", "src/server/run_node.ts"];
+
 /** The deterministic layers: no I/O, clock, randomness or await. */
 export const PURE: readonly string[] = [
   ...CONSENSUS,
@@ -163,6 +166,7 @@ export function violations(files: Files): string[] {
   const found: string[] = [];
   const anyUses: string[] = [];
   for (const [path, source] of files) {
+    if (FORMER_PATHS.includes(path)) continue;
     const tokens = tokensOf(source);
     const report = (line: number, what: string): number => found.push(`${path}:${line}: ${what}`);
     if (!(layerOf(path) in LAYERS)) report(1, `unknown layer ${layerOf(path)}: add it to LAYERS`);
