@@ -10,7 +10,7 @@ import { Questions } from "./questions.ts";
 
 /** The state that a chain replicates. Entries have type `V`, and snapshots type `S`. */
 export interface ReplicatedState<V, S> {
-  /** Applies the entry that an instance chose, and returns its results. All nodes must get the same. */
+  /** Applies the entry that an instance chose, and returns its results. It must be deterministic. */
   apply(entry: V, instanceNumber: number): unknown;
   /** Returns a snapshot, as plain data that is never modified afterwards. */
   save(): S;
@@ -25,7 +25,7 @@ export interface ReplicatedState<V, S> {
  * It is passive: it never starts phase 1, retransmits or asks for missed instances. Strategies do that by overriding its hooks.
  */
 export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
-  /** The effects of the inputs so far. */
+  /** Collects the effects that the inputs have produced, until `takeEffects` returns them. */
   readonly out: BaseOutbox = new BaseOutbox(this.name);
   /** The current instance, counted from 0. */
   instanceNumber = 0;
@@ -107,18 +107,18 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
     }
   }
 
-  /** Tells the strategies if a peer at this instance is behind or ahead. */
+  /** Compares a peer's instance number with this node's, and tells the strategies if the peer is behind or ahead. */
   comparePositions(name: string, instanceNumber: number): void {
     if (instanceNumber < this.instanceNumber) this.peerIsBehind(name);
     if (instanceNumber > this.instanceNumber) this.peerIsAhead(name);
   }
 
-  /** Returns whether the message is about the current instance. The roles only work on that one. */
+  /** Returns whether the message is about the current instance. The proposer, acceptor and learner handle no other. */
   isCurrent(from: string, { type, instanceNumber }: InstanceMessage<V>): boolean {
     // A message from this node to itself may arrive after the decision. That says nothing about peers.
     if (from === this.name || instanceNumber === this.instanceNumber) return instanceNumber === this.instanceNumber;
     if (instanceNumber > this.instanceNumber) this.peerIsAhead(from);
-    // A proposer that still works on an old instance needs to know. A late answer can be ignored.
+    // A proposer that still works on an old instance must be told that it is behind. A late reply can be ignored.
     else if (type === "prepare" || type === "accept") this.peerIsBehind(from);
     return false;
   }
@@ -147,7 +147,7 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   protected broadcastAcceptIfAny(message: AcceptMessage<V> | null): void {
     if (message === null) return;
     this.acceptLeaves(message);
-    // The ID was saved before the prepare left, and stands for only one value. So the others may accept while this node saves.
+    // The ID was saved before the prepare was sent, and never carries another value. So the accept need not wait for this node's save.
     this.broadcast(message, true);
   }
 
@@ -182,7 +182,7 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
     if (chosen !== null) this.learnFromRoles(chosen);
   }
 
-  /** Called when the roles have found the decision of the current instance. */
+  /** Called when this node's learner has found the decision of the current instance, and its value is known. */
   protected learnFromRoles({ value }: Chosen<V>): void {
     this.learn(value);
   }
@@ -191,7 +191,7 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   learn(entry: V): void {
     const { instanceNumber } = this;
     const { results, next } = this.applyChosenEntry(entry);
-    // If this node has just voted, the quorum may include its unsaved vote.
+    // If this node has just voted, the quorum may include that unsaved vote, so the event must wait for the save.
     this.out.put({ kind: "chosen", instanceNumber, entry, results, ...(!this.out.hasVoted && { beforeSave: true }) });
     this.advance(next);
   }

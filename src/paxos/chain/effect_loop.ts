@@ -31,7 +31,7 @@ export class BaseEffectLoop<State extends DurableState> {
     return this.#stopped;
   }
 
-  /** Takes inputs, and processes them unless a save is under way. */
+  /** Queues inputs, and processes them unless a save is under way. */
   push(...inputs: BaseInput[]): void {
     this.#inbox.push(...inputs);
     this.#run();
@@ -55,7 +55,7 @@ export class BaseEffectLoop<State extends DurableState> {
 
   #flush(): void {
     const effects = this.node.takeEffects();
-    // State that no message has revealed may be lost in a crash, so its save is deferred.
+    // A crash may safely lose state that no message has revealed, so the save is deferred until an effect needs it.
     if (!effects.some(needsSave)) return this.#perform(effects);
     const state = this.node.save();
     if (this.isSame(state, this.#lastSaved)) return this.#perform(effects);
@@ -116,7 +116,7 @@ export class BaseEffectLoop<State extends DurableState> {
     });
   }
 
-  /** A timer may expire during a save, after the node has reset or cancelled it. That input no longer counts. */
+  /** A timer may expire during a save, after the node has reset or cancelled it. Its input is then stale, and is removed. */
   #forgetTimer(name: string): void {
     this.#timers.set(name, null);
     if (this.#inbox.length > 0) {
@@ -132,7 +132,7 @@ export function sameDurableState(a: DurableState, b: DurableState): boolean {
     sameProposalId(a.acceptor.acceptedId, b.acceptor.acceptedId);
 }
 
-/** Whether the effect requires a save. An early sync does not, but an early accept needs one for the proposer's own vote. */
+/** Whether the effect requires a save. A sync marked `beforeSave` does not, but such an accept does, for the proposer's own vote. */
 function needsSave(effect: BaseEffect): boolean {
   const { kind, beforeSave, message } = effect as BaseEffect & { readonly message: { readonly type: string } };
   if (kind === "send") return !beforeSave || message.type !== "sync";

@@ -30,7 +30,7 @@ export class BaseHooks<V> {
   /** Called when a peer is at an earlier instance. */
   peerIsBehind(_name: string): void {}
 
-  /** Called when a quorum replies again after the node had found none. */
+  /** Called when a quorum replies again after it was unreachable. */
   quorumAnswers(): void {}
 
   /** Called about once per `syncIntervalMs`, for periodic work. */

@@ -3,7 +3,7 @@
 import type { PaxosMessage } from "../instance/messages.ts";
 import type { ProposalId } from "../instance/proposal_id.ts";
 
-/** Any message. A program may add its own types to those below. */
+/** Any object with a `type` field, which every message has. A program may add its own types to those below. */
 export interface Typed<Type extends string = string> {
   /** The type of the message. */
   readonly type: Type;

@@ -3,7 +3,7 @@ import type { BaseEffect } from "./ports.ts";
 
 /** Collects the effects of a node until its host takes them. */
 export class BaseOutbox {
-  /** Whether the acceptor has answered since `take` was last called, so that its promise or vote may be unsaved. */
+  /** Whether the acceptor has replied since `take` was last called, so that its promise or vote may be unsaved. */
   hasVoted = false;
   #effects: BaseEffect[] = [];
   #toSelf: Typed[] = [];
@@ -37,7 +37,7 @@ export class BaseOutbox {
     this.put({ kind: "cancel_timer", name });
   }
 
-  /** Reports a dropped message. */
+  /** Reports that an incoming message was ignored, and why. */
   drop(reason: string): void {
     this.put({ kind: "dropped", reason });
   }
@@ -47,7 +47,7 @@ export class BaseOutbox {
     this.#effects.push(effect);
   }
 
-  /** Returns the next message from the node to itself. */
+  /** Removes and returns the next message that the node has sent to itself. */
   takeOwn(): Typed | undefined {
     return this.#toSelf.shift();
   }

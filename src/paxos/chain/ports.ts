@@ -23,7 +23,7 @@ export interface BaseSettings {
   readonly backoffMinMs: number;
   /** The maximum backoff window. */
   readonly backoffMaxMs: number;
-  /** How long after an accept an undecided instance is left to its proposer. */
+  /** How long a node that has voted waits for the decision before it takes over from the proposer. */
   readonly takeoverMs: number;
 }
 
@@ -37,7 +37,7 @@ export type BaseInput =
   | { readonly kind: "timer"; readonly name: string }
   | { readonly kind: "request"; readonly from: string; readonly request: unknown };
 
-/** An action for the host, or an event for it to report. `beforeSave` marks one that reveals nothing unsaved. */
+/** An action for the host, or an event for it to report. With `beforeSave`, it reveals no unsaved state and need not wait for the save. */
 export type BaseEffect = { readonly kind: string; readonly beforeSave?: boolean };
 
 /** The effects that the host acts on. All others are events. */
@@ -71,7 +71,7 @@ export interface BaseOutside {
   respond(to: string, response: unknown): void;
   /** Calls `fire` after the delay, unless the timer is reset or cancelled before. */
   setTimer(name: string, delayMs: number, fire: () => void): void;
-  /** Forgets the timer. */
+  /** Cancels the timer, if it is set. */
   cancelTimer(name: string): void;
   /** Reports an event. */
   announce(event: BaseEffect): void;

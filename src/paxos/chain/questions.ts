@@ -45,7 +45,7 @@ export class Questions<V> extends BaseHooks<V> {
     return false;
   }
 
-  /** Whether a quorum is believed to be reachable. Whoever answers `false` must call `quorumAnswers` when that ends. */
+  /** Whether a quorum is believed to be reachable. An override that returns `false` must call `quorumAnswers` once it is. */
   get reachesQuorum(): boolean {
     return true;
   }
@@ -77,8 +77,8 @@ export class Questions<V> extends BaseHooks<V> {
   }
 
   /**
-   * A subclass may add facts to its snapshot messages that a restart forgets. While it lacks them it answers `false`, sends no snapshots,
-   * and asks for one although it is not behind.
+   * Whether this node knows all that a subclass adds to its snapshot messages, such as the lease, which a restart forgets. While it is
+   * `false`, the node sends no snapshots, and asks for one even if it is not behind.
    */
   get isFullyInformed(): boolean {
     return true;

@@ -16,7 +16,7 @@ export interface Chosen<V = string> {
 export interface InstanceState<V = string> {
   /** The proposer. */
   readonly proposer: ProposerState<V>;
-  /** The acceptor, the only part that must survive a crash. */
+  /** The acceptor, the only role that must survive a crash. */
   readonly acceptor: AcceptorState<V>;
   /** The learner. */
   readonly learner: LearnerState;

@@ -25,7 +25,7 @@ export class Proposer<V = string> {
   proposalId: ProposalId | null = null;
   /** The value to propose if no promise reports an accepted value. */
   proposedValue: V | null = null;
-  /** The accept under the current ID. It is made once, and resent unchanged. */
+  /** The accept message for the current ID. It is created once, and resent unchanged. */
   accept: AcceptMessage<V> | null = null;
   /** The highest proposal number seen so far. */
   highestNumber = 0;
@@ -35,7 +35,7 @@ export class Proposer<V = string> {
   /** `name` is the name of the node, and `quorumSize` the number of promises needed, including its own. */
   constructor(readonly name: string, readonly quorumSize: number) {}
 
-  /** Whether the highest possible number is in use. Then it cannot prepare again. */
+  /** Whether the highest possible proposal number is in use, so that this proposer cannot prepare again. */
   get exhausted(): boolean {
     return this.highestNumber >= MAX_PROPOSAL_NUMBER;
   }
@@ -52,7 +52,7 @@ export class Proposer<V = string> {
 
   /** Sets the proposer's own value. Returns the accept if a quorum has already promised. */
   propose(value: V | null): AcceptMessage<V> | null {
-    // An ID stands for one value. After the accept, another value needs another ID.
+    // An ID carries only one value. Once the accept exists, this value is used only after another prepare.
     this.proposedValue = value;
     return this.acceptOnce();
   }
@@ -91,7 +91,7 @@ export class Proposer<V = string> {
     return sameProposalId(message.proposalId, this.proposalId);
   }
 
-  /** Returns the accept as soon as it has both a quorum and a safe value. */
+  /** Creates the accept once there is a quorum of promises and a safe value. Returns `null` before that, and in later calls. */
   protected acceptOnce(): AcceptMessage<V> | null {
     if (this.proposalId === null || this.accept !== null || !this.leading) return null;
     const value = this.safeValue();

@@ -20,7 +20,7 @@ export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Const
     #retransmitMs = 0;
     /** When the latest prepare or accept was first sent. */
     #askedAtMs = -Infinity;
-    /** The accept that led to the last backoff. */
+    /** The accept that was rejected before the last backoff. */
     #refused: AcceptMessage<unknown> | null = null;
 
     override start(): void {
@@ -63,11 +63,11 @@ export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Const
 
     override proposalRefused(): void {
       super.proposalRefused();
-      // Another refusal of the same proposal adds nothing.
+      // A further nack for the same proposal must not restart the backoff.
       if (this.#phase !== "driving") return;
       this.#phase = "backing off";
       this.out.cancelTimer("retransmit");
-      // The other proposer needs up to two round trips. An earlier prepare would stop it.
+      // The competing proposer needs up to two round trips to finish. A prepare before then would preempt it.
       const { roundTripMs } = this;
       this.#backoffWindowMs = Math.max(this.#backoffWindowMs, roundTripMs);
       this.out.setTimer("backoff", 2 * roundTripMs + this.env.random() * this.#backoffWindowMs);

@@ -8,7 +8,7 @@ import type { Constructor } from "./constructor.ts";
 
 /** The state of a `StableProposer` as plain data. */
 export interface StableProposerState<V> extends ProposerState<V> {
-  /** Whether its promises come from an earlier instance. */
+  /** Whether the proposer reuses promises from an earlier instance. */
   readonly continued: boolean;
   /** Whether it has seen a higher ID than its own. */
   readonly overtaken: boolean;
@@ -20,7 +20,7 @@ export interface StableProposerState<V> extends ProposerState<V> {
  * Source: Lamport, *Paxos Made Simple*, section 3: the leader runs the first phase once for all instances that follow.
  */
 export class StableProposer<V> extends Proposer<V> {
-  /** Whether its promises come from an earlier instance. */
+  /** Whether the proposer reuses promises from an earlier instance. */
   continued = false;
   /** Whether it has seen a higher ID than its own. */
   overtaken = false;
@@ -91,7 +91,7 @@ export function SingleRoundTrip<B extends Constructor<BaseChain>>(Base: B): B {
       const voters = this.voterIdentities;
       const isSame = voters === this.#voters || JSON.stringify(voters) === JSON.stringify(this.#voters);
       this.#voters = voters;
-      // The new voters have other quorums, which have not promised.
+      // Different voters form different quorums, which the earlier promises do not cover.
       if (!isSame || !(before instanceof StableProposer && proposer instanceof StableProposer)) return;
       proposer.continueFrom(before);
     }

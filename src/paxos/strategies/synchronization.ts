@@ -12,7 +12,7 @@ export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
   return class Synchronization extends Base {
     #askedAtMs = new Map<string, number>();
     #snapshotSentAtMs = new Map<string, number>();
-    /** The instance at which this node asked last. */
+    /** This node's instance number when it last sent a sync request. */
     #askedInInstance = -1;
     /** A peer that was seen to be ahead again while requests were rate-limited. */
     #ahead: { readonly name: string; readonly inInstance: number } | null = null;
