@@ -5,7 +5,7 @@ import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
 import { updateBytes } from "../state/sizes.ts";
 import type { LargeUpdates } from "./large_updates.ts";
 
-/** A shorter value takes hardly more room than a reference. */
+/** A shorter value is not replaced, because its reference would be almost as long. */
 const MIN_VALUE_UNITS = 100;
 
 /** Names a value by the ID of an update and the index of its step. */

@@ -14,13 +14,13 @@ import { classify, isGreeting } from "./messages.ts";
 import { Reassembly } from "./reassembly.ts";
 import { fromStreamText, toStreamText } from "./stream_text.ts";
 
-/** The share of the window that an entry may fill, and from which a single update is large. */
+/** The fraction of the window that an entry may fill, and the fraction above which a single update counts as large. */
 const [ENTRY_SHARE, LARGE_SHARE] = [0.9, 0.5];
 /** Maximum number of messages of one kind that wait for a link. */
 const MAX_QUEUED = 8;
-/** A stream without a chunk for this long no longer counts as arriving. The sender of a slice may have to give up TCP first. */
+/** A stream counts as stalled after this long without a chunk. A slice gets longer, because its sender may first have to fall back to UDP. */
 const ARRIVING_MS = { proposal: 300, slice: 1500 };
-/** How long the delay of chunks counts for the timeouts of the node, and the most that does. */
+/** The delay of chunks extends the node's timeouts by at most this much, and for this long after the last chunk was sent. */
 const CONGESTED_MS = 800;
 
 const validUpdate = updateShape("keep");
@@ -44,14 +44,14 @@ export class FlowControl implements Links {
   readonly #links = new Map<string, Link>();
   readonly #large: LargeUpdates;
   readonly #reassembly = new Reassembly();
-  /** By peer and type, the key of the last message that was sent as it is, but needs TCP. */
+  /** By peer and message type, the key of the last message that exceeded a packet but was sent whole. A repetition is streamed. */
   readonly #lastKeys = new Map<string, string>();
   /** Each peer's latest message that names an update which has not arrived. */
   readonly #held = new Map<string, unknown>();
   #lastStream: { readonly content: unknown; readonly text: string } | null = null;
   #reviewedInInstance = -1;
   #activeAtMs = -Infinity;
-  /** When a part of a proposal with large outputs last arrived; `null` unless one is arriving. A prepare would have it sent again. */
+  /** When a chunk of a proposal with large outputs last arrived; `null` if none is arriving. A prepare meanwhile would cause a resend. */
   #outputsAtMs: number | null = null;
   /** Whether `review` has work that should not wait for the timer. */
   needsReview = false;
@@ -60,7 +60,7 @@ export class FlowControl implements Links {
     this.#large = new LargeUpdates(node, this.#links);
   }
 
-  // What the node asks.
+  // The `Links` interface, which the node queries.
 
   get entryBytes(): number | null {
     const { heartbeats, peers } = this.node;
@@ -89,7 +89,7 @@ export class FlowControl implements Links {
       return true;
     }
     const large = this.#large.intern(update, bytes);
-    // A decision makes room for the next update.
+    // After a decision, the next large update may be sent.
     this.needsReview ||= large.phase === "kept" || this.#reviewedInInstance !== this.node.instanceNumber;
     if (large.phase === "kept") large.phase = "queued";
     return large.phase === "ready";
@@ -114,7 +114,7 @@ export class FlowControl implements Links {
     const link = this.#links.get(to);
     if (link === undefined) return this.host.send(to, message);
     const content = abridge(message, this.#large, link.peerHas);
-    // The list holds for one answer, because the peer may restart.
+    // The peer's list of updates is used for only one slice, because the peer may restart and lose them.
     if (link.peerHas.length > 0 && classify(message)[0] === "slice") link.peerHas = [];
     const whole = content === message ? message : this.#wrap({ abridged: content });
     const bytes = this.host.sizeOf(whole);
@@ -127,7 +127,7 @@ export class FlowControl implements Links {
     if (this.#lastStream?.content !== content) this.#lastStream = { content, text: toStreamText(content) };
     const { text } = this.#lastStream!;
     if (text.length > MAX_STREAM_UNITS) return this.host.drop(`${message.type}: too large to send`);
-    // The oldest is under way, and the newest matter most.
+    // Drop the second oldest: the oldest is already being sent, and the newest are the most useful.
     const queued = link.streams.filter((stream) => stream.kind === kind);
     if (queued.length >= MAX_QUEUED) link.cancel((stream) => stream === queued[1]);
     link.add({ id: randomId(this.node.env), kind, key, text });
@@ -138,7 +138,7 @@ export class FlowControl implements Links {
   }
 
   #needsStream(to: string, link: Link, message: PeerMessage, bytes: number): boolean {
-    // Acknowledgments may be all that gets lost, as with a host of another cluster.
+    // The peer may only be dropping chunks, as a host of another cluster does, so send whole whatever fits in a datagram.
     if (link.isDown) return bytes > MAX_DATAGRAM_BYTES;
     if (bytes > link.chunkUnits || link.isCongested || message.type === "snapshot") return true;
     const [slot, [, key]] = [`${to} ${message.type}`, classify(message)];
@@ -174,7 +174,7 @@ export class FlowControl implements Links {
     this.#links.get(from)?.heard();
     const hello = message.type === "sync" ? message.hello : undefined;
     if (!isGreeting(message)) {
-      // A first heartbeat does not tell, and a peer that was rolled back would ignore all chunks until its next one.
+      // The peer runs another release now. If it was downgraded, it ignores chunks, and its first heartbeat would not show that.
       const known = this.#links.get(from)?.peerProgram;
       if (hello !== undefined && known !== undefined && hello.program !== known) this.#links.delete(from);
       return message;
@@ -186,13 +186,13 @@ export class FlowControl implements Links {
       const link = this.#links.get(from) ?? this.#connect(from)!;
       if (hello !== undefined) link.peerProgram = hello.program;
       if (message.fetch !== undefined) link.peerHas = message.has;
-      // The stamps are rounded.
+      // Add a millisecond, because the timestamps are rounded.
       else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
     }
     return message;
   }
 
-  /** A peer may then be downgraded to a release without heartbeats. */
+  /** Under protocol version 1, a peer may be downgraded to a release without heartbeats at any time, so flow control is off. */
   get #isProtocolV1(): boolean {
     return this.node.state.version === 1 && this.node.instanceNumber > 0;
   }
@@ -258,13 +258,13 @@ export class FlowControl implements Links {
       if (isCurrent) this.#held.set(from, content);
       for (const wants of missing.slice(0, MAX_NAMED)) this.host.send(from, this.#wrap({ wants }));
     }
-    // A forwarded update comes again, but an entry or a slice must be whole.
+    // A forwarded update is sent again later, so it may be missing. An entry or a slice is useless unless it is complete.
     if (missing.length > 0 && !isForwarded) return [];
     this.host.report("received", from, message);
     return [this.#noteSender(from, message)];
   }
 
-  // Time.
+  // Timeouts.
 
   /** Whether `review` must be called periodically. */
   get isActive(): boolean {
@@ -272,7 +272,7 @@ export class FlowControl implements Links {
     return !this.#large.isEmpty || this.#outputsAtMs !== null;
   }
 
-  /** Handles timeouts and the phases of large updates. Returns whether the node should ask again. */
+  /** Handles timeouts and advances the large updates. Returns whether the answers of `Links` may have changed. */
   review(): boolean {
     this.needsReview = false;
     this.#reviewedInInstance = this.node.instanceNumber;
@@ -283,7 +283,7 @@ export class FlowControl implements Links {
     return this.#large.review(this.#quorumWindow ?? 0) || hasStalled || this.silentPeers.length > 0;
   }
 
-  /** Returns whether this node is receiving such a message, or sending a proposal. */
+  /** Returns whether a stream of this kind is arriving or, for a proposal, is still being sent to a peer. */
   isInTransit(kind: StreamKind & keyof typeof ARRIVING_MS): boolean {
     const isSending = (link: Link) => !link.isSilent && link.streams.some((stream) => stream.kind === kind);
     return this.#reassembly.isArriving(kind, this.node.env.now() - ARRIVING_MS[kind]) ||

@@ -6,7 +6,7 @@ import { FlowControl, type FlowHost } from "./flow_control.ts";
 
 const REVIEW_MS = 50;
 
-/** The timers that would preempt a message, or ask for it again. They wait while one of this kind is in transit. */
+/** These timers would preempt a message or request it again. Each is postponed while a stream of the given kind is in transit. */
 const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map([
   ["backoff", "proposal"],
   ["election", "proposal"],

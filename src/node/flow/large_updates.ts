@@ -6,20 +6,20 @@ import type { Link } from "./link.ts";
 import { toStreamText } from "./stream_text.ts";
 
 /**
- * So many windows, and at least so many updates, are sent ahead of their decision. More would only delay the votes. Updates below and above
- * `BULK_BYTES` are counted separately, so that the latter hold up no others.
+ * Undecided updates are sent until there are `MAX_AHEAD` of them and they fill as many windows. More would only delay the votes. Updates
+ * below and above `BULK_BYTES` are counted separately, so that the largest ones do not hold up the others.
  */
 const [MAX_AHEAD, BULK_BYTES] = [2, 100_000];
-/** Limits on the updates that this node does not need itself. A peer may still propose an open one, or fetch the changes of an applied one. */
+/** How long, and up to what total size, this node keeps updates for its peers, which may still propose one or fetch its changes. */
 const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_000 }];
 /**
- * A peer beyond the majority would fetch the update again in order to catch up. So it is waited for briefly, in which time it has the uplink
- * to itself, and longer once it has this share. The waits are multiples of the time that the majority took.
+ * A peer outside the majority would have to fetch the update again, so the proposal waits for it: for `SHORT_WAIT` times as long as the
+ * majority took, or `MAX_WAIT` times once the peer has received `NEARLY_THERE` of it. Meanwhile that peer has the whole uplink.
  */
 const [NEARLY_THERE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
-/** On a fast link, the scheduling of processes takes longer than the update. */
+/** A lower bound on the measured sending time. On a fast link, scheduling delays exceed the time that the update takes. */
 const MIN_TOOK_MS = 20;
-/** After a wait in vain, a peer is not waited for during this time. */
+/** After a wait for a peer has timed out, proposals do not wait for that peer for this long. */
 const MISSED_MS = 2000;
 
 export interface LargeUpdate {
@@ -66,18 +66,18 @@ export class LargeUpdates {
     return this.#byId.get(id);
   }
 
-  /** Also finds one that is forgotten, as while its accept waits for a save. */
+  /** Also finds an update that was evicted, which can happen while its accept waits for a save. */
   of(update: Update): LargeUpdate | undefined {
     return this.#byObject.get(update);
   }
 
-  /** Returns the ID of a large update. The receiver may ask for it, so a forgotten one is recorded again. */
+  /** Returns the ID of a large update. The receiver may ask for it, so an evicted one is recorded again. */
   idOf(update: Update): string | undefined {
     const known = this.of(update);
     return known && this.intern(update, known.bytes).id;
   }
 
-  /** Lets an update travel in its accept after all. */
+  /** Stops treating an update as large, so that its accept carries it whole. */
   release(update: Update): void {
     this.#byObject.delete(update);
   }

@@ -4,7 +4,7 @@ import { Window } from "./window.ts";
 
 /** A message of this size fits in one IP packet, also when it is encrypted. */
 export const PACKET_BYTES = 1080;
-/** The usual text in such a packet. */
+/** How much typical text fits in such a packet, in UTF-16 units. */
 const PACKET_UNITS = 820;
 /** Linux's default receive buffer holds about 90 full datagrams. */
 const MAX_UDP_WINDOW = 72 * PACKET_UNITS;
@@ -14,7 +14,7 @@ const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [200, 1000];
 const [TCP_TIMEOUTS, DOWN_TIMEOUTS] = [2, 5];
 const UNUSED_MS = 3000;
 const TCP_PROBE_MS = 250;
-/** A chunk is lost if one has arrived that left a round trip and this much later. */
+/** A chunk counts as lost once another is acknowledged that was sent more than a round trip plus this time after it. */
 const REORDER_MS = 10;
 
 type Range = readonly [from: number, to: number];
@@ -142,7 +142,7 @@ export class Link {
     this.probe(false);
   }
 
-  /** Takes the round trip of a heartbeat, which may be negative after a restart. */
+  /** Records the round trip of a heartbeat, which may be negative after a restart. */
   heardHeartbeat(tookMs: number): void {
     if (tookMs >= 0) this.window.sample(tookMs);
     if (tookMs >= 0 && !this.isActive) this.window.roundTripMs = tookMs;
@@ -160,7 +160,7 @@ export class Link {
   /** Returns the stream that the acknowledgment completes, if any. */
   receive({ id, offset, upTo, sentAtMs, tcp }: Ack): Stream | null {
     const nowMs = this.host.now();
-    // It answers an earlier process.
+    // A timestamp in the future comes from before this process restarted.
     if (sentAtMs > nowMs) return null;
     this.window.sample(nowMs - sentAtMs);
     this.#timeouts = 0;
@@ -210,7 +210,7 @@ export class Link {
     if (++this.#timeouts >= TCP_TIMEOUTS) this.giveUpTcp();
     this.probe(this.#usesTcp);
     if (!this.isDown) return;
-    // Messages may get lost, and would be stale by now.
+    // Drop all streams but updates: Paxos tolerates lost messages, and these would be stale by now.
     this.cancel(({ kind }) => kind !== "update");
     for (const { stream, range } of this.#flights.splice(0)) stream.unsent.unshift(range);
     this.#inFlight = 0;
@@ -258,7 +258,7 @@ export class Link {
       const chunk = { id, kind, length: text.length, offset, text: text.slice(offset, offset + units), sentAtMs, tcp };
       const excess = tcp ? 0 : this.host.sizeOf(chunk) - PACKET_BYTES;
       if (excess <= 0 || units === 1) return chunk;
-      // A unit takes up to three bytes.
+      // A UTF-16 unit takes up to three bytes.
       units = Math.max(units - Math.ceil(excess / 3) - 16, 1);
     }
   }

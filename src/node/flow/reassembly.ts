@@ -21,7 +21,7 @@ interface Incomplete {
 
 /** Joins chunks, which may come twice, in any order and from several peers. */
 export class Reassembly {
-  /** The one that was continued longest ago comes first. */
+  /** Ordered by their latest chunk, least recent first. */
   readonly #streams = new Map<string, Incomplete>();
   readonly #completed = new Map<string, true>();
   #cost = 0;
@@ -43,7 +43,7 @@ export class Reassembly {
       stream.text += next.text.slice(stream.text.length - next.offset);
     }
     if (stream.text.length === length) {
-      // An update must be able to come again after it was forgotten.
+      // A finished update is not remembered here, so that a peer can send it again after `LargeUpdates` has evicted it.
       if (kind !== "update") setBounded(this.#completed, id, true, MAX_STREAMS);
       return { upTo: length, text: stream.text };
     }

@@ -1,20 +1,20 @@
-/** The window before anything is known. At 5 Mbit/s, it takes 50 ms. */
+/** The window before the first measurement, in UTF-16 units. Sending it takes 50 ms at 5 Mbit/s. */
 const INITIAL_UNITS = 32_000;
-/** A connection queues at most four times as many bytes. */
+/** The largest window. A TCP connection's send buffer holds four times as many bytes. */
 const MAX_UNITS = 1_000_000;
 /** What each link may queue beyond its share. It makes the windows of links with a common bottleneck converge. */
 const FAIR_UNITS = 2000;
 /** The tolerated round trip is this multiple of the shortest one, plus `QUEUE_MS`. TCP paces a burst over about half a round trip. */
 const DELAY_FACTOR = 1.75;
-/** Less than the shortest retransmission timeout of Paxos, whose messages wait in the same queue. */
+/** The tolerated queueing delay. It is below the shortest retransmission timeout of Paxos, whose messages wait in the same queue. */
 const QUEUE_MS = 35;
 /** 5 Mbit/s, the slowest link that is planned for. */
 const SLOW_UNITS_PER_MS = 625;
-/** With so little in flight, a delay beyond its time on such a link has another cause. The limit keeps queues short on slower ones. */
+/** With at most this much in flight, a delay beyond what 5 Mbit/s explains has another cause. The limit keeps queues short on slower links. */
 const HARMLESS_UNITS = 20_000;
-/** Only what was sent proves anything, so the window stays within this multiple of it. */
+/** The window grows to at most this multiple of what was in flight, because a measurement says nothing about larger amounts. */
 const MAX_GAIN = 5;
-/** The least multiple without any queue. An entry that holds one update must get room for two. */
+/** Without queueing, the window grows to at least this multiple, so that an entry with one update can be followed by one with two. */
 const UNQUEUED_GAIN = 3;
 
 /**
@@ -27,7 +27,7 @@ export class Window {
   units: number = INITIAL_UNITS;
   /** The smoothed round trip. */
   roundTripMs = 0;
-  /** How much waited in queues, by the delay of the last chunk. */
+  /** How much text waited in queues, estimated from the delay of the last chunk. */
   queuedUnits = 0;
   #baseMs = Infinity;
 
@@ -40,15 +40,15 @@ export class Window {
     return DELAY_FACTOR * this.#baseMs + QUEUE_MS;
   }
 
-  /** Takes the round trip of any message. */
+  /** Records the round trip of any message. */
   sample(tookMs: number): void {
     if (this.#baseMs === Infinity) this.roundTripMs = tookMs;
     this.#baseMs = Math.min(this.#baseMs, tookMs);
   }
 
   /**
-   * Takes the round trip of a chunk of this size. `inFlight` was unacknowledged when it left, including itself. `elsewhere` is what the
-   * other links have queued meanwhile.
+   * Adjusts the window to an acknowledged chunk of this size. `inFlight` is how much was unacknowledged when the chunk was sent, including
+   * the chunk. `elsewhere` is how much the other links have queued meanwhile.
    */
   acknowledged(units: number, inFlight: number, elsewhere: number, tookMs: number): void {
     // A smaller window would not help against a longer route, a slow disk or foreign traffic.
@@ -60,11 +60,11 @@ export class Window {
     const gain = Math.min(Math.max(this.#toleratedMs / tookMs, isUnqueued ? UNQUEUED_GAIN : 0), MAX_GAIN);
     const ideal = gain * inFlight + FAIR_UNITS;
     if (ideal > this.units) this.units = Math.min(ideal, this.units + (MAX_GAIN - 1) * units, MAX_UNITS);
-    // Each chunk has its share, so that a window of late ones goes half of the way, and one pause of the peer does little.
+    // Shrink in proportion to the chunk, so that a full window of late chunks closes half the gap, and one pause of the peer matters little.
     else if (gain < 1) this.units -= (this.units - ideal) * units / Math.max(inFlight, this.units / 2) / 2;
   }
 
-  /** Returns to what two links can share on a slow uplink. */
+  /** Resets the window to a size that two links can use at once on a slow uplink. */
   restart(): void {
     const units = this.#baseMs === Infinity ? 0 : SLOW_UNITS_PER_MS / 2 * this.#toleratedMs;
     this.units = Math.min(Math.max(units, INITIAL_UNITS), MAX_GAIN * INITIAL_UNITS);

@@ -4,7 +4,7 @@ import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 export interface PromiseRecord {
   /** The acceptor that promised. */
   readonly acceptor: string;
-  /** The highest proposal it had accepted in this instance before. */
+  /** The highest proposal that the acceptor had accepted in this instance when it promised. */
   readonly acceptedId: ProposalId | null;
 }
 
@@ -14,7 +14,7 @@ export interface Decision {
   readonly instanceNumber: number;
   /** The proposal that was chosen. */
   readonly proposalId: ProposalId;
-  /** The entry as `describeEntry` words it. Long ones are cut off. */
+  /** The entry as `describeEntry` formats it. A long text is truncated. */
   readonly text: string;
   /** The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from nodes before 0.4. */
   readonly description?: string;

@@ -23,7 +23,7 @@ export type DiagnosticKind =
 export interface Diagnostic {
   /** Its kind. */
   readonly kind: DiagnosticKind;
-  /** Names a problem whose repair its kind does not determine. Nodes before 0.5 omit it, and later releases may add codes. */
+  /** Identifies a problem whose repair does not follow from `kind`. Nodes before 0.5 omit it, and later releases may add codes. */
   readonly code?:
     | "diverged"
     | "kept_state"
@@ -42,9 +42,9 @@ export interface Diagnostic {
   readonly text: string;
 }
 
-/** Something that is lacking. */
+/** A resource that a node or the cluster is short of. */
 export interface ShortageReport {
-  /** Names it. Later releases may add codes. */
+  /** Identifies the shortage. Later releases may add codes. */
   readonly code: string;
   /** The name of the token whose writes are refused, or that holds the most of what is lacking. */
   readonly token?: string;

@@ -30,7 +30,7 @@ export interface Hello {
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
   readonly holdsQuota?: boolean;
-  /** With `echoMs`: the weight of the sender's store, its host's ceiling on that, and the largest entry it can save. Since 0.5. */
+  /** The weight of the sender's store, the most that its host can hold, and the largest entry it can save. Sent only with `echoMs`. Since 0.5. */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
   readonly predecessors?: readonly Predecessor[];
@@ -60,7 +60,7 @@ export interface Hello {
   readonly address?: string;
   /** The sender's current instance, if the member list does not have its storage ID at its address. */
   readonly awayIn?: number;
-  /** Otherwise, a number that grows with each start from the sender's state file. */
+  /** Sent if `awayIn` is not: a number that grows with each start from the sender's state file. */
   readonly start?: number;
   /** What the sender has heard from the receiver's listed address: the highest start number, and how much longer it counts as running. */
   readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };

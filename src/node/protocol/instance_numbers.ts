@@ -4,7 +4,7 @@ import type { Entry } from "../state/entry.ts";
 /** The furthest skip. It leaves as many instances again before revisions stop being safe integers. */
 export const MAX_SKIP_TO: number = 2 ** 41;
 
-/** The distance from a copy that is ahead of the clock. */
+/** How many instances a recovery skips if its copy is already ahead of the clock. */
 export const FALLBACK_GAP: number = 10_000_000;
 
 /** The starts of 2026 and 2034, in Unix milliseconds. */

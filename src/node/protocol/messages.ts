@@ -82,7 +82,7 @@ export interface SyncMessage extends Typed<"sync">, Place {
 }
 
 /**
- * Updates with the outputs that they had in an instance, at a cluster time.
+ * Updates with the outputs that they produced when they were run in this instance, at this cluster time.
  *
  * @internal
  */
@@ -94,7 +94,7 @@ export interface CommandRun {
 }
 
 /**
- * Identifies a command or query with its argument, and has the reason for its client.
+ * A command or query that exceeded the time limit. `id` covers its argument too, and `text` is the refusal for its client.
  *
  * @internal
  */
@@ -154,12 +154,12 @@ export interface Fetch {
   readonly since: number | null;
   /** Where the next page begins; `null` if the sender needs only changes. */
   readonly cursor: Cursor | null;
-  /** The `answers` of the snapshot. */
+  /** The value that the final snapshot must have as its `answers`. */
   readonly answers: string | null;
 }
 
 /**
- * Returns whether a message asks for a slice. Its sender has then begun a transfer, made progress, or waited in vain.
+ * Returns whether a message asks for a slice. Its sender has then begun a transfer, made progress, or timed out.
  *
  * @internal
  */

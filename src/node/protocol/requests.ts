@@ -97,7 +97,7 @@ export interface WatchRequest extends Request<"watch"> {
   readonly prefix?: boolean;
   /** The first instance of interest. `null` asks where the next updates will be. */
   readonly from: number | null;
-  /** How long the node shall wait, in milliseconds. With 0, a node that is past `from` answers even without updates. */
+  /** How long the node waits for an update, in milliseconds. With 0, a node that is past `from` answers even without updates. */
   readonly timeoutMs: number;
 }
 
@@ -113,8 +113,8 @@ export interface ChangesRequest extends Request<"changes"> {
   /** Only changes with a higher revision are of interest. */
   readonly after: number;
   /**
-   * How long the node shall wait for a change, in milliseconds. It does not answer if there is none. With 0 it answers at once, or refuses
-   * as `busy` if it has not reached `after`.
+   * How long the node waits for a change, in milliseconds. It does not answer if there is none. With 0 it answers at once, or refuses as
+   * `busy` if it has not reached `after`.
    */
   readonly timeoutMs: number;
 }

@@ -40,11 +40,11 @@ export interface TransferReport {
   readonly from: string;
   /** The number of keys that the node has. */
   readonly keys: number;
-  /** Their size with their values. */
+  /** The size of the keys and values that the node has. */
   readonly bytes: number;
   /** The number of keys that the peer has. */
   readonly totalKeys: number;
-  /** Their size with their values. */
+  /** The size of the keys and values that the peer has. */
   readonly totalBytes: number;
   /** How many instances of changes are still missing. */
   readonly instancesBehind: number;

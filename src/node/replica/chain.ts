@@ -19,7 +19,7 @@ import { V1_PEERS } from "./versions/protocol_v1.ts";
 import type { Typed } from "../../paxos/chain/messages.ts";
 import { ROOM } from "./room/room.ts";
 
-/** The chain of a server. It answers the questions of `BaseChain` from its parts, and tells them what happens. It is still passive. */
+/** The chain of a server. It implements the queries of `BaseChain` with its parts, and passes events on to them. Like its base, it is passive. */
 export class Chain extends Components {
   /** The roles of the current instance. The first is created here, because an override of `createInstance` may use the parts. */
   override paxos: PaxosInstance<Entry> = this.createInstance();
@@ -37,7 +37,7 @@ export class Chain extends Components {
     }
   }
 
-  // Answers.
+  // The queries of `BaseChain`.
 
   /** The names of the members. */
   override get voters(): readonly string[] {
@@ -104,12 +104,12 @@ export class Chain extends Components {
     this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
   }
 
-  /** Takes the peers in turn, and none while the traffic shows that this node is in step. */
+  /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
   override pickSyncPeer(): string | undefined {
     return this.syncSchedule.pick(!this.isFullyInformed);
   }
 
-  /** A snapshot also tells the lease. One with an unknown lease would stop its receiver from voting for a full lease window. */
+  /** A snapshot also reports the lease. If that were unknown, the receiver would stop voting for a full lease window. */
   override get isFullyInformed(): boolean {
     return this.leaseView() !== "unknown";
   }
@@ -183,7 +183,7 @@ export class Chain extends Components {
   protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
     const { proposer } = this.paxos;
     if (message !== null && this.state.runner.wantsTime && proposer.free) {
-      // Nobody has seen the accept yet, not even this node's acceptor, so its ID still stands for one value.
+      // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
       const value = this[EXECUTION].complete(message.value, this.#entrySize.maxBytes);
       message = proposer.accept = { ...message, value };
     }
@@ -223,7 +223,7 @@ export class Chain extends Components {
     if (history?.latest === instanceNumber) history.assertInOrder(instanceNumber);
     this.decisions.applied(entry, this.#results);
     const next = instanceAfter(entry, instanceNumber);
-    // See `isSkip`.
+    // A record without changes marks the skip in the history (see `isSkip`).
     if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);

@@ -2,9 +2,9 @@ import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Context } from "./context.ts";
 
-/** The speed of a cluster time that is ahead of the clocks. It lets them catch up, even on a host whose clock drifts by 2.5 %. */
+/** The rate at which a cluster time that is ahead of the clocks advances. They catch up with it, even if one drifts by 2.5 %. */
 const AHEAD_RATE = 0.95;
-/** A lead over the clocks that is worth a line in the log. */
+/** A warning is logged once the cluster time is this far ahead of the clocks. */
 const LARGE_LEAD_MS = 60_000;
 
 /**
@@ -15,7 +15,7 @@ const LARGE_LEAD_MS = 60_000;
  */
 export class ClusterTime {
   #askedInInstance = -1;
-  /** The latest timestamp that was ahead of this node's count, and when the node saw it. */
+  /** The base for extrapolation: the latest timestamp that was ahead of the extrapolated time, and when the node saw it. */
   #anchor = { now: 0, atMs: 0 };
   #isAhead = false;
 
@@ -37,7 +37,7 @@ export class ClusterTime {
     return { ...entry, updates: [] };
   }
 
-  /** The time for a query. That of a keyed machine passes without writes too. */
+  /** The time that a query sees. For a keyed machine, it advances even without writes. */
   get forQuery(): number {
     const { now, runner } = this.node.state;
     return runner.program === null ? now : Math.max(now, this.#estimate() ?? now);
@@ -46,7 +46,7 @@ export class ClusterTime {
   /** Call this whenever the state has changed, and periodically. */
   review(): void {
     const { env, out, state: { now } } = this.node;
-    // Counting from every timestamp anew would lose the time that each decision takes.
+    // Restarting the extrapolation at every timestamp would lose the time that each decision takes.
     if (now > this.#counted || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
     const leadMs = this.#counted - (this.#median() ?? NaN);
     if (leadMs > LARGE_LEAD_MS && !this.#isAhead) {

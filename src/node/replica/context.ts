@@ -18,7 +18,7 @@ export type Verdict =
   | "moved";
 
 /**
- * Everything that a part may ask of its node. It leads to no other part, so this is the only way for one to affect those built after it.
+ * Everything that a part may ask of its node. It exposes no other part, so it is the only way for a part to affect those built after it.
  *
  * @internal
  */

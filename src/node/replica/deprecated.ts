@@ -26,7 +26,7 @@ const FORMER_NAMES: Readonly<Record<string, string>> = {
 };
 
 /**
- * The former names that `ChainView` has.
+ * The deprecated names of parts that `ChainView` still has.
  *
  * @internal
  */
@@ -119,7 +119,7 @@ const WIRED_PARTS = [
   "voter",
 ] as const;
 
-/** Lets a part be constructed from the node alone, as before 0.4. It takes the collaborators of the part in the named field. */
+/** Lets a part be constructed from the node alone, as before 0.4. Its other dependencies are then copied from `node[field]`. */
 function fromNodeAlone<Class>(Part: Class, field: keyof Parts): Class {
   return class extends (Part as new (...given: unknown[]) => Fields) {
     constructor(node: Parts, ...collaborators: unknown[]) {
@@ -152,7 +152,7 @@ const RELEASED_CLASSES: PartClasses = {
 export declare class Bootstrap extends BootstrapPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -160,7 +160,7 @@ export declare class Bootstrap extends BootstrapPart {
 export declare class ClusterTime extends ClusterTimePart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -168,7 +168,7 @@ export declare class ClusterTime extends ClusterTimePart {
 export declare class Heartbeats extends HeartbeatsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -176,7 +176,7 @@ export declare class Heartbeats extends HeartbeatsPart {
 export declare class MachineVersions extends MachineVersionsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -184,7 +184,7 @@ export declare class MachineVersions extends MachineVersionsPart {
 export declare class Polls extends PollsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -192,7 +192,7 @@ export declare class Polls extends PollsPart {
 export declare class QuorumCheck extends QuorumCheckPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -200,7 +200,7 @@ export declare class QuorumCheck extends QuorumCheckPart {
 export declare class RollbackDetector extends RollbackDetectorPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -208,7 +208,7 @@ export declare class RollbackDetector extends RollbackDetectorPart {
 export declare class StateChecksums extends StateChecksumsPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -216,7 +216,7 @@ export declare class StateChecksums extends StateChecksumsPart {
 export declare class Upgrade extends UpgradePart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }
 
@@ -224,6 +224,6 @@ export declare class Upgrade extends UpgradePart {
 export declare class Voter extends VoterPart {
   /** @deprecated Use the node directly. */
   override readonly node: Components;
-  /** Takes the collaborators of the part that it replaces. */
+  /** Copies its other dependencies from the part that it replaces. */
   constructor(node: NodeView);
 }

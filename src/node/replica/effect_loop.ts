@@ -4,7 +4,7 @@ import { BaseEffectLoop } from "../../paxos/chain/effect_loop.ts";
 
 /** What the loop needs from a node. */
 export interface Steppable {
-  /** Takes one input. */
+  /** Processes one input. */
   step(input: Input): void;
   /** Returns the effects produced since the last call. */
   takeEffects(): Effect[];
@@ -19,7 +19,7 @@ export class EffectLoop extends BaseEffectLoop<NodeState> {
     super(node, store, outside);
   }
 
-  /** Takes inputs, and processes them unless a save is under way. */
+  /** Queues inputs, and processes them unless a save is under way. */
   override push(...inputs: Input[]): void {
     super.push(...inputs);
   }

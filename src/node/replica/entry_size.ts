@@ -6,7 +6,7 @@ import { SLOW_LINK_MS } from "./peers/round_trips.ts";
 import type { Entry } from "../state/entry.ts";
 import { outputBytes, updateBytes } from "../state/sizes.ts";
 
-/** A peer whose heartbeat is more instances behind is catching up. */
+/** A peer counts as catching up if its heartbeat is more than this many instances behind. */
 const MAX_LAG = 8;
 
 /**
@@ -47,7 +47,7 @@ export class EntrySize {
 /** How fast a quorum on a local network receives and saves an update. */
 export const USUAL_BYTES_PER_MS = 20_000;
 
-/** The same on a slow link. A large message travels over TCP, so waiting that long for a reply seldom costs anything. */
+/** The same rate on a slow link. A large message travels over TCP and is seldom lost, so the long timeout seldom costs anything. */
 export const SLOWEST_BYTES_PER_MS = 1000;
 
 const sizes = new WeakMap<Entry, number>();

@@ -9,7 +9,7 @@ const MAX_TARGETS = 64;
 
 /** Proposes the skips that clients have asked for. */
 export class InstanceSkip {
-  /** The deadline of each target. With a common deadline, a patient request would keep an abandoned one alive. */
+  /** The deadline of each target. With a common deadline, a request with a long timeout would keep an abandoned one alive. */
   readonly #deadlines = new Map<number, number>();
 
   /** `node` is the node that proposes the skip. */

@@ -67,7 +67,7 @@ export function refuseNameClashes(node: Parts): void {
   soundClasses.add(node.constructor);
 }
 
-/** Returns what to throw for an error from the node: the clash that explains it, or else the error itself. */
+/** Returns what to throw for an error from the node: a report of the name clash that explains it, or else the error itself. */
 export function blameNameClash(node: Parts, error: unknown): unknown {
   return error instanceof NameClashError ? error : clashOf(node, { cause: error }) ?? error;
 }

@@ -29,7 +29,7 @@ export interface Proposal {
   readonly deadlineMs: number;
 }
 
-/** Stands for the client of a forwarded update, whom another node answers. */
+/** The placeholder for the client of a forwarded update, which the forwarding node answers. */
 const PEER: Asker = { address: "", requestId: "" };
 
 /** Maximum number of pending updates. */
@@ -245,7 +245,7 @@ export class PendingUpdates {
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));
-      // An instance would leave further updates unapplied, and they would travel twice.
+      // A full instance leaves further updates unapplied, so they would be sent twice.
       const isFull = weight > FULL_INSTANCE_WEIGHT || updates.length === POSITIONS - 1;
       if (updates.length > 0 && (entryBytes > maxBytes || isFull)) break;
       const { keys, written, prefixes, isConditional } = footprintOf(update);

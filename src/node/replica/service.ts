@@ -15,7 +15,7 @@ export interface Service {
    * @internal
    */
   readonly [IS_WATCHED]?: boolean;
-  /** Takes a request. The answer may come later. */
+  /** Handles a request. The answer may come later. */
   receive(from: ClientAddress, request: ClientRequest): void;
   /** A message from this peer has arrived. */
   heard(peer: string): void;

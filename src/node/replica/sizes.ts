@@ -10,7 +10,7 @@ export interface Sizes {
   readonly entry: number;
   /** The changes in one slice of a transfer, and also its page. Both and one large value fit in a message. */
   readonly slice: number;
-  /** What a node sends to a peer that has not asked for a transfer. */
+  /** The largest slice that a node sends to a peer that has not asked for a transfer. */
   readonly unasked: number;
   /** The changes in one segment. Its page has twice as much. */
   readonly segment: number;

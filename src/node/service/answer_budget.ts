@@ -1,18 +1,18 @@
 import type { ChainView } from "./chain_view.ts";
 
-/** Smaller answers are free: the limits on requests and watchers bound them. In UTF-16 units. */
+/** Answers up to this length, in UTF-16 units, are not charged: the limits on requests and watchers bound them. */
 const FREE_UNITS = 1000;
 /** The total length of the large answers that a node sends per window. */
 export const WINDOW_UNITS = 4_000_000;
 export const WINDOW_MS = 50;
-/** Lighter queries are free: the limit on pending reads bounds them. */
+/** Queries that read at most this weight are not charged: the limit on pending reads bounds them. */
 const FREE_WEIGHT = 30_000;
 const WEIGHT_PER_MS = 20_000;
 const BURST_MS = 100;
 
 /** Limits what queries read, which the size of their answers does not show. Their names share the rate, so none starves another. */
 class QueryBudget {
-  /** For each name, when its share will have covered what it has read. */
+  /** By query name, the time at which its share of the rate will have paid for what it has read. */
   readonly #paidAtMs = new Map<string, number>();
 
   allows(name: string, nowMs: number): boolean {
@@ -41,7 +41,7 @@ class AnswerBudget {
     return this.#units >= WINDOW_UNITS ? FREE_UNITS : Infinity;
   }
 
-  /** Charges for an answer. Returns `false` if it must not be sent. */
+  /** Deducts an answer of this length from the budget. Returns `false` if the budget is exhausted, so that it must not be sent. */
   spend(units: number): boolean {
     if (units <= FREE_UNITS) return true;
     if (this.#units >= WINDOW_UNITS) return false;

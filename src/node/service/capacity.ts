@@ -26,10 +26,10 @@ const USUAL_KEY_BYTES = 310;
 /** The fraction of the memory for data from which failure is near. */
 const WARN_FROM = 0.8;
 
-/** The status reports a refusal once a value of this size may no longer fit. It takes up to twice as much heap. */
+/** The status reports a shortage once a value of this size may no longer fit. Such a value takes up to twice its size in the heap. */
 export const LARGE_WRITE_BYTES = 1_000_000;
 
-/** The advice may be about any node, and the status does not tell how that was installed. */
+/** The advice covers all runtimes, because it may be about another node, whose status does not say how it was installed. */
 const OTHER_RUNTIMES = "(on Node.js, the variable is NODE_OPTIONS; the executable's limit is fixed)";
 
 /** What the host offers; `null` if it does not say. */
@@ -44,7 +44,7 @@ export interface HostLimits {
   readonly spare?: Readonly<Record<string, number>>;
 }
 
-/** Returns a report for each known limit. A store without a quota is too small to matter. */
+/** Returns a report for each known limit of the host; none without a quota, because the store is then too small to reach any. */
 export function capacityOf(
   usage: StoreUsage,
   transfer: TransferReport | undefined,
@@ -62,7 +62,7 @@ export function capacityOf(
   const memory = (resource: "heap" | "memory", limit: number | null): CapacityReport[] => {
     if (limit === null) return [];
     const dataOf = ({ bytes, keys }: typeof now) => COST.perByte[resource] * bytes + COST.memoryPerKey * keys;
-    // A node that runs in less than the base evidently needs less.
+    // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is available.
     const room = Math.max(limit - COST.baseBytes, limit / 2);
     const isNear = dataOf(now) >= WARN_FROM * room;
     return [report(resource, limit, COST.baseBytes + dataOf(now), COST.baseBytes + dataOf(full), isNear)];

@@ -7,12 +7,12 @@ interface Countdown {
   readonly id: string;
   readonly lifetimeMs: number;
   readonly byLifetime: HeapNode<string>;
-  /** Its key may lack the grace for the latest outages. */
+  /** The heap's key may not include the grace for the latest outages yet. */
   readonly byDue: HeapNode<string>;
   revision: number;
-  /** Without any grace. */
+  /** When the lease ends, without any grace. */
   endMs: number;
-  /** When this node first saw the revision, if it had an age by then. */
+  /** When this node first saw the revision, if it was already aged by then; otherwise -Infinity. */
   foundAtMs: number;
   /** The number of outages before this node saw the revision. */
   outages: number;
@@ -125,8 +125,8 @@ export class Countdowns {
   }
 
   #dueMsOf({ lifetimeMs, endMs, foundAtMs, outages }: Countdown): number {
-    // An age at first sight means that this node was away, and the others may have been too. More grace would let rolling restarts double
-    // every lease.
+    // A revision that is already aged when first seen means that this node was down, and the others may have been too. More grace would let
+    // rolling restarts double every lease.
     let maxGraceMs = Math.min(lifetimeMs / 2, MAX_GRACE_MS);
     let untilMs = foundAtMs + maxGraceMs;
     const grace = this.#grace;

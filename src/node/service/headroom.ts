@@ -55,8 +55,8 @@ export function keptOnDisk(disk: DiskSpace, bytes: number): number {
 }
 
 /**
- * Working space that the store's values do not need gives way to them. Release 0.4 asked for a disk of 7 times the
- * quota, which leaves 5.6 times the quota beside the reserve file.
+ * Returns how many bytes the store may still gain. A small disk sets aside only the working space that its values need. Release 0.4 asked
+ * for a disk of 7 times the quota, which leaves 5.6 times the quota beside the reserve file.
  */
 export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number, longestValue: number): number {
   const [limit, revisions] = [disk.freeBytes + disk.ownBytes, DISK_BYTES_PER_KEY * keys];

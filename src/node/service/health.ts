@@ -22,7 +22,7 @@ export const SILENT_INTERVALS = 4;
 /** Maximum number of status requests waiting on a poll. Further ones are answered without polling. */
 const MAX_PENDING = 64;
 
-/** The status must fit in a datagram. */
+/** Maximum number of suspended calls in a status, which must fit in a datagram. */
 const MAX_SUSPENDED = 8;
 
 interface PendingStatus {
@@ -139,7 +139,7 @@ export class Health {
   }
 
   /**
-   * The size of the store, that of the one that is arriving, and what is lacking.
+   * The size of the store, the progress of a transfer, and any shortages.
    *
    * @internal
    */

@@ -9,7 +9,7 @@ import { Countdowns } from "./countdowns.ts";
 /** Lifetimes are stretched by this factor, which covers a holder's and a node's clock that each drift by 2.5 %. */
 const DRIFT_ALLOWANCE = 1.06;
 
-/** Keeps an entry within a datagram. */
+/** Maximum number of expiries per entry, which keeps it within a datagram. */
 const MAX_PER_ENTRY = 100;
 
 /** Maximum number of unchanged leases to visit in one step. The others wait, because a late countdown is safe. */
@@ -112,7 +112,7 @@ export class LeaseExpiry {
       from = page[MAX_PER_STEP];
       yield* page.slice(0, MAX_PER_STEP);
     }
-    // Some may have ended unseen.
+    // Also visit the leases that have countdowns, because some may have ended without this node seeing it.
     yield* this.#countdowns.ids();
   }
 

@@ -1,4 +1,4 @@
-// Decides whether the cluster can have a quota, and says what is in the way.
+// Explains to an operator why the cluster cannot have a quota, or why its store is full.
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { holdsQuota } from "../replica/peers/heartbeats.ts";
 import { kindOfResult } from "../state/refusals.ts";

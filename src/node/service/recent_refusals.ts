@@ -1,15 +1,15 @@
-// Remembers which requests a node has refused for lack of something. A level in the status would miss a shortage that comes and goes.
+// Remembers which requests a node has refused for lack of a resource. Reporting only current usage would miss a brief shortage.
 import { setBounded } from "../replica/bounded_map.ts";
 import type { ShortageReport } from "../protocol/diagnostic.ts";
 import type { ChainView } from "./chain_view.ts";
 
 /** Longer than the usual interval between two scrapes of the metrics. */
 const RETENTION_MS = 60_000;
-/** The status must fit in a datagram. */
+/** Maximum number of reported refusals. The status must fit in a datagram. */
 const MAX_REPORTS = 16;
 
 export interface Refusal extends ShortageReport {
-  /** Ends the report early. */
+  /** Returns whether the shortage has ended, which removes the report before `RETENTION_MS`. */
   readonly isOver?: () => boolean;
 }
 

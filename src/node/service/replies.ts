@@ -120,7 +120,7 @@ export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }
   return true;
 }
 
-/** Redirects to a peer that serves, or stays silent. A client ends its watch if a refusal is all that it hears, as it is for an idle key. */
+/** Redirects to a peer that serves, or stays silent. It never refuses: a client that watches an idle key would hear nothing else, and give up. */
 export function redirectToServingPeer(node: ChainView, asker: Asker): void {
   const donor = node.transfer.report?.from;
   const peer = node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor);

@@ -1,4 +1,4 @@
-// The one list of what a node or its cluster lacks. The log, `status`, `doctor`, `/ui` and the metrics all show it.
+// Builds the list of shortages of a node and its cluster, which the log, `status`, `doctor`, `/ui` and the metrics all show.
 import type { ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { MAX_KEYS } from "../state/limits.ts";

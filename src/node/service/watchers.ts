@@ -125,7 +125,7 @@ export class Watchers {
     return this.reader.read(target, after, this.#forChanges.skipIdle(target, instanceAbove(after)));
   }
 
-  /** Such a watcher gets its new position at once, so that it can resume on a node that has only its history to go by. */
+  /** A watcher that is far behind gets its new position at once, so that it can resume on another node without a gap. */
   #isFarBehind(from: number): boolean {
     return this.node.instanceNumber - from >= MAX_RECENT / 2 || this.#ageOf(from) >= REPORTED_AGE;
   }
@@ -191,7 +191,7 @@ export class Watchers {
       if (start >= instanceNumber && !isAging) return null;
       const found = this.reader.read(target, after, start, record);
       if (found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision) return found;
-      // To wait would declare the target idle, also to watchers that have not seen what this one has.
+      // Waiting would record the target as unchanged since `start`, which is wrong for watchers that have seen less than this one.
       const hasSeenMore = after >= revisionAt(start) || start < store.history.from(instanceNumber);
       return hasSeenMore || isAging ? found : null;
     };

@@ -40,7 +40,7 @@ export class Batch {
   ) {
     // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
     if (storeRunner !== null) this.#updates = updates.slice(0, POSITIONS - 1);
-    // Those for a keyed machine also wait until a new cluster has chosen a protocol version with the store.
+    // Updates for a keyed machine also stay pending until a new cluster has chosen a protocol version that has the store.
     else this.#updates = state.runner.program === null ? updates : [];
   }
 
@@ -73,7 +73,7 @@ export class Batch {
       if (storeRunner !== null && isInstanceFull(storeRunner.store)) break;
       const output = this.outputs?.[results.length];
       const screened = update.timer === undefined ? sessions.screen(update, instanceNumber) : null;
-      // The proposer took it for a duplicate. It stays pending, because no replica may run it.
+      // The proposer mistook it for a duplicate and did not run it. It stays pending, because no replica may run it.
       if (screened === null && output === null && (storeRunner === null || isCommand(update))) break;
       const result = screened ?? this.#applyOne(update, results.length, keepsEach, output ?? undefined);
       results.push(result);

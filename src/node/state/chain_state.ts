@@ -56,7 +56,7 @@ export class ChainState {
    * @internal
    */
   [CHANGED_IN]: number = -1;
-  /** Those of the entry that is being applied. */
+  /** The outputs of the entry that is being applied. */
   #outputs: Entry["outputs"];
   #storeRunner: StoreRunner | null = null;
   #hasCustomValues: boolean;
@@ -100,7 +100,7 @@ export class ChainState {
   }
 
   /**
-   * Whether a restore has closed the machine.
+   * Whether an unfinished restore keeps the machine from running commands.
    *
    * @internal
    */

@@ -10,7 +10,7 @@ import { revisionAt } from "./store/steps.ts";
 import { watchedTextOf } from "./store/row.ts";
 
 /**
- * The `ChainState` that holds the sessions.
+ * What `Sessions` needs from the `ChainState` that owns it.
  *
  * @internal
  */

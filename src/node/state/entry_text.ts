@@ -54,7 +54,7 @@ export function whyNoEffect(results: readonly UpdateResult[], position: number):
   return cut(String(outcome.result ?? "the state machine changed nothing"), MAX_REASON_LENGTH);
 }
 
-/** A node class of the user may report no results at all. */
+/** Returns whether the update changed the state. A custom node class may report no results, and then all updates count as applied. */
 function tookEffect(results: readonly UpdateResult[], position: number): boolean {
   const outcome = results[position];
   return outcome === undefined ? results.length === 0 : outcome.applied && outcome.isNew;

@@ -1,4 +1,4 @@
-/** A copy follows after this many deletions more than there are entries, so copying costs constant time per deletion. */
+/** The map is copied once its deletions exceed its size by this many, so copying costs constant time per deletion. */
 const DELETIONS_PER_COPY = 64;
 
 /**

@@ -106,7 +106,7 @@ export const MAX_GROWN_ENTRY_BYTES = 300_000;
 /** The maximum length of a text that flow control sends in chunks, which is that of a line over TCP. */
 export const MAX_STREAM_UNITS: number = 4 * 1024 * 1024;
 
-/** Maximum number of large updates that a request for a slice names. */
+/** Maximum number of large updates that one request lists by their IDs. */
 export const MAX_NAMED = 16;
 
 /** Maximum size of the result that a session caches for retries. */
@@ -126,7 +126,7 @@ export function utf8Bytes(text: string): number {
     const unit = text.charCodeAt(i);
     if (unit < 0x80) bytes += 1;
     else if (unit < 0x800) bytes += 2;
-    // Two surrogates take four bytes together. JSON.stringify escapes single ones.
+    // Each half of a surrogate pair counts two bytes. JSON text has no lone surrogates, because `JSON.stringify` escapes them.
     else if (unit >= 0xd800 && unit <= 0xdfff) bytes += 2;
     else bytes += 3;
   }
@@ -158,7 +158,7 @@ export function tooLarge(bytes: number, maxBytes: number = MAX_UPDATE_BYTES, isT
 
 /** Explains why no store can hold this key with this value; `null` if one with a quota can. */
 export function itemTooLarge({ key, value }: { readonly key: string; readonly value: string }): string | null {
-  // JSON takes at most six bytes for a character.
+  // Skip measuring a value that must fit: JSON takes at most six bytes per character.
   if (value.length < MAX_UPDATE_BYTES / 8) return null;
   const bytes = jsonBytes(key) + jsonBytes(value);
   if (bytes <= MAX_UPDATE_BYTES) return null;

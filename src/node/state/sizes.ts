@@ -19,10 +19,10 @@ export function valueBytes(value: unknown): number {
   return bytes;
 }
 
-/** Texts up to this length are measured faster than they are remembered. */
+/** Texts up to this length are not cached, because measuring them again is faster. */
 const SHORT_TEXT = 64;
 
-/** A write measures its value for the quota and then for the history. */
+/** Caches the last result, because a write measures its value twice: for the quota and for the history. */
 const lastMeasured = { text: "", bytes: 2 };
 
 function textBytes(text: string): number {

@@ -5,7 +5,7 @@ export type TextPatch = readonly (string | readonly [start: number, end: number]
 
 /** The length of the text by which the end of a change is recognized. */
 const ANCHOR = 24;
-/** Each search may scan the whole text. After so many, the rest is literal. */
+/** Each search may scan the whole text, so after this many, the rest of the patch is literal text. */
 const MAX_SEARCHES = 48;
 
 export function applyPatch(old: string, patch: TextPatch): string {

@@ -14,7 +14,7 @@ const [MIN_GROUP, MAX_GROUP] = [8, 256];
 const GROUP_SHARE = 31 / 32;
 /** A wait was useless if more than this share of the updates still missed the entry. */
 const MAX_MISSED = 1 / 16;
-/** The longest wait, in commits, on top of `backoffMinMs`. It must end before a follower's wait for the leader does. */
+/** The longest wait, in durations of the last commit, plus `backoffMinMs`. It must end before a follower stops waiting for the leader. */
 const MAX_WAIT_COMMITS = 2;
 /** The same in retransmission timeouts, because a commit may have included a pause of any length. */
 const MAX_WAIT_RESENDS = 4;
@@ -42,7 +42,7 @@ export function GroupCommit<B extends Constructor<Chain>>(
     #target = 0;
     /** How the wait for the current entry has ended; `null` if there was none. */
     #outcome: "gathered" | "timed out" | null = null;
-    /** The number of decisions without a wait: after the next useless one, and from now on. */
+    /** How many decisions go without a wait after the next useless one. `#pauseLeft` is how many of them remain now. */
     #pause = 0;
     #pauseLeft = 0;
 
@@ -73,7 +73,7 @@ export function GroupCommit<B extends Constructor<Chain>>(
       out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
     }
 
-    /** The queue would not tell: followers forward the updates that have missed an entry only after their vote on it. */
+    /** Counts the sessions in the latest entries. The queue would undercount, because followers forward late updates only after they vote. */
     #countClients(): number {
       const sessions = new Set<string>();
       for (const updates of this.#recent) for (const { session } of updates) sessions.add(session[1]);

@@ -49,7 +49,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #changeForwardedAt: number | null = null;
     #waitsSinceMs: number | null = null;
     #waitsSinceInstance = 0;
-    /** Whether a wait has timed out, and no update of this node has been chosen since. */
+    /** Whether a wait for the leader has timed out, and no update of this node has been chosen since. */
     #hasTimedOut = false;
     /** The longest recent wait for the leader. It depends on disks and load, so no constant fits. */
     #usualWaitMs = 0;
@@ -145,7 +145,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       this.#wait();
     }
 
-    /** Returns the operator's request in an entry. Under load, a distant node's own prepares for it would always come too late. */
+    /** Returns the removal or skip in an entry, for forwarding. Under load, a distant node's own prepares would always come too late. */
     #changeToForward(entry: Entry | null): Pick<SyncMessage, "removal" | "skipTo"> | null {
       if (!this.state.rules.forwardsChanges || !this.isUnderLoad()) return null;
       if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
@@ -171,7 +171,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (change !== null) this.#changeForwardedAt = instanceNumber;
       // The message reveals no vote, and no peer records its instance as this node's progress.
       const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
-      // With `decidedId`, the message passes between verified members of one cluster only.
+      // Setting `decidedId` makes sure that only verified members of this cluster exchange the message.
       this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change }, needsNoSave);
       this.#wait();
     }

@@ -20,7 +20,7 @@ const MAX_PER_ENTRY = 256;
 const MAX_LOGGED = 200;
 /** Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that they do not duel. */
 const TURN_MS = 50;
-/** The pauses between two tries of timers that the store had no room for: within a round through them, and after it. */
+/** Retry delays for timers that failed because the store was full: between two timers, and after all of them have been tried. */
 const [NEXT_TRY_MS, NEXT_ROUND_MS] = [100, 5000];
 const LOG_INTERVAL_MS = 60_000;
 /** Limits the search for a timer whose command is not suspended. */
@@ -33,9 +33,9 @@ const MAX_SKIPPED = 1000;
  */
 export class DueTimers {
   #nextAt = Infinity;
-  /** The last timer that the store had no room for. It waits with all earlier ones, so that later ones can run. */
+  /** The key of the last timer that failed because the store was full. It and all earlier ones wait, so that later ones can run. */
   #blockedUpTo: string | undefined;
-  /** When to try the blocked timers again, and the one that failed last. They take turns, and a try ends at the first that fails. */
+  /** When to retry the blocked timers, and the one that failed last. The next retry starts after it, and ends at the first failure. */
   #retry: { readonly atMs: number; readonly after?: string } = { atMs: Infinity };
   #loggedAtMs = -Infinity;
   #goesFirst = false;
@@ -87,7 +87,7 @@ export class DueTimers {
     return next && (this.node.proposals[LINKS]?.mayPropose(next[1], 0) ?? true) ? { ...entry, updates: [] } : entry;
   }
 
-  /** Adds the timers that are due. An entry may end after any command, so they take turns with the clients' updates in going first. */
+  /** Adds the timers that are due. They go before and after the clients' updates in turn, because an entry may be cut after any command. */
   fill(updates: readonly Update[], now: number, maxBytes: number): readonly Update[] {
     if (now < this.#nextAt || this.node.proposals[HOLDS]) return updates;
     const due: Update[] = [];

@@ -50,13 +50,13 @@ export class Execution {
     this.reservation = new Reservation(node, (update) => this.#isCommand(update));
   }
 
-  /** Completes an entry that no promise has reported. An adopted one must stay as it is. */
+  /** Adds the outputs to this node's own entry. An entry that was adopted from a promise must not be passed, because it must not change. */
   complete(given: Entry, maxBytes: number): Entry {
     const { state, state: { runner } } = this.node;
     if (!rulesOf(given.version ?? state.version).carriesOutputs) return given;
     const runsHere = (version?: number) => runner.policyOf(version)?.everyNode === false;
     const now = Math.max(given.now ?? 0, state.now);
-    // `initial` may depend on the host too.
+    // The machine's `initial` state may depend on the host too, so the entry carries it.
     const isFirst = !state.rules.carriesOutputs && runsHere() && runner.isInitial;
     const entry = isFirst ? { ...given, initial: runner.checkpoint } : given;
     if (entry.machineVersion === runner.version + 1 && !state[DEFERS_UPGRADE]) {
@@ -65,7 +65,7 @@ export class Execution {
       if (runner.isKeyed(entry.machineVersion)) return rest;
     }
     if (entry.updates === undefined || (runner.program !== null && state.store === null)) return entry;
-    // `LeaseExpiry` removes the updates if they would leave no room for its expiries. So would timers.
+    // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
     const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
     const updates = isForExpiries ? [] : this.timers.fill(entry.updates, now, maxBytes);
     if (!runsHere() || !updates.some((update) => this.#isCommand(update))) return { ...entry, updates };
@@ -116,12 +116,12 @@ export class Execution {
 
   #keep(run: CommandRun, isSlow: boolean): void {
     const { env, state: { clusterId, runner } } = this.node;
-    // The node's clock has stood still during the run.
+    // The node's clock is frozen during a step, so it does not include the time of the run.
     const untilMs = isSlow ? env.now() + 2 * (runner.policyOf()?.timeLimitMs ?? 0) + PRIORITY_MS : -Infinity;
     this.#last = { ...run, untilMs, clusterId };
   }
 
-  /** Takes a peer's slow run. Of two, it keeps the one from the later instance, because the other may be stale. */
+  /** Records a peer's slow run. Of two, the one from the later instance is kept, because the other may be stale. */
   receive(run: CommandRun): void {
     this.reservation.end();
     if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
@@ -171,7 +171,7 @@ export class Execution {
         const size = outputBytes(output);
         bytes += updateBytes(update) + size;
         if (output?.writes?.some(([, value]) => value !== null)) written += size;
-        // Later commands would run in vain after a restore, or if the store refuses these writes.
+        // Later commands would be wasted after a restore, or if the store refuses these writes.
         const isFull = bytes >= maxBytes || speculation.weight >= FULL_INSTANCE_WEIGHT ||
           written > Math.max(freeBytes, 0);
         if (isFull || update.restores || elapsedMs() >= START_WITHIN_MS) return;
@@ -192,7 +192,7 @@ export class Execution {
   #refusalOf({ value, timer }: Update): string | null {
     if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring.text();
     if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
-    // One crash may be a coincidence.
+    // A timer is refused only after two crashes, because one may be a coincidence.
     return (this.node.options.markTimer?.(timer) ?? 0) >= 2 ? REFUSALS.fatal.text() : null;
   }
 

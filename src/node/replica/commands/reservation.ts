@@ -9,11 +9,11 @@ import { tellPeers } from "./time_limit.ts";
 /** The name of the timer that ends a reservation. */
 export const RESERVATION_ENDS = "reservation";
 
-/** Up to this time limit, a command can run twice, with an election between, before its client gives up. */
+/** With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its client gives up. */
 const REPEATABLE_MS = 1000;
 /** A command needs no reservation after this many calls in a row that each took less than this many milliseconds. */
 const [QUICK_CALLS, QUICK_MS] = [10, 500];
-/** Before this instance, a cluster is taken to be someone's first steps, in which each command should take one instance. */
+/** Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per command. */
 const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */
 const GRACE_MS = 500;
@@ -69,7 +69,7 @@ export class Reservation {
     out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
   }
 
-  /** Makes no further reservations. Returns whether the peers would wait in vain if this node stopped now. */
+  /** Makes no further reservations. Returns whether the peers would be left waiting for one if this node stopped now. */
   leave(): boolean {
     this.#isLeaving = true;
     return this.#isOwn || this.node.paxos.proposer.accept?.value.reservedBy === this.node.name;
@@ -91,7 +91,7 @@ export class Reservation {
   }
 }
 
-/** Parsing the whole call would be slow, and mistaking one call for another only makes a reservation more or less likely. */
+/** Hashes the command's name without parsing the call, which would be slow. A collision only affects whether a reservation is made. */
 function nameHashOf({ value }: Update): number {
   return fnv1a(/^[\s["]{0,9}[^",]{0,100}/.exec(value ?? "")![0]);
 }

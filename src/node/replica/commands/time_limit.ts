@@ -9,11 +9,11 @@ import { fnv1a } from "../peers/checksum.ts";
 /** The key of a node's `TimeLimit`. */
 export const TIME_LIMIT: unique symbol = Symbol("time limit");
 
-/** How long an overlong call is refused at first. It may depend on the state, so it gets another try, ever less often. */
+/** How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with exponential backoff. */
 const REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
 const MAX_REMEMBERED = 1000;
-/** After this many overlong calls of one name in quick succession, each suspends that name for a multiple of the limit. */
+/** After `STRIKES` calls of one name exceed the limit in quick succession, that name is suspended for `SUSPENDED_LIMITS` times the limit. */
 const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
 
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
@@ -36,7 +36,7 @@ export class TimeLimit {
 
   /** The latest slow call, and the time of all since the last check, for the host's report of the pause. */
   #slow: { readonly name: string; readonly tookMs: number } | null = null;
-  /** When the slow calls have ended. The node's clock stands still during a step. */
+  /** When the slow calls ended. It is computed, because the node's clock is frozen during a step. */
   #busyUntilMs = -Infinity;
   /** The answers to recent slow queries, by request. */
   readonly #answers = new Map<string, () => string | null>();
@@ -122,7 +122,7 @@ export class TimeLimit {
   refuse(kind: Kind, call: string, timer?: string): string {
     const name = `the ${kind} ${nameOf(call)}`;
     const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong.text(name, this.#limitMs) };
-    // The node's clock has stood still during the call.
+    // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
     tellPeers(this.node, { overlong });
     return overlong.text;
@@ -158,7 +158,7 @@ function settled<T>(run: () => T): () => T {
   }
 }
 
-/** With `decidedId`, the message passes between verified members of one cluster only. */
+/** Broadcasts news about a call. Setting `decidedId` makes sure that only verified members of this cluster exchange the message. */
 export function tellPeers(node: NodeView, news: Pick<SyncMessage, "run" | "overlong">): void {
   const message = { type: "sync", instanceNumber: node.instanceNumber, decidedId: null, ...news } as const;
   if (node.state.rules.carriesOutputs) { for (const peer of node.peers) node.out.send(peer, message); }

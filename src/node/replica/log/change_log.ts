@@ -19,7 +19,7 @@ export type LoggedNode = Pick<Parts, "state" | "transfer" | "sizes" | "voter">;
 export class ChangeLog implements Store {
   #directory: string | null = null;
   #generation = 0;
-  /** The log of the node's store, and that of the copy that a transfer is filling. */
+  /** The log of the node's own store. `#staged` is the log of the copy that a transfer is filling. */
   #current: Sweep | null = null;
   #staged: Sweep | null = null;
   /** The log whose segment is being written. */
@@ -27,7 +27,7 @@ export class ChangeLog implements Store {
   #waiting: { readonly state: NodeState; readonly done: (error: Error | null) => void } | null = null;
   /** The segments to delete after the next save. */
   #dropped: string[] = [];
-  /** Sends the request for the next slice, which waits for segments. */
+  /** Sends a transfer's request for the next slice. It is held here until the segments of the earlier slices are written. */
   #heldFetch: (() => void) | null = null;
   #isStopped = false;
 
@@ -58,7 +58,7 @@ export class ChangeLog implements Store {
   #isOfNewerState(directory: string, { instanceNumber, log }: NodeState, named: ReadonlySet<string>): boolean {
     const last = this.files.list(directory).filter((name) => !named.has(name))
       .map((name) => name.split("-").map(Number) as [number, number]).sort((a, b) => a[0] - b[0] || a[1] - b[1]);
-    // The last segment of each generation, because that of a transfer knows nothing of saves.
+    // Check the last segment of each generation, because the segments of a transfer record no saved instance.
     return last.filter(([generation], at) => generation >= (log?.generation ?? 0) && last[at + 1]?.[0] !== generation)
       .some(([generation, number]) => this.#savedAtOf(directory, segmentName(generation, number)) > instanceNumber);
   }

@@ -6,7 +6,7 @@ import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 
-/** How far the pages have come. */
+/** How far the pages have swept: the number of complete passes over the keys, and the cursor within the current pass. */
 interface Position {
   readonly sweeps: number;
   readonly cursor: Cursor;
@@ -130,18 +130,18 @@ export class Sweep {
     const { sizes, contents } = this;
     const { sweeps, cursor } = this.#position;
     const isFirstSweep = sweeps === 0;
-    // Tombstones weigh little, so deleting large values would not move the pages on.
+    // Deletions weigh little, so after large values are deleted, the changes alone would not trigger compaction.
     const isBloated = this.#neededWeight + this.#tailWeight > 2 * contents.weight + 6 * sizes.segment;
-    // Only a save frees covered segments, so compaction that runs ahead of the saves takes more space at first.
+    // Only a save deletes covered segments, so on a nearly full disk compaction waits for it instead of writing more.
     const awaitsSave = sizes.savesSpace && this.#covered.count > this.#coveredAtSave;
     const isDue = isFirstSweep || (isBloated && !awaitsSave) || this.#tailWeight >= sizes.segment ||
       this.#deferredPageWeight >= 2 * sizes.segment;
     if (!isDue) return null;
     const changes: InstanceChanges[] = [];
     let weight = 0;
-    // Larger segments shorten the wait.
+    // While a save waits for the tail to shrink, larger segments shorten that wait.
     const wanted = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
-    // Under overload, saves wait all the time. Without a limit, no page would be written and no segment dropped.
+    // Pages are deferred while a save waits, which under overload is always. Without a limit, no segment would ever be dropped.
     const isOverdue = !isFirstSweep && this.#deferredPageWeight > Math.max(2 * sizes.tail, contents.weight / 8);
     const maxWeight = isOverdue ? 0 : wanted;
     while (changes.length < this.#tail.length && weight < maxWeight) {
@@ -160,7 +160,7 @@ export class Sweep {
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
   }
 
-  /** Pages must outrun new keys, or a sweep would never end. */
+  /** A page is larger than its segment's changes, because a sweep would never end if keys were added faster than pages cover them. */
   protected pageWeight(changesWeight: number): number {
     return 2 * Math.min(Math.max(changesWeight, this.sizes.segment), 2 * this.sizes.segment);
   }
@@ -216,7 +216,7 @@ export class Sweep {
   /** Returns whether the oldest segment stays although it is covered, because a restart rebuilds the history from its changes. */
   protected keepsForHistory(upTo: number, instanceNumber: number): boolean {
     const { history, bytes } = this.contents;
-    // Deleting most of a large store hardly moves the history on, but must free the disk.
+    // Deleting most of a large store adds little to the history, so this limit is needed to free the disk space.
     const maxWeight = this.sizes.kept * historyWeightOf(bytes) / MIN_HISTORY_BYTES;
     return upTo > history.from(instanceNumber) && this.#covered.weight + this.#neededWeight <= maxWeight;
   }

@@ -28,7 +28,7 @@ export class Admission {
     const { node, node: { state: { members, version } } } = this;
     const { memory, address, instead } = message;
     if (instead === null || this.heartbeats[V1_PEERS].delaysBootstrap(from)) return null;
-    // A repetition needs no second screening.
+    // A repeated request has been checked already.
     if (this.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
       return { name: from, version };
     }

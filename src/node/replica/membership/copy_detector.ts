@@ -158,7 +158,7 @@ export class CopyDetector {
       copy !== null && env.now() - copy.atMs < this.#runningMs ? [duplicate(peer, copy.address)] : []
     );
     if (!this.isWaiting) return copies;
-    // The last heartbeat before an ordinary move holds the node too, but not for this long.
+    // After an ordinary move, the last heartbeat from the old address also delays the node, but not for this long.
     const hasOriginal = this.#originalUntilMs > Math.max(env.now(), (this.#graceUntilMs ?? Infinity) + this.#runningMs);
     if (hasOriginal) return [duplicate(name, address), ...copies];
     const text = `node ${name} has moved from ${this.#otherAddress} to ${address}, and has no vote until a quorum of ` +
@@ -179,7 +179,7 @@ export class CopyDetector {
     seen.awayAtMs = nowMs;
   }
 
-  /** Without a quorum at the listed addresses nobody can record the move, and nobody can decide anything beside this node. */
+  /** Without a quorum at the listed addresses, nobody can record the move, and nothing can be decided there while this node votes. */
   get #isQuorumAway(): boolean {
     const { name: self, instanceNumber, state: { members } } = this.node;
     return !members.hasQuorum((name) => name !== self && this.heartbeats.of(name)?.awayIn !== instanceNumber);

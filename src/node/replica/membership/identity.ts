@@ -62,7 +62,7 @@ export class Identity {
       if (type === "join" && message.for === undefined) node.sendSnapshot(from, message.memory);
       if (type === "sync" || type === "prepare" || type === "accept") node.peerIsBehind(from);
     } else {
-      // An applicant that leaves gives up a seat that it may just have been given, so it needs a good prospect of one here.
+      // An applicant that switches clusters may give up a seat, so invite it only if it is likely to be admitted here.
       const invites = type === "join" && (this.#hearsMajority || node.state.members.isVoter(from, message.memory));
       if (invites) node.sendSnapshot(from, message.memory);
       // A peer that is not a member would never learn of the conflict. Instance 0 marks a reply, which gets none.
@@ -96,7 +96,7 @@ export class Identity {
     const { clusterId: theirs } = message.snapshot;
     if (!this.isSearching) return false;
     if (own !== undefined && theirs !== undefined) return own !== theirs && message.answers === this.own.storageId;
-    // Without an ID, an initial member may vote in its open seat, and must not take that vote away.
+    // Without a cluster ID, an initial member may have voted in its open seat. Once it has promised, it must stay.
     return (own !== undefined || acceptor.promisedId === null) && this.#search.findsCluster(from, message);
   }
 
@@ -104,7 +104,7 @@ export class Identity {
     this.#intervalsAlone = 0;
     this.#foreign.clear();
     this.succession.predecessors = [];
-    // An initial member may have been admitted to that cluster just before it met a node of an earlier one.
+    // Keep the storage ID if that cluster lists it: an initial member may have been admitted there just before it met an obsolete cluster.
     if (!members.members.some(({ memory }) => memory === this.own.storageId)) this.node.actOn("other cluster");
     this.bootstrap.startOver();
     return true;
@@ -259,11 +259,11 @@ class ClusterSearch {
     this.#answers.set(from, new Set([...this.#answers.get(from) ?? [], ...storageIds]));
     if (isSame(new Set(storageIdsOf(this.node.state.members.save())))) return false;
     for (const { name, address } of theirs.members) this.#listed.set(name, address);
-    // That cluster may have admitted this node, and have no reachable majority without it.
+    // This node counts too: that cluster may have admitted it, and may have no reachable majority without it.
     return isMajority(theirs, ({ name, memory }) => memory === this.own.storageId || isSame(this.#answers.get(name)));
   }
 
-  /** Tells the answers to a probe from those to a request for a seat, which a cluster with an ID sends only as an invitation. */
+  /** Sent in place of the storage ID, so that the answers to a probe differ from the invitations that answer a request for a seat. */
   get #tag(): string {
     return `${this.own.storageId}-probe`;
   }

@@ -13,7 +13,7 @@ const MAX_NEWER = 16;
  * Lets a recovered cluster end the clusters that it replaces, which would otherwise serve beside it.
  *
  * The record of those is sent to another cluster only as a reply, and counts only from an address that the receiver has for that name. So a
- * copy that was recovered elsewhere, as in a drill, stops nobody.
+ * copy that was recovered elsewhere, as in a rehearsal, stops nobody.
  *
  * @internal
  */
@@ -34,12 +34,12 @@ export class Succession {
     return instanceOf(this.predecessors, clusterId) !== undefined;
   }
 
-  /** Returns the fields of a heartbeat. */
+  /** Returns the heartbeat field that lists the replaced clusters. */
   tell(): Pick<Hello, "predecessors"> {
     return this.predecessors.length === 0 ? {} : { predecessors: this.predecessors };
   }
 
-  /** Takes a heartbeat of this cluster. */
+  /** Handles a heartbeat from a node of this cluster. */
   hear(from: string, { predecessors }: Hello): void {
     if (this.predecessors.length === 0) this.predecessors = predecessors ?? this.predecessors;
     this.#newer.delete(from);
@@ -52,7 +52,7 @@ export class Succession {
     return predecessors.length === 0 ? {} : { successor: { predecessors, address, members } };
   }
 
-  /** Takes a message of another cluster. */
+  /** Handles a message from a node of another cluster. */
   hearForeign(from: string, clusterId: string, { instanceNumber, hello, successor }: SyncMessage): void {
     const recoveredAt = instanceOf(this.predecessors, clusterId);
     if (recoveredAt !== undefined) {
@@ -71,7 +71,7 @@ export class Succession {
   /** Returns whether the sender has taken the place of the peer with its name. */
   protected isPeer(name: string, { address, predecessors }: Successor): boolean {
     const { options: { founders }, state: { clusterId, members } } = this.node;
-    // A configuration may still name a retired host, where somebody practises. Only rival recoveries have no other address.
+    // A configuration may still name a retired host, where somebody rehearses a recovery. So it counts only for a rival recovery.
     const known = instanceOf(predecessors, clusterId) === undefined ? founders.get(name) : members.find(name)?.address;
     return this.heartbeats.of(name) === null && known === address;
   }

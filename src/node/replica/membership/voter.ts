@@ -194,7 +194,7 @@ export class Voter {
     this.#pauseMs = Math.min(2 * this.#pauseMs, syncIntervalMs);
   }
 
-  /** Answers a peer that wants the newest snapshot, and perhaps a seat. */
+  /** Answers a peer's `join` with the newest snapshot, and handles its request for a seat, if it makes one. */
   receiveJoin(from: string, message: JoinMessage): void {
     const { node } = this;
     if (message.for !== undefined) {
@@ -290,7 +290,7 @@ export class Voter {
     if (peers.length === 0) this.#claimOpenSeat();
   }
 
-  /** One initial member that has kept its disk can then prevent a second cluster, however late it starts. */
+  /** Whether the bootstrap needs every initial member. One that has kept its disk then prevents a second cluster, however late it starts. */
   protected get waitsForAll(): boolean {
     return this.node.options.waitForAll === true && this.node.state.members.isFounding;
   }

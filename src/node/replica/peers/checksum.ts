@@ -20,7 +20,7 @@ export function checksumText(
   // The address of a member that was never admitted comes from each node's own configuration.
   const seats = [members.members, members.removed]
     .map((list) => list.map((member) => member.memory === null ? { ...member, address: "" } : member));
-  // A reworded result is no reason to withdraw a node.
+  // Leave out the text of results, so that rewording one does not get a node outvoted.
   const outcomes = sessions.map((session) => typeof session[5] === "string" ? session.slice(0, 5) : session);
   // A state machine can observe the order of its keys. Elsewhere it depends on whether the node built or received a record.
   return JSON.stringify([machine, outcomes, withSortedKeys([seats, rest])]);

@@ -46,7 +46,7 @@ export class Heartbeats {
   /** The peers that are too old to send heartbeats. */
   readonly [V1_PEERS]: V1Peers;
   #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
-  /** By name, the latest heartbeat that one with another storage ID has followed. */
+  /** By name, the last heartbeat before the sender's storage ID changed. An applicant and the host that it replaces share a name. */
   #displaced = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
   #sent = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
@@ -143,7 +143,7 @@ export class Heartbeats {
     }
   }
 
-  /** Sends all heartbeats immediately, to announce a new storage ID or ceiling. */
+  /** Sends all heartbeats immediately, to announce a new storage ID or a change of this host's room. */
   renew(): void {
     this.#sent.clear();
     this.greet();

@@ -5,7 +5,7 @@ import { V1_PEERS } from "../versions/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
-/** After this many retransmissions, a poll is repeated only this rarely: its peers are down, or wait for admission. */
+/** After this many timeouts, a poll is resent only once per this many, because its peers are down or wait for admission. */
 const FAST_ROUNDS = 8;
 
 /** A request for every member's position in the chain. */

@@ -21,7 +21,7 @@ export class SaveTimes {
   /** `helloOf` returns a peer's heartbeat, unless it has expired. */
   constructor(private readonly node: Context, private readonly helloOf: (name: string) => Hello | null) {}
 
-  /** The host calls this after each save, because the node's clock stands still meanwhile. */
+  /** The host calls this after each save, because the node cannot time it with its own clock. */
   add(saveMs: number): void {
     if (this.#samplesMs.push(saveMs) > SAMPLES) this.#samplesMs.shift();
   }

@@ -70,7 +70,7 @@ export class StateChecksums {
     this.#outvotedAt = outvotedAt;
   }
 
-  /** Returns whether the message may be sent or received. An outvoted node only tells its peers that it runs, and has no vote. */
+  /** Returns whether the message may be sent or received. An outvoted node exchanges only heartbeats and polls. */
   allows(message: PeerMessage): boolean {
     if (this.#outvotedAt === undefined) return true;
     return message.type === "position" || message.type === "position_request" ||
@@ -94,7 +94,7 @@ export class StateChecksums {
 
   /** Call this when the node has applied an instance. */
   applied(instanceNumber: number): void {
-    // The extra checksums of quiet nodes seldom coincide on a whole majority.
+    // While a difference is unresolved, hash every instance, because the extra checksums of quiet nodes seldom coincide on a majority.
     const isWanted = this.#differences.size > 0 && this.#isQuiet &&
       [...this.#differences.values()].some((difference) => this.#awaitsVerdict(difference));
     const isBurst = instanceNumber - this.#instanceAtLastInterval > 2 * this.#spacing;

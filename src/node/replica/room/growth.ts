@@ -5,7 +5,7 @@ import type { Contents } from "../../state/store/contents.ts";
 import { isElectionFlags, storedBytes } from "../../state/store/row.ts";
 import type { Step } from "../../state/store/steps.ts";
 
-/** Limits the scan of a deleted prefix. Further keys earn no credit. */
+/** Limits the scan of a deleted prefix. The space of further keys is not counted as freed. */
 const MAX_SCANNED_KEYS = 20_000;
 
 /** Returns what a key and its value take of a resource. */

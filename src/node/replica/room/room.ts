@@ -25,14 +25,14 @@ const UNLIMITED = 2 ** 40;
 const REPORT_STEP = 2;
 /** A peer whose last report is this far behind is down or lagging, so the quorum does not consist of it. */
 const MAX_LAG = 20;
-/** Room during a refusal for locks, leases and records such as those of `elect`. */
+/** While writes are refused, this much is still available for locks, leases and records such as those of `elect`. */
 const RESERVE = 0.25;
 
 /** The largest write that may use the reserve. */
 const SMALL_WEIGHT = 2000;
 /** A small record may grow by this much even without a reserve, so that a counter in it can gain a digit. */
 const SLIGHT_GROWTH = 16;
-/** Updates up to this size go on without working space, in that of the reserve file. */
+/** An update up to this size needs no free working space on disk, because the reserve file covers it. */
 const SMALL_UPDATE_BYTES = 16_000;
 /** No update adds more weight per byte of its JSON. */
 const MAX_WEIGHT_PER_BYTE = 5;
@@ -49,27 +49,27 @@ type Report = NonNullable<Hello["room"]>;
  */
 export class Room {
   #own: Report | null = null;
-  /** The weight that was last sent at once. Frequent measurements must not hide a growth in small steps. */
+  /** The weight in the last immediate report. Comparing with the last measurement instead would miss growth in small steps. */
   #sentWeight = 0;
-  /** The weight from which the reserve counts. A short member that the quorum did not need may be far past its ceiling. */
+  /** The store's weight when the reserve was first used. Ceilings cannot serve, because a member may already be far past its own. */
   #reserveFrom = Infinity;
   /** The size up to which commands may grow existing keys during a shortage. */
   #commandLimit = Infinity;
-  /** The same for their long results. It has room for the longest, which escapes can double. */
+  /** The size up to which the long results of commands may grow during a shortage. The longest fits, even if escapes double it. */
   #resultLimit = Infinity;
-  /** Forwarding recognizes an update by its identity. */
+  /** Each update keeps one stand-in, because forwarding recognizes an update by object identity. */
   readonly #standIns = new WeakMap<Update, Update>();
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** The first heartbeat to a peer, which has no echo, stays as it was released. */
+  /** Returns the heartbeat field. The first heartbeat to a peer, which has no echo, omits it and so keeps its released format. */
   tell(to: string): Pick<Hello, "room"> {
     return this.#own === null || this.heartbeats.roundTrips.stampsFor(to).echoMs === undefined
       ? {}
       : { room: this.#own };
   }
 
-  /** Asks the host. Call it at startup and periodically. */
+  /** Measures the host's room, and reports a large change to the peers. Call it at startup and periodically. */
   measure(): void {
     const { options, state: { contents }, sizes } = this.node;
     if (options.measureRoom === undefined) return;
@@ -92,7 +92,7 @@ export class Room {
     if (Math.abs(contents.weight - this.#own.weight) >= REPORT_STEP * sizes.segment) this.measure();
   }
 
-  /** Returns the members that cannot gain this weight or save an entry of this size; none if a quorum has room. */
+  /** Returns the members that have no room for this growth in weight, or for an entry of this size. It is empty if a quorum has room. */
   lacksFor(growth: number, entryBytes = 0): Lack[] {
     const { name: self, state: { contents, members }, sizes } = this.node;
     if (contents === null || this.#own === null) return [];

@@ -13,7 +13,7 @@ export interface Lack {
 const MAX_KEY_LENGTH = 60;
 const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|\\.)*")/;
 
-/** The key carries the reason into the session, for as many members as fit. */
+/** Encodes who lacks what as a key, for as many members as fit. The failed step quotes the key, so the session keeps the reason. */
 function keyFor(lacks: readonly Lack[]): string {
   const [first, ...others] = lacks.map(({ name, resource }) => `,${resource} ${name}`);
   let key = `\0short${first}`.slice(0, MAX_KEY_LENGTH);
@@ -28,7 +28,7 @@ export function resultFor(lacks: readonly Lack[]): string {
 
 export function standInFor({ session }: Update, lacks: readonly Lack[]): Update {
   const key = keyFor(lacks);
-  // No key has two leases.
+  // One of these steps always fails, because a key cannot have two leases.
   return { value: null, session, steps: [{ op: "check", key, ifLease: "a" }, { op: "check", key, ifLease: "b" }] };
 }
 

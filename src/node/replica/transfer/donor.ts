@@ -21,7 +21,7 @@ export class Donor {
     else setBounded(this.#reported, from, isKnown ? message.instanceNumber! : null);
   }
 
-  /** Returns all that a peer seems to lack, if that is little. */
+  /** Returns a slice with everything that a peer seems to lack; `undefined` if that is nothing, or too much to send unasked. */
   sliceFor(name: string): Slice | undefined {
     const { instanceNumber, sizes, state: { contents } } = this.node;
     const since = this.#reported.get(name) ?? -1;
@@ -57,7 +57,7 @@ export class Donor {
     return upTo === this.node.instanceNumber && (page === undefined ? cursor === null : page.next === "");
   }
 
-  /** Returns the changes from an instance on, and then a page if they reach the present. After a gap, it starts over with the first page. */
+  /** Returns the changes from instance `since` on, plus a page if they reach the present. If the history lacks them, it restarts at page one. */
   protected cut(contents: Contents, since: number, cursor: Cursor | null): readonly [slice: Slice, weight: number] {
     const { instanceNumber, sizes } = this.node;
     if (since < contents.history.from(instanceNumber)) [since, cursor] = [instanceNumber, ""];

@@ -27,7 +27,7 @@ export class Stage {
     if (upTo === null) this.cursor = "";
   }
 
-  /** Adds what continues the stage, and returns whether there was any. Equal rows of `own` are shared, to save memory. */
+  /** Adds the parts of a slice that are new, and returns whether there were any. Equal rows of `own` are shared, to save memory. */
   add({ since, upTo, changes, page }: Slice, own: Contents | null): boolean {
     // The digest does not cover instance numbers, and the history relies on their order.
     if (changes.some(([at], index) => at >= upTo || at < (changes[index - 1]?.[0] ?? 0))) return false;

@@ -21,7 +21,7 @@ const SLOWEST_WEIGHT_PER_MS = 50;
 /** After this many unanswered requests, no peer seems able to continue. */
 const STALLED_TIMEOUTS = 3;
 
-/** After this many slices without gaining on the donor, the node counts as too slow. */
+/** After this many slices without reducing its lag behind the donor, the node is reported as too slow. */
 const MAX_TRAILING_SLICES = 20;
 const NOT_TRAILING = { least: Infinity, slices: 0 };
 
@@ -37,13 +37,13 @@ interface Receiving {
   donor: string;
   /** The donor's instance and size in its latest message. */
   target: { readonly instanceNumber: number; readonly size: Digest };
-  /** What the last slice is to answer: the head may have been the reply to a request for a seat, or to a probe. */
+  /** The `answers` for the final snapshot. The first head may have replied to a request for a seat, or to a probe. */
   answers: string | null;
   progressedAtMs: number;
   waitMs: number;
   /** How many requests in a row were not answered. */
   timeouts: number;
-  /** The fewest instances that a slice has left to fetch since one left none, and how many slices ago that was. */
+  /** The smallest lag behind the donor, in instances, since it was last 0, and how many slices have arrived without reducing it. */
   trailing: { readonly least: number; readonly slices: number };
 }
 
@@ -91,7 +91,7 @@ export class Transfer {
   complete(from: string, message: SnapshotMessage): SnapshotMessage | null {
     const { instanceNumber, slice, snapshot, snapshot: { digest, clusterId } } = message;
     if (digest === undefined) return message;
-    // Other parts go by the outer ID, and would install the head without its keys.
+    // Other parts check the message's cluster ID, not the snapshot's, and would install the head without its keys.
     if ((message as PeerMessage).clusterId !== clusterId) return null;
     if (!this.#wouldInstall(from, message)) {
       // A node that is looking for its cluster installs only an answer to its own probe. Its transfer still needs the slice.
@@ -135,7 +135,7 @@ export class Transfer {
     return null;
   }
 
-  /** Takes a slice that is not the last. */
+  /** Handles a slice that is not the last. */
   receiveSlice(from: string, { instanceNumber, clusterId, piece }: SyncMessage & PeerMessage): void {
     const receiving = this.#receiving;
     if (receiving === null || clusterId !== receiving.stage.clusterId) return;
@@ -192,7 +192,7 @@ export class Transfer {
   }
 
   /**
-   * Only then can a stage build on the node's store.
+   * A stage can build on the node's store only if both belong to the same cluster.
    *
    * @internal
    */

@@ -6,8 +6,8 @@ import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
 import { isPresumedToSupport } from "./absent_members.ts";
 
 /**
- * Gives the store its first quota once all members that have started can hold one. A host with its own `Store` cannot, nor can a state machine that saves
- * its own state, so their clusters keep the small limit.
+ * Gives the store its first quota once all members that have started can hold one. That rules out a host with a custom `Store`, and a state
+ * machine that saves its own state. Their clusters keep the small limit.
  *
  * @internal
  */

@@ -89,7 +89,7 @@ export class MachineVersions {
       ? this.refusalOf(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
     const version = entryIn(message)?.version ?? this.node.state.version;
-    // A snapshot says itself whether the cluster has a store.
+    // Under this version, `Values` and its subclasses cannot mix. A snapshot is exempt, because it states which of them the cluster runs.
     if (version === ALIKE_VERSION && message.type !== "snapshot") {
       mismatch ??= hello && this.#valuesRefusal(from, hello.customValues);
     }

@@ -7,9 +7,9 @@ import { answersProbe } from "./protocol_v1.ts";
 
 /** The number of requests to join after which a peer without a heartbeat is probed. The first five take 1.5 seconds. */
 const JOINS_BEFORE_PROBE = 6;
-/** Release 0.1 drops this poll because of its extra key. */
+/** A poll with an extra key, which release 0.1 drops. A peer that answers only the other probe is therefore of that release. */
 const CONTROL_PROBE: PositionRequestMessage = { ...RELEASE_PROBE, poll: RELEASE_PROBE.poll + 1, wantsTicket: false };
-/** How many probes a peer must answer, without any control, before message loss is no likely reason. */
+/** How many probes a peer must answer, and no `CONTROL_PROBE`, before message loss is an unlikely explanation. */
 const ANSWERS_OF_V1 = 5;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 64;
@@ -18,7 +18,7 @@ const MAX_KNOWN = 64;
 export const OUTDATED_PEERS: unique symbol = Symbol("outdated peers");
 
 interface Peer {
-  /** The newest protocol version that it supports. After an answer to a control, it is `Infinity` until a heartbeat tells. */
+  /** The newest protocol version that it supports. Once it has answered `CONTROL_PROBE`, it is `Infinity` until a heartbeat arrives. */
   version: number | null;
   joins: number;
   answers: number;
@@ -46,7 +46,7 @@ export class OutdatedPeers {
     if (message.type === "join" && message.for === undefined) {
       if (message.clusterId === undefined || this.#peers.has(from)) this.#heardJoin(from);
     } else if (message.type === "sync" && message.hello !== undefined) {
-      // Forget a peer that has got in, because another host may take its name later.
+      // Forget a peer that has joined, because another host may take its name later.
       if (message.clusterId !== undefined && message.hello.version >= this.#needed) this.#peers.delete(from);
       else this.#peer(from).version = message.hello.version;
     } else if (message.type === "position" && message.poll >= RELEASE_PROBE.poll) {

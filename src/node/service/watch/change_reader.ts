@@ -44,7 +44,7 @@ export class ChangeReader {
     if (record !== undefined) return this.#collect(target, after, [[record]], revisionAt(record[0] + 1) - 1);
     const first = store.history.from(this.node.instanceNumber);
     if (this.reaches(first, start)) return this.#collect(target, after, this.recordsSince(start), this.revision);
-    // The watcher has seen the very write that is current.
+    // The watcher has already seen the key's current revision, so it has missed nothing despite the gap.
     const row = target.prefix ? undefined : store.rows.get(target.key);
     if (row !== undefined && revisionOf(row) === after) {
       return { result: "changes", changes: [], through: this.revision };

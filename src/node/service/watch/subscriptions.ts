@@ -25,8 +25,8 @@ export interface Subscription<Result> {
 }
 
 /**
- * The share of the history from which a watcher's new position is worth an answer. Those who wait are woken together, once the oldest has
- * reached twice this. The other half of the history leaves them time to move to another node.
+ * An idle watcher is sent its new position once this share of the history has been written since its last one. Waiting watchers are woken
+ * together when the oldest reaches twice this. The other half of the history leaves them time to move to another node.
  */
 export const REPORTED_AGE = 1 / 4;
 

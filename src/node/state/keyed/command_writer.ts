@@ -40,7 +40,7 @@ export class CommandWriter extends DirectWriter {
     this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
     if (this.#origin !== "command") return super.apply(update, place, revision);
     if (this.isRestoring) return { applied: false, result: REFUSALS.restoring.text() };
-    // The table remembers its last search, so the header is free now.
+    // Reading the header now is cheap, because the table caches the search that `isRestoring` has just made.
     const header = this.row(MACHINE_PREFIX)?.[1];
     const { timer } = update;
     if (timer !== undefined && this.row(timer) === undefined) return { applied: false };
@@ -108,7 +108,7 @@ export class CommandWriter extends DirectWriter {
     return super.apply({ value: null, steps }, place, revision);
   }
 
-  /** Refuses a prefix before its size is known. A client that hears "too large" would delete the first keys in batches. */
+  /** Refuses a prefix that covers the machine's keys before checking its size. After "too large", a client would delete it in batches. */
   override keys(prefix: string): Iterable<string> {
     const isGuarded = this.#origin === "client" && MACHINE_PREFIX.startsWith(prefix) && this.row(MACHINE_PREFIX);
     if (isGuarded) throw new Error(REFUSALS.machinePrefix.text(MACHINE_PREFIX));

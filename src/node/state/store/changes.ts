@@ -48,7 +48,7 @@ export function isKeyChange(change: Change): change is KeyChange {
   return Array.isArray(change);
 }
 
-/** A record without changes marks the last of the instances that the chain has skipped. An earlier cluster may have used them. */
+/** Returns whether a record marks the last of the instances that the chain has skipped. An earlier cluster may have used those numbers. */
 export function isSkip([, changes]: InstanceChanges): boolean {
   return changes.length === 0;
 }

@@ -6,7 +6,7 @@ import { attributesOf } from "./row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
 
-/** Returns why a plain write is refused, or `null`. `machine` may present a key differently from its row. */
+/** Returns why a plain write is refused, or `null`. If `machine` is given, conditions use what it reads instead of the stored row. */
 export function commandRefusal(
   { key = "", expect, expectInstance }: Command,
   store: Store,

@@ -39,7 +39,7 @@ export class Contents {
   /** @internal The length of the longest value that this copy has held. */
   longestValue = 0;
   /**
-   * Hears of each key and lease that comes or goes, with its size, which is negative for the latter.
+   * Called for each key and lease that is added or removed, with its size, which is negative for a removal.
    *
    * @internal
    */

@@ -3,7 +3,7 @@
 /** `<` compares UTF-16 units, which gives the same order unless both keys contain one of these. */
 const HIGH_UNIT = /[\ud800-\uffff]/;
 
-/** Moves surrogates above U+E000 to U+FFFF. */
+/** Maps a UTF-16 unit to its rank in UTF-8 order, in which surrogates come after U+E000 to U+FFFF. */
 function rank(unit: number): number {
   return unit < 0xd800 ? unit : unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
 }

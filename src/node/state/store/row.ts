@@ -26,7 +26,7 @@ interface Attribute {
   readonly expected: string;
 }
 
-/** A key that has a lease, or was ever acquired, pays this once, so that a release never grows it. */
+/** A key that has a lease, or was ever acquired, counts this much extra, so that releasing it never makes it larger. */
 const LOCK_BYTES = 80;
 
 /** Add new attributes at the end: the order is part of the hash. */

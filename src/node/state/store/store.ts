@@ -45,7 +45,7 @@ export class Store {
   #committedWeight = 0;
   /** The revision of its last commit. */
   #lastRevision = 0;
-  /** The weight of what the current entry has scanned or changed in vain. */
+  /** The weight of what the current entry has scanned or changed and rolled back. */
   wastedWeight = 0;
   /** The weight of what the last query of a keyed machine has read. */
   queryWeight = 0;
@@ -88,7 +88,7 @@ export class Store {
   /** Adds the changes of the entry to the history. */
   endEntry(instanceNumber: number): void {
     this.history.covers(instanceNumber);
-    // A copy has no spare capacity.
+    // Copy the array, so that the history does not keep its spare capacity.
     if (this.#committed.length > 0) {
       this.contents.record([instanceNumber, this.#committed.slice()], this.entryWeight, true);
     }
@@ -234,7 +234,7 @@ export class Store {
     this.leases.commit();
   }
 
-  /** The node checks the order of entries. Stored revisions are no measure, because they may come from a peer. */
+  /** Checks only the order within an entry; the node checks that of entries. Stored revisions may come from a peer, so they prove nothing. */
   assertRising(revision: number): void {
     // The expiries of an entry share a revision, and a peer's absurd instance number leaves no precision for positions.
     const mayRepeat = revision === this.#lastRevision &&

@@ -139,7 +139,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     return entries.every(([, value]) => typeof value === "string") ? new Map(entries as [string, string][]) : null;
   }
 
-  // `Writer`.
+  // The `Writer` interface.
 
   /** A stored key exists even if `read` hides it. */
   row(key: string, { ifValue, ifRevision, ifExists }: KeyConditions): Row | undefined {

@@ -82,7 +82,7 @@ function excess(writer: Writer, { steps }: Write, before: StoreSize, { changes, 
     return REFUSALS.tooManyKeys.text(rows.size, MAX_KEYS);
   }
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
-  // The end of a lease cannot be refused.
+  // The end of a lease cannot be refused, so the size of its keys is limited now.
   for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
     const id = attributesOf(rows.get(key)).lease;
     if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
@@ -106,7 +106,7 @@ export function applyExpiry(
   for (const [id, timedRevision] of expired) {
     const lease = store.leases.get(id);
     if (lease?.revision !== timedRevision) continue;
-    // A node proposes the others again.
+    // The remaining leases stay overdue, and a node proposes their expiry again.
     if (store.contents.isSorted && store.entryWeight + weight >= FULL_INSTANCE_WEIGHT) break;
     weight += store.contents.leasedBytes(id) + changeBytes(lease);
     if (lease.delayedKeys === undefined) writer.endLease(lease);

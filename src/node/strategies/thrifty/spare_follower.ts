@@ -9,7 +9,7 @@ import { LoadDetector } from "./load_detector.ts";
 
 /** How long a follower wants every accept at once after it has had a client. */
 const AFTER_CLIENT_MS = 1000;
-/** The same after a gap in the accepts. The network may lose or reorder every burst, and each gap costs a snapshot. */
+/** How long it does so after a gap in the accepts. The network may lose or reorder every burst, and each gap costs a snapshot. */
 const AFTER_GAP_MS = 10_000;
 
 /** The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients. */
@@ -17,9 +17,9 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
   return class SpareFollower extends Base {
     readonly #load = new LoadDetector(this);
     #mayLagFromMs = -Infinity;
-    /** Whether the latest vote has said so. */
+    /** Whether the latest vote had `mayLag`. */
     #mayLag = false;
-    /** The number of such votes in the current batch of inputs. */
+    /** The number of votes with `mayLag` in the current batch of inputs. */
     #votes = 0;
     #earlyPrepare: readonly [from: string, prepare: ChainMessage] | null = null;
 

@@ -101,7 +101,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
       return passed;
     }
 
-    /** Returns the effects that are not held. A message to a peer takes along what was held for it. */
+    /** Returns the effects that are not held. Sending a message to a peer first releases what was held for it. */
     #screen(effects: readonly Effect[], nowMs: number): Effect[] {
       const passed: Effect[] = [];
       // Within a broadcast, the quorum's copies must not queue behind a burst.
