@@ -7,7 +7,7 @@ import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
 
-/** A node with a full disk never gets ready. After this time, its calls are left to report that. */
+/** How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report why. */
 const READY_TIMEOUT_MS = 5000;
 
 /** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
@@ -22,7 +22,7 @@ export function clientOf(server: Server, { cluster, nodes, secretFile }: Cluster
   return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
 }
 
-/** Keeps the errors of the program's callback from the node, which they would stop half way. */
+/** Wraps the program's `log` callback so that it never throws, which would interrupt the node in the middle of a step. */
 export function guarded(log?: (event: NodeEvent) => unknown): (event: NodeEvent) => void {
   let hasFailed = false;
   return async (event) => {

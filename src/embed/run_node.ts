@@ -41,7 +41,7 @@ export interface ClusterDescription extends Partial<Settings> {
   readonly cluster: string;
   /** The addresses of the initial members. A single node may have port 0, for any free port. */
   readonly nodes: Readonly<Record<string, NodeAddress>>;
-  /** Whether the nodes only join an existing cluster. */
+  /** Whether the nodes only join an existing cluster, and never bootstrap one. */
   readonly join?: boolean;
   /** Whether a new cluster needs an answer from every initial member. */
   readonly waitForAll?: boolean;
@@ -63,7 +63,7 @@ export interface RunOptions {
   readonly machine?: StateMachine | (new () => StateMachine);
   /** Whether the cluster elects a master. It must be the same on all nodes. */
   readonly master?: boolean;
-  /** Whether the node only joins an existing cluster. */
+  /** Whether the node only joins an existing cluster, and never bootstraps one. */
   readonly join?: boolean;
   /** Where to listen, as `HOST` or `HOST:PORT`, if that is not the address in the configuration. */
   readonly listen?: string;
@@ -135,7 +135,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   let removal: string | null = null;
   const event = (event: NodeEvent) => {
     if (event.kind === "retired") removal = event.text;
-    // A copy evaluates what the event computes on demand.
+    // Copying runs the event's getters now, before the node's state changes.
     if (options.log) log({ ...event });
   };
   const server = await Server.start({

@@ -106,7 +106,7 @@ export function defineMachine(
     }
 
     do(...call: unknown[]): unknown {
-      // A keyed machine undoes a command by itself.
+      // A keyed machine rolls back a failed command itself, so it needs no copy of its state.
       const before = "initial" in functions ? JSON.stringify(this.save()) : null;
       const { instanceNumber } = this[PLACE];
       this[PLACE] = { ...this[PLACE], instanceNumber: instanceNumber + 1 };

@@ -17,7 +17,7 @@ interface Issue {
 
 type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[] };
 
-/** Leaves room for the issue's message in a refusal, however long the client's keys are. */
+/** Maximum length of the path in a refusal. Refusals are truncated, so long keys would otherwise push out the message. */
 const MAX_PATH = 150;
 
 /**

@@ -20,7 +20,7 @@ import { fromJson } from "../node/state/json.ts";
 /** The method that returns the due timers of a machine without a cluster. */
 export const DUE: unique symbol = Symbol.for("paxos.due") as never;
 
-/** A day. The runtime's timeout must fit in 32 bits. */
+/** The highest allowed `timeLimitMs`, one day. The runtime's timeout must fit in 32 bits. */
 const MAX_TIME_LIMIT_MS = 86_400_000;
 
 /** Delegates to the active version of a machine: the newest, until the node selects another. */

@@ -4,7 +4,7 @@ import type { Collection, Key, Range } from "./definition.ts";
 import { decodeKey, encodeKey, encodeSuccessor } from "./key_encoding.ts";
 import { fromJson } from "../../node/state/json.ts";
 
-/** Leaves room to wrap the deepest argument. */
+/** Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another object. */
 const MAX_DEPTH = 128;
 
 /** Stores JSON under the keys with a prefix. */

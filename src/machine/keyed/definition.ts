@@ -4,7 +4,7 @@ import type { Commands, Edition, Machine, Moment, Queries, RunPolicy } from "../
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
 
-/** A key, or the first parts of one that is a list. */
+/** A key or, if keys are lists, the first elements of one. */
 export type KeyStart<K extends Key> = K extends readonly unknown[] ? Readonly<Partial<K>>
   : K extends string ? string
   : number;
@@ -15,9 +15,9 @@ export interface Range<K extends Key> {
   readonly prefix?: KeyStart<K> | undefined;
   /** Only this key and later ones. */
   readonly from?: KeyStart<K> | undefined;
-  /** Only later keys. */
+  /** Only the keys after this one. */
   readonly after?: KeyStart<K> | undefined;
-  /** Only earlier keys. */
+  /** Only the keys before this one. */
   readonly before?: KeyStart<K> | undefined;
   /** The maximum number of items. A call that touches more than 10 MB is refused, so give one unless the range is small. */
   readonly limit?: number | undefined;
@@ -49,10 +49,10 @@ export interface Timers {
 /** The declarations of a machine's collections, by name. `type` exists only for the compiler. */
 export type Schema = Readonly<Record<string, { readonly type?: object }>>;
 
-/** What a command gets. */
+/** The collections as a command receives them. */
 export type Collections<S extends Schema> = { readonly [Name in keyof S]: NonNullable<S[Name]["type"]> };
 
-/** What a query gets. */
+/** The collections as a query receives them, without the methods that write. */
 export type ReadonlyCollections<S extends Schema> = {
   readonly [Name in keyof S]: Omit<Collections<S>[Name], "set" | "delete">;
 };
@@ -63,7 +63,7 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
   readonly collections: S;
   /** The functions that change the collections. One that throws changes nothing. */
   readonly commands: Calls;
-  /** The functions that read them. */
+  /** The functions that read the collections. */
   readonly queries?: Asks;
   /** Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`. */
   upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment, timers: Timers): void;

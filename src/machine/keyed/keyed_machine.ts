@@ -29,7 +29,7 @@ const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}]/g;
 function createProgram(definition: KeyedFunctions): Program {
   if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
   const prefixes = Object.keys(definition.collections).map((name) => {
-    // The rights of tokens use the two reserved names.
+    // Token permissions use the prefixes `commands` and `queries`, so no collection may have these names.
     if (/^(?!(commands|queries)$)[a-zA-Z][\w-]*$/.test(name)) return [name, `${MACHINE_PREFIX}${name}/`] as const;
     throw new Error(
       `a collection cannot be called ${JSON.stringify(name)}: ` +
@@ -66,7 +66,7 @@ function timersOf(keys: Keys, commands: object, { instanceNumber, position, now 
   return {
     schedule(at, name, argument) {
       if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
-      // A delay in place of a time is a date in the 1970s. The clock of a unit test starts there too.
+      // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }

@@ -56,9 +56,9 @@ export interface LoadOptions {
   readonly configFile?: string | undefined;
   /** Returns environment variables. */
   readonly env?: Environment;
-  /** Whether an application's configuration will do. */
+  /** Whether to accept an application's configuration, which has `urls` instead of `nodes`. */
   readonly allowsUrls?: boolean;
-  /** Whether a single node will do, which may have port 0. */
+  /** Whether to accept a cluster of one node, which may have port 0. */
   readonly allowsOneNode?: boolean;
   readonly readFile?: (path: string) => Uint8Array;
 }
@@ -154,7 +154,7 @@ export function applicationConfiguration(source: string, http: HttpAccess): Clus
 
 function parseHttpAccess(document: JsonDocument): HttpAccess {
   const { token, ...fields } = fieldsOf(document, "", document.value);
-  // The usual message would show it.
+  // Refuse it here, because the usual error for an unknown key would print the token.
   if (token !== undefined) refuse(document, "token", "...", 'put it into a file, and name that with "tokenFile"');
   const { urls, ...files } = fieldsOf(document, "", fields, APPLICATION_KEYS);
   if (!Array.isArray(urls) || urls.length === 0 || urls.some((url) => typeof url !== "string")) {

@@ -10,7 +10,7 @@ export function readText(path: string, what: string, advice: string, maxBytes: n
   return explained(`${what} ${path}`, advice, () => decodeText(readBytes(path, maxBytes), path));
 }
 
-/** Reports an error of the operating system as one of the input. */
+/** Runs a read, and turns an OS error into a `ConfigurationError` with this subject and advice. */
 export function explained<T>(subject: string, advice: string, run: () => T): T {
   try {
     return run();

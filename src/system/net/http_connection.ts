@@ -2,7 +2,7 @@
 import { concat, encodeText } from "../platform/bytes.ts";
 import type { ByteStream } from "../platform/platform.ts";
 
-/** Far above any answer of a node. */
+/** Size limits of a response, far above any answer that a node sends. */
 const MAX_BYTES = { head: 200_000, body: 32_000_000 };
 /** The memory that each part of a response takes beside its bytes. */
 const PART_BYTES = 200;

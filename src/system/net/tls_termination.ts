@@ -57,7 +57,7 @@ export async function terminateTls(client: ByteStream, secureContext: SecureCont
     }
   }
 
-  // A socket that is destroyed may never finish its writes.
+  // The pending writes. They are resolved on close, because a destroyed socket may never finish them.
   const writing = new Set<() => void>();
   plain.on("close", () => [onConsumed, ...writing].forEach((resume) => resume()));
   const written = async (write: (done: () => void) => void): Promise<void> => {

@@ -1,7 +1,7 @@
 // A slab allocator for messages: allocating a buffer costs more than encoding a short message. Slices are never reused.
 
 const SLAB_BYTES = 32_768;
-/** A longer message gets a buffer of its own. */
+/** The largest allocation from a slab. A longer message gets a buffer of its own. */
 const MAX_SLICE_BYTES = SLAB_BYTES / 4;
 
 const encoder = new TextEncoder();

@@ -61,7 +61,7 @@ function adapt(connection: Deno.Conn): ByteStream {
 
 const MAX_BATCH_BYTES = 65_536;
 const MIN_BUFFER_BYTES = 512;
-/** Once all read buffers together have grown by this much, further ones stay small. */
+/** Once the read buffers of all connections have grown by this much in total, none grows beyond 2 kB. */
 const MAX_GROWN_BYTES = 8_000_000;
 let grownBytes = 0;
 

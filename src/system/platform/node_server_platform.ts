@@ -49,7 +49,7 @@ function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "po
     const lack = lackOfDescriptors();
     if (lack === null) return inbox.put(streamOf(socket, socket.remoteAddress, socket.remotePort!));
     socket.destroy();
-    // Connections that have shown no secret yet give way before those in use.
+    // Close the waiting connections first, because they are unauthenticated, unlike those in use.
     if (inbox.queue.length > FEW_WAITING) keepOnly(FEW_WAITING);
     else inbox.put(lack);
   });

@@ -3,7 +3,7 @@ import process from "node:process";
 import vm from "node:vm";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 
-/** A process that has had less of a processor than this was paused, or has slept. A loop on a crowded host gets more. */
+/** A call that got less than this share of a processor was paused or suspended. An endless loop gets more, even on a busy host. */
 const PAUSED_SHARE = 0.05;
 
 /** The timer fires this much after the limit, so that a script that ends in time can return before it. */

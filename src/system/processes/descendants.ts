@@ -35,7 +35,7 @@ export interface DescendantsOptions extends Origin {
   readonly hasLostLease?: () => boolean;
   /** A process that is never paused, because it must finish the work if this one dies. */
   readonly guardPid?: number;
-  /** Is told the origin whenever it may have changed, and is no descendant itself. */
+  /** A separate process that is sent the origin whenever it may have changed. It never counts as a descendant. */
   readonly killer?: {
     readonly pid: number | undefined;
     follow(origin: Origin, included: KnownProcesses): unknown;

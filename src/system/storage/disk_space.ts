@@ -42,7 +42,7 @@ export class OwnFiles {
 
   constructor(private readonly machine: Machine, private readonly statePath: string) {}
 
-  /** The reserve is no room: it counts neither as an own file nor, while it is missing, as free space. */
+  /** The reserve file counts neither as one of the node's files nor as free space, even while it is missing. */
   measure(
     segmentDirectory: string,
     freeBytes: number,

@@ -11,7 +11,7 @@ import type { StateStore } from "./state_store.ts";
 
 type StateFile = Pick<StateStore, "path" | "machine">;
 
-/** Reports the copy until it is deleted. */
+/** Returns a diagnostic about the copy that `keepState` has made, for as long as that exists. */
 export function keptStateTroubles(name: string, { path, machine }: StateFile): Diagnostic[] {
   const kept = pathIn(keptDirectory(path), path);
   if (!exists(machine, dirname(kept))) return [];
@@ -22,7 +22,7 @@ export function keptStateTroubles(name: string, { path, machine }: StateFile): D
   return [{ kind: "other", code: "kept_state", about: name, text }];
 }
 
-/** Copies the state file and its segments. An earlier copy stays instead, and the result is `false`. */
+/** Copies the state file and its segments. Returns `false`, and does nothing, if an earlier copy exists. */
 export function keepState({ path, machine }: StateFile): boolean {
   const [directory, unfinished] = [keptDirectory(path), temporaryPath(keptDirectory(path))];
   if (exists(machine, directory)) return false;

@@ -47,7 +47,7 @@ export interface FirstMember {
   readonly random?: () => number;
 }
 
-/** Every heartbeat carries them. */
+/** Maximum number of replaced clusters to remember. Every heartbeat carries them. */
 const MAX_PREDECESSORS = 8;
 
 /** Returns the clusters that end with this recovery, the latest first. */

@@ -39,7 +39,7 @@ export function segmentDirectory(statePath: string, id: string): string {
 
 /** The segments of one node, next to its state file. To do more than `read`, hold the node's lock until `close` has resolved. */
 export class SegmentStore implements SegmentFiles {
-  /** Called when a full disk has cost the reserve file. */
+  /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
   /** The paths of the segments that must exist. */
   readonly #paths = new Set<string>();

@@ -45,8 +45,8 @@ function hasTrailer(file: OpenedFile, log: StateLog, slot: number): boolean {
 }
 
 /**
- * Finishes a save that has reached only one slot of its pair. Startup deletes the segments that this save has dropped, so damage to that
- * slot must not bring the previous save back.
+ * Copies a slot to the other one of its pair, after a save that reached only one. Startup deletes the segments that this save has dropped,
+ * so damage to that slot must not bring the previous save back.
  */
 export function mirrorSlot(machine: Machine, path: string, bytes: Uint8Array, slot: number): void {
   const slotBytes = bytes.length / COPIES;
