@@ -22,7 +22,6 @@ export interface Functions {
 
 /** Runs a definition whose state is a single object. */
 export class FunctionMachine implements PlacedMachine {
-  /** The position and timestamp of the next command, set by the node. */
   [PLACE]: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
   readonly #handlers: Handlers;
   #state: unknown;

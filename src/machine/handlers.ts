@@ -37,7 +37,6 @@ export class Handlers {
     );
   }
 
-  /** Runs the query that the key contains. */
   query(state: unknown, key: string, place: CommandPlace): string | null {
     const [name, argument] = parseQuery(key, Object.keys(this.#queries), this.isObject);
     return JSON.stringify(synchronous(name, this.#queries[name]!(state, argument, momentAt(place)), "query")) ?? null;

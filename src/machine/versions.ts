@@ -98,7 +98,6 @@ export class Versions implements VersionedMachine, PlacedMachine {
     };
   }
 
-  /** The position and timestamp of the next command. */
   get [PLACE](): CommandPlace {
     return this.#place;
   }

@@ -1,4 +1,3 @@
-// The types of a keyed machine.
 import type { Commands, Edition, Machine, Moment, Queries, RunPolicy } from "../definition.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */

@@ -127,7 +127,6 @@ export class KeyedMachine implements PlacedMachine {
     );
   }
 
-  /** Returns the updates that run the timers which are due. */
   dueTimers(now: number): Update[] {
     const due: Update[] = [];
     for (const [at, update] of timersIn(this.#store.rows)) {

@@ -1,5 +1,3 @@
-// Problems with a node, its host or its peers.
-
 /** The kinds of problems. */
 export type DiagnosticKind =
   /** This node waits to be admitted. */

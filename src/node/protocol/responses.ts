@@ -1,4 +1,3 @@
-// The responses of nodes to clients, as plain data.
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Decision } from "./decision.ts";
 import type { Member } from "../state/members.ts";

@@ -1,5 +1,3 @@
-// The parts of a status response.
-
 /** The size of the replicated state, and its limits. */
 export interface StoreUsage {
   /** The size of all keys and values, or of a custom state machine's state. */

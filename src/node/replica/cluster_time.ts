@@ -19,7 +19,6 @@ export class ClusterTime {
   #anchor = { now: 0, atMs: 0 };
   #isAhead = false;
 
-  /** `node` is the node that proposes the entries. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** Timestamps an entry that has updates or a migration of collections. */

@@ -12,7 +12,6 @@ export class InstanceSkip {
   /** The deadline of each target. With a common deadline, a request with a long timeout would keep an abandoned one alive. */
   readonly #deadlines = new Map<number, number>();
 
-  /** `node` is the node that proposes the skip. */
   constructor(readonly node: NodeView) {}
 
   /** The instance to reach; 0 once no client waits for it. A skip that lingered would keep replacing this node's updates. */

@@ -1,4 +1,3 @@
-// The state that must survive a crash.
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
@@ -89,7 +88,6 @@ export function formatOf(state: NodeState): number {
   return versionOf(state) > 1 ? LATER_FORMAT : STATE_FORMAT;
 }
 
-/** Returns the owner that the text of a state file names. */
 export function ownerOf(text: string): Owner {
   const { cluster, node } = parse(text);
   return { name: String(node), cluster: String(cluster) };

@@ -3,7 +3,6 @@
 // A file has four copies in two pairs. Each save overwrites the older pair, so the last durable state always has two copies that nobody
 // touches. A crash can tear both copies of the other pair, and one more copy can be damaged: the last durable state is still there.
 
-/** How many copies a state file has. */
 export const COPIES = 4;
 
 /** Returns the two copies that this save overwrites. Saves are counted from 0, and the first one writes all copies. */

@@ -6,7 +6,6 @@ import { rulesOf } from "../state/rules.ts";
 import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 
-/** Maximum number of remembered requests. */
 const MAX_REQUESTS = 64;
 /** How long members have to show that they are alive: at least this long, and time for several retransmissions. */
 const [MIN_POLL_MS, POLL_RESENDS] = [1000, 4];
@@ -30,10 +29,8 @@ export class Administration {
   readonly #tasks = new Map<string, Task>();
   #isIdle = true;
 
-  /** `node` is the node that proposes the changes. */
   constructor(readonly node: ChainView) {}
 
-  /** Handles a request or its retransmission. */
   receive(asker: Asker, request: RemoveRequest | AdvanceRequest, isHedged = false): void {
     const { node, node: { env, heartbeats: { roundTrips } } } = this;
     const known = this.#tasks.get(asker.requestId);

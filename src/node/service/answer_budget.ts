@@ -52,7 +52,6 @@ class AnswerBudget {
 
 const budgets = new WeakMap<ChainView, AnswerBudget>();
 
-/** Returns the node's budget for the current window. */
 export function budgetOf(node: ChainView): AnswerBudget {
   const nowMs = node.env.now();
   let budget = budgets.get(node);

@@ -39,7 +39,6 @@ export class Countdowns {
     return this.#byDue.top?.key ?? Infinity;
   }
 
-  /** The ID of the lease that is due next. */
   get next(): string | undefined {
     return this.#byDue.top?.item;
   }

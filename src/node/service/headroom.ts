@@ -28,7 +28,6 @@ const HEAP_PER_WEIGHT = 2;
 /** A node that runs at all can hold a store of this fraction of its limit. */
 const MIN_STORE_SHARE = 1 / 32;
 
-/** The space on a node's disk. */
 export interface DiskSpace {
   readonly freeBytes: number;
   /** The size of all files of the node, except its reserve. */
@@ -42,7 +41,6 @@ export interface HeapSample {
   readonly weight: number;
 }
 
-/** Returns the space that segments may take. */
 function segmentSpace({ freeBytes, ownBytes, stateFileBytes }: DiskSpace): number {
   const limit = freeBytes + ownBytes;
   const working = Math.min(WORKING_BYTES, WORKING_SHARE * limit);

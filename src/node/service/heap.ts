@@ -13,7 +13,6 @@ interface Slot<Item> extends HeapNode<Item> {
 export class Heap<Item> {
   readonly #slots: Slot<Item>[] = [];
 
-  /** The node with the lowest key. */
   get top(): HeapNode<Item> | undefined {
     return this.#slots[0];
   }

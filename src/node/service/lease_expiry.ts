@@ -47,7 +47,6 @@ export class LeaseExpiry {
   #clock = { readingMs: 0, sinceMs: 0 };
   #intervalMs = MAX_INTERVAL_MS;
 
-  /** `node` is the node that proposes the entries. */
   constructor(readonly node: ChainView) {}
 
   /** The longest time between decisions that is no outage. */
@@ -125,7 +124,6 @@ export class LeaseExpiry {
     }
   }
 
-  /** Brings the countdown of a lease up to date. */
   #updateCountdown(id: string, nowMs: number): void {
     const lease = this.node.state.store?.leases.get(id);
     const lifetimeMs = lease === undefined ? Infinity : this.lifetimeOf(lease);

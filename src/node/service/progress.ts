@@ -64,7 +64,6 @@ export class Progress {
     );
   }
 
-  /** The stall, if there is one. */
   get troubles(): Diagnostic[] {
     const { name, instanceNumber, settings } = this.node;
     const waitedMs = this.#wait === null ? 0 : this.#wait.seenAtMs - this.#wait.sinceMs;

@@ -225,7 +225,6 @@ function mayDelete({ op }: Step): boolean {
   return op === "delete" || op === "revoke";
 }
 
-/** Truncates a result that does not fit in a datagram. */
 function fitToDatagram(result: string | null): string | null {
   return result === null || jsonBytes(result) <= MAX_ANSWER_BYTES ? result : truncatedResult(result, EXCERPT);
 }

@@ -77,7 +77,6 @@ export class ActiveVersion {
     return { name, oldest, newest };
   }
 
-  /** The active version of the machine. */
   get version(): number {
     return this.versions?.current ?? 1;
   }

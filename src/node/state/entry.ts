@@ -1,4 +1,3 @@
-// The content of an instance, and its description.
 import type { MemberChange } from "./members.ts";
 import type { Command } from "./state_machine.ts";
 import type { Step } from "./store/steps.ts";

@@ -137,7 +137,6 @@ export function jsonBytes(data: unknown): number {
   return utf8Bytes(JSON.stringify(data));
 }
 
-/** Truncates a value for a status response. */
 export function excerptOf(value: string): string {
   return `${[...value.slice(0, 200)].slice(0, 100).join("")}...`;
 }

@@ -245,7 +245,6 @@ export class MachineRunner extends ActiveVersion {
     return this.#failedUpgrade?.from === this.version ? this.#failedUpgrade.text : null;
   }
 
-  /** Restores what `save` returned, for this version of the machine. */
   restore(state: unknown, version: number = this.version): void {
     this.select(version);
     this.#checkpoint = JSON.stringify(state);

@@ -36,7 +36,6 @@ export const OPEN_SEAT = "open";
 /** The seat of a name that was never in the list. */
 export const NO_SEAT = "none";
 
-/** How many removed members to remember. */
 const MAX_REMOVED = 32;
 
 /** The members that decide the current instance. */

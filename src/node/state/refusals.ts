@@ -11,7 +11,6 @@ type Refusal =
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */
 export const NO_ROOM = "too many clients";
 
-/** Why a step has failed. */
 export type FailedStep = readonly [failure: StepFailure, reason: string];
 
 /** Each pattern is anchored at the start, before any key or value, which could imitate another refusal. */
@@ -162,7 +161,6 @@ export function withoutFailedStep(result: string): string {
 /** Maximum characters of a value quoted in a refusal, which must fit in a datagram. */
 const MAX_QUOTED = 60;
 
-/** Quotes the start of a key or value. */
 export function quote(value: string | null): string {
   if (value === null) return "none";
   return value.length > MAX_QUOTED ? `${JSON.stringify(value.slice(0, MAX_QUOTED))}...` : JSON.stringify(value);

@@ -5,7 +5,6 @@ import type { Chain } from "../replica/chain.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
-/** The timer that announces the latest decision. */
 export const ANNOUNCE = "tell";
 
 /** How long the proposer waits to piggyback a decision on its next proposal before it sends a separate message. */

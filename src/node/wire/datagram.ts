@@ -38,7 +38,6 @@ const TYPICAL_RESPONSE_UNITS = 125;
 /** Minimum responses per datagram at which chunking by count, without measuring, wastes little space. */
 const MIN_CHUNK_COUNT = 100;
 
-/** Serializes a peer message with its envelope. */
 export function encodePeerMessage(message: PeerMessage, { cluster, from, leaseWindowMs }: Sender): string {
   return JSON.stringify({ cluster, from, leaseWindowMs, message });
 }

@@ -3,7 +3,6 @@
 /** Returns the path and description of the first error in a value; `null` if it is valid. */
 export type Shape = (json: unknown) => string | null;
 
-/** The shapes of an object's values. */
 export type Keys = Readonly<Record<string, Shape>>;
 
 /** The highest allowed number. All integers up to it are exact. */
@@ -76,7 +75,6 @@ export function tuple(shapes: readonly Shape[], minLength: number = shapes.lengt
  */
 export type UnknownKeys = "refuse" | "remove" | "keep";
 
-/** An object with the required keys and any of the optional ones. */
 export function record(
   required: Keys,
   optional: Keys = {},
@@ -139,7 +137,6 @@ type Fields<T, Allowed extends string = never> = keyof Shapes<T, true> extends n
   ? [required: Shapes<T, false>, optional?: { readonly [K in Allowed]?: Shape }]
   : [required: Shapes<T, false>, optional: Shapes<T, true> & { readonly [K in Allowed]?: Shape }];
 
-/** An object with the fields of `T`. */
 export function recordOf<T>(unknownKeys: UnknownKeys, ...fields: Fields<T>): Shape {
   const [required, optional] = fields as Keys[];
   return record(required!, optional, unknownKeys);

@@ -50,11 +50,9 @@ export interface ClusterConfiguration {
   readonly http?: HttpAccess;
 }
 
-/** Where to look for the configuration. */
 export interface LoadOptions {
   /** The file given with `--config`. */
   readonly configFile?: string | undefined;
-  /** Returns environment variables. */
   readonly env?: Environment;
   /** Whether to accept an application's configuration, which has `urls` instead of `nodes`. */
   readonly allowsUrls?: boolean;

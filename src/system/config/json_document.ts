@@ -123,7 +123,6 @@ export function refuse(document: JsonDocument, key: string, value: unknown, why:
   throw new ConfigurationError(`${document.locate(keyPath)}: ${key} is ${excerpt(value)}: ${why}.`);
 }
 
-/** Shortens a value for an error message. */
 export function excerpt(value: unknown): string {
   const text = JSON.stringify(value) ?? "missing";
   return text.length > 80 ? `${text.slice(0, 80)}...` : text;

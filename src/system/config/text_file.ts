@@ -2,7 +2,6 @@
 import { ConfigurationError, isNamed, osReason } from "../platform/errors.ts";
 import { platform } from "../platform/platform.ts";
 
-/** Default size limit. */
 export const MAX_FILE_BYTES = 4_000_000;
 
 /** Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`. */

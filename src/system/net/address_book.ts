@@ -77,7 +77,6 @@ export class AddressBook {
     return [...addresses.values()];
   }
 
-  /** Waits for all lookups. */
   async settled(): Promise<void> {
     await Promise.all(this.#lookups);
   }

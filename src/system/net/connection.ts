@@ -28,7 +28,6 @@ export interface SharedLimits {
   readonly buffered: (change: number) => void;
 }
 
-/** A connection to a node or a client. */
 export class Connection {
   /** Whether the remote side has sent a valid message or is otherwise trusted. */
   isVerified = false;
@@ -56,7 +55,6 @@ export class Connection {
     this.#receive();
   }
 
-  /** The remote address. */
   get from(): string {
     return formatAddress(this.stream.address);
   }

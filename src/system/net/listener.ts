@@ -16,7 +16,6 @@ import { serverPlatform } from "../platform/server_platform.ts";
 export const RESOLVE_INTERVAL_MS = 2000;
 
 export interface ListenerOptions {
-  /** The name of the node. */
   readonly name: string;
   /** The advertised address. */
   readonly address: NodeAddress;

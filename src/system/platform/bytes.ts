@@ -19,7 +19,6 @@ export function allocate(length: number): Uint8Array<ArrayBuffer> {
   return new Uint8Array(slab, usedBytes - length, length);
 }
 
-/** Returns the text in UTF-8. */
 export function encodeText(text: string): Uint8Array {
   if (text.length > MAX_SLICE_BYTES) return encoder.encode(text);
   const bytes = allocate(text.length);

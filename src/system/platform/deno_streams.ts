@@ -19,7 +19,6 @@ export async function connectTls(
   return stream;
 }
 
-/** Adapts a Deno connection to `ByteStream`. */
 export function streamOf(connection: Deno.TcpConn | Deno.TlsConn): ByteStream {
   if (!("setNoDelay" in connection)) return adapt(connection);
   connection.setNoDelay();

@@ -73,7 +73,6 @@ export function ignoreErrors<T>(run: () => T): T | null {
   }
 }
 
-/** Wraps whatever was thrown, unless it is an `Error` already. */
 export function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error), { cause: error });
 }

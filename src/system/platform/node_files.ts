@@ -1,4 +1,3 @@
-// The file system on Node.js.
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { promisify } from "node:util";

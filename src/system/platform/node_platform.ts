@@ -48,7 +48,6 @@ async function connectWithNode(
   return streamOf(socket, hostname, port);
 }
 
-/** Adapts a connected socket to `ByteStream`. */
 export function streamOf(socket: Socket, hostname: string, port: number): ByteStream {
   // Reads and writes report errors. Without a listener, one would also end the process.
   socket.on("error", () => {});

@@ -10,7 +10,6 @@ export type { ByteStream, DatagramSocket, Platform } from "./runtime.ts";
 /** Upper bound on the timers that a one-shot command starts. */
 const ONE_SHOT_TIMERS = 50;
 
-/** The current runtime. */
 export const platform: Platform = "Deno" in globalThis ? await denoPlatform() : await nodePlatform();
 
 async function denoPlatform(): Promise<Platform> {

@@ -5,19 +5,15 @@ import type { FileSystem } from "./file_system.ts";
 export interface DatagramSocket extends Pick<Deno.DatagramConn, "addr" | "send" | "close"> {
   /** Where binding is asynchronous, waits for it. */
   bound?(): Promise<unknown>;
-  /** Receives a datagram into the buffer. */
   receive(buffer?: Uint8Array): Promise<[Uint8Array, Deno.Addr]>;
 }
 
-/** A TCP connection. */
 export interface ByteStream {
   /** The remote address. */
   readonly address: Deno.NetAddr;
   /** Incoming bytes. Each chunk is valid only until the next one is requested. */
   readonly input: AsyncIterable<Uint8Array>;
-  /** Sends bytes. */
   write(bytes: Uint8Array): Promise<unknown>;
-  /** Closes the connection. */
   close(): void;
 }
 
@@ -25,14 +21,11 @@ export interface ByteStream {
 export interface Platform {
   /** The name of the operating system, as in `Deno.build.os`. */
   readonly os: string;
-  /** Returns an environment variable. */
   env(name: string): string | undefined;
   readFileSync(path: string): Uint8Array;
   /** Opens a file for reading. */
   openSync(path: string): Pick<Deno.FsFile, "readSync" | "close"> & { statSync(): { size: number } };
-  /** Returns the type, the size and the permissions of a file. */
   statSync(path: string): Pick<Deno.FileInfo, "mode" | "isFile" | "size"> & Partial<Pick<Deno.FileInfo, "uid" | "gid">>;
-  /** Opens a UDP socket. */
   listen(address: Pick<Deno.NetAddr, "hostname" | "port">): DatagramSocket;
   /** Opens a TCP connection. `signal` aborts the attempt. */
   connect(address: Pick<Deno.NetAddr, "hostname" | "port">, signal?: AbortSignal): Promise<ByteStream>;
@@ -42,7 +35,6 @@ export interface Platform {
   startTimer(delayMs: number, fire: () => void): () => void;
 }
 
-/** A listening TCP socket. */
 export interface TcpListener {
   /** Where binding is asynchronous, waits for it. Call it right after opening. */
   bound?(): Promise<unknown>;
@@ -57,7 +49,6 @@ export interface ServerPlatform {
   /** Why this runtime cannot run a node; `null` if it can. */
   readonly refusal: string | null;
   readonly files: FileSystem;
-  /** Creates a temporary directory, and returns its path. */
   makeTempDirSync(prefix: string): string;
   listenTcp(address: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener;
   /** Returns whether the process may ask the operating system for this without a prompt. */
@@ -70,7 +61,6 @@ export interface ServerPlatform {
   residentBytes(): number;
 }
 
-/** Implements `Platform.startTimer` with `setTimeout`. */
 export function startTimeout(delayMs: number, fire: () => void): () => void {
   const timer = setTimeout(fire, delayMs);
   return () => clearTimeout(timer);

@@ -1,7 +1,5 @@
 export interface SystemTimers {
-  /** Calls `fire` after the delay. */
   set(fire: () => void, delayMs: number): unknown;
-  /** Cancels the timer. */
   clear(id: unknown): void;
   /** Returns the time on a monotonic clock, in milliseconds. */
   now(): number;
@@ -43,7 +41,6 @@ export class Timers {
     if (timer !== undefined) timer.fire = null;
   }
 
-  /** Cancels all timers. */
   clear(): void {
     this.#timers.clear();
     if (this.#systemTimer !== null) this.system.clear(this.#systemTimer.id);

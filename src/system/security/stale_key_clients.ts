@@ -13,7 +13,6 @@ export class StaleKeyClients {
 
   constructor(readonly security: MessageSecurity, readonly now: () => number = () => performance.now()) {}
 
-  /** Records the protection of a client's request. */
   heard({ hostname: host, port }: Deno.NetAddr, protection: Protection): void {
     const isCurrent = this.#isCurrent(protection);
     if (isCurrent && this.#seen.size === 0) return;

@@ -18,7 +18,6 @@ export interface Token {
 
 export type NamedToken = Token & { readonly name: string };
 
-/** The tokens that are in force. */
 export interface TokenSource {
   /** Returns the token that a client has sent; `null` if there is no such token. */
   find(secret: string): Token | null;

@@ -101,7 +101,6 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   };
 }
 
-/** Where the state files of a cluster are on this host. */
 export interface StateFiles {
   readonly stateDir: string;
   readonly cluster: string;

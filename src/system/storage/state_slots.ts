@@ -26,7 +26,6 @@ const HEADER = /^\{"save":(\d{1,16}),"bytes":(\d{1,9}),"checksum":"[0-9a-f]{8}"\
 
 /** Encodes slots of one size into a reused buffer. Only formats 2 and 3 (protocol versions 1 and 2) write whole slots. */
 export class SlotBuffer {
-  /** The last encoded slot. */
   readonly bytes: Uint8Array;
   /** The first line of that slot. */
   header = "";

@@ -6,7 +6,6 @@ import { fnv1a } from "../peers/checksum.ts";
 import { HOLDS } from "../pending_updates.ts";
 import { tellPeers } from "./time_limit.ts";
 
-/** The name of the timer that ends a reservation. */
 export const RESERVATION_ENDS = "reservation";
 
 /** With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its client gives up. */

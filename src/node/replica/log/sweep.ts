@@ -115,7 +115,6 @@ export class Sweep {
     return this.#savedAt;
   }
 
-  /** The name of the next segment. */
   get nextName(): string {
     return segmentName(this.generation, this.#first + this.#written.length);
   }

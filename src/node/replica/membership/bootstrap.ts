@@ -47,7 +47,6 @@ export class Bootstrap {
   /** The latest message from each unverified peer. */
   #held = new Map<string, PeerMessage>();
 
-  /** Starts with no verified peers. */
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,

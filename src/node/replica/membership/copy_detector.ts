@@ -48,12 +48,10 @@ export class CopyDetector {
     private readonly heartbeats: Heartbeats,
   ) {}
 
-  /** Returns the detector's fields of the state file. */
   save(): Pick<NodeState, "start" | "move"> {
     return { ...(this.#start > 0 && { start: this.#start }), ...(this.#ownMove && { move: this.#ownMove }) };
   }
 
-  /** Restores what `save` returned. */
   restore({ start = 0, move }: NodeState): void {
     this.#start = start;
     this.#ownMove = move;
@@ -127,7 +125,6 @@ export class CopyDetector {
     };
   }
 
-  /** Processes a heartbeat. */
   hear(from: string, hello: Hello): void {
     const { name, env, out, state: { members } } = this.node;
     if (members.isVoter(from, hello.memory)) this.#record(from, hello);

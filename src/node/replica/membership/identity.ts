@@ -32,7 +32,6 @@ export class Identity {
   readonly #search: ClusterSearch;
   #intervalsAlone = 0;
 
-  /** `node` is the node whose messages are checked. */
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,
@@ -141,7 +140,6 @@ export class Identity {
     if (this.isSearching) this.#search.probe();
   }
 
-  /** Reports the peers of other clusters, and a search. */
   get troubles(): Diagnostic[] {
     const { name, state: { clusterId } } = this.node;
     const text = `node ${name} has found the cluster with ID ${clusterId}, but no majority of it: start its members. ` +

@@ -29,7 +29,6 @@ function keyOf({ kind, name }: MemberChange, isForced: boolean): string {
 export class MemberChanges {
   readonly #waiting = new Map<string, Waiting>();
 
-  /** `node` is the node that proposes the changes. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats, private readonly polls: Polls) {}
 
   /** Handles an applicant's request for a seat, or its repetition. */

@@ -29,7 +29,6 @@ export class Polls {
   #rounds = new WeakMap<Poll, number>();
   #lastNumber = 0;
 
-  /** `node` is the node that asks. */
   constructor(
     readonly node: Context,
     private readonly own: Readonly<StorageIdentity>,

@@ -25,7 +25,6 @@ export class QuorumCheck {
   /** The delay before the next probe; 0 when not probing. */
   #pauseMs = 0;
 
-  /** `node` is the node that asks. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** Call this when these peers get a message that they should answer. */

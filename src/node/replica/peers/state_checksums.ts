@@ -52,7 +52,6 @@ export class StateChecksums {
   /** The distance between checksums at the recent load. It is a power of two, so nodes with different estimates share instances. */
   #spacing = CHECKSUM_INSTANCES;
 
-  /** `node` is the node whose state is compared. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** The latest checksum, if there is one. */

@@ -3,7 +3,6 @@
 import type { Update } from "../../state/entry.ts";
 import { REFUSALS, STEP_FAILURES } from "../../state/refusals.ts";
 
-/** A member that lacks a resource. */
 export interface Lack {
   readonly name: string;
   readonly resource: string;

@@ -243,7 +243,6 @@ export class Transfer {
     return { from, keys, bytes, totalKeys: size.keys, totalBytes: size.bytes, instancesBehind };
   }
 
-  /** Says why a transfer does not finish. */
   get troubles(): Diagnostic[] {
     const { node: { name } } = this;
     if (this.#receiving === null) return [];

@@ -25,7 +25,6 @@ export class MachineVersions {
   #mismatch: string | null = null;
   readonly #schedule: UpgradeSchedule;
 
-  /** `node` is the node that runs the machine. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
     this.code = new MachineCode(node, heartbeats);
     this.#schedule = new UpgradeSchedule(node, () => this.#isDue);

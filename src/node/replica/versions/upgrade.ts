@@ -27,7 +27,6 @@ export class Upgrade {
   readonly #schedule: UpgradeSchedule;
   readonly #newest: number;
 
-  /** `node` is the node that proposes the version. */
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
     this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
     this[OUTDATED_PEERS] = new OutdatedPeers(node);

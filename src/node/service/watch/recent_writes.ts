@@ -31,7 +31,6 @@ interface Span {
   next: number;
 }
 
-/** The writes of the most recent instances. */
 export class RecentWrites {
   /** Oldest first. With the earlier ones, a watcher can piece together the updates from nodes that have missed different instances. */
   #spans: Span[] = [];
@@ -154,7 +153,6 @@ function firstOf({ stored, unstored, next }: Span): number {
   return Math.max(stored?.from(next) ?? 0, unstored.from(next));
 }
 
-/** Merges both histories. */
 function* recordsOf({ stored, unstored }: Span, from: number): Generator<InstanceChanges, void> {
   const others = unstored.since(from);
   let other = others.next().value?.[0];

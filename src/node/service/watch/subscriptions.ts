@@ -11,7 +11,6 @@ export function matches({ key, prefix }: Target, changed: string): boolean {
   return prefix ? changed.startsWith(key) : changed === key;
 }
 
-/** Somebody who waits for changes of a target. */
 export interface Subscription<Result> {
   readonly target: Target;
   /** The first instance of interest. */

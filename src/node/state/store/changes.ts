@@ -25,7 +25,6 @@ export type Cursor = "" | `k${string}` | `l${string}`;
 
 /** Consecutive keys and leases. */
 export interface Page {
-  /** Where the page begins. */
   readonly cursor: Cursor;
   /** Where the next page begins. */
   readonly next: Cursor;
@@ -53,7 +52,6 @@ export function isSkip([, changes]: InstanceChanges): boolean {
   return changes.length === 0;
 }
 
-/** Returns the size of a change as JSON. */
 export function changeBytes(change: Change): number {
   return isKeyChange(change) ? valueBytes(change) : jsonBytes(change);
 }

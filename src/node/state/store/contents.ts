@@ -57,7 +57,6 @@ export class Contents {
     return this.rows.bytes + this.#delayedBytes;
   }
 
-  /** The number of leases that have not ended. */
   get liveLeases(): number {
     return this.leases.size - this.#endedLeases;
   }

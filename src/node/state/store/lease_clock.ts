@@ -5,7 +5,6 @@ import type { Table } from "./table.ts";
 /** Says that all revisions up to this one existed when the clock showed this time. */
 type Mark = readonly [revision: number, atMs: number];
 
-/** The lease clock as plain data. */
 export interface LeaseClockState {
   /** The time that nodes have counted so far, in milliseconds. */
   readonly nowMs: number;

@@ -13,7 +13,6 @@ import {
   type Tombstone,
 } from "./steps.ts";
 
-/** How the store treats one attribute. */
 interface Attribute {
   /** Whether it belongs to the value: a `set` step gives it, and backups keep it. Otherwise it is valid only in this cluster. */
   readonly isContent: boolean;
@@ -86,7 +85,6 @@ export function createRow(
   return position > 0 ? [key, value, instanceNumber, position] : [key, value, instanceNumber];
 }
 
-/** Decodes a row. */
 export function keyValueOf([key, value, instanceNumber, position, created, attributes]: Row): KeyValue {
   const revision = revisionAt(instanceNumber, position);
   return { key, value, revision, createRevision: created ?? revision, instanceNumber, ...attributes };

@@ -101,7 +101,6 @@ export abstract class Table<Item> {
   }
 }
 
-/** A table in key order. */
 export class SortedTable<Item> extends Table<Item> {
   #items: SortedMap<Item>;
 
