@@ -11,7 +11,10 @@ import type { Server } from "../server/host/server.ts";
 const READY_TIMEOUT_MS = 5000;
 
 /** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
-export function clientOf(server: Server, { cluster, nodes, secretFile }: ClusterConfiguration): Promise<PaxosClient> {
+export function openLocalClient(
+  server: Server,
+  { cluster, nodes, secretFile }: ClusterConfiguration,
+): Promise<PaxosClient> {
   const { name, health, voter } = server.node;
   const connect: LocalNode["connect"] = (receive) => {
     const send = server.connect((response) => receive(structuredClone(response)));
@@ -23,7 +26,7 @@ export function clientOf(server: Server, { cluster, nodes, secretFile }: Cluster
 }
 
 /** Wraps the program's `log` callback so that it never throws, which would interrupt the node in the middle of a step. */
-export function guarded(log?: (event: NodeEvent) => unknown): (event: NodeEvent) => void {
+export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: NodeEvent) => void {
   let hasFailed = false;
   return async (event) => {
     try {

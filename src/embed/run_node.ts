@@ -29,7 +29,7 @@ import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
 import { ClusterLog } from "../server/host/cluster_log.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
-import { clientOf, guarded, untilReady } from "./own_node.ts";
+import { catchingErrors, openLocalClient, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
@@ -87,7 +87,7 @@ export interface RunningNode {
 }
 
 /** The state machines of running nodes. If two nodes shared one, it would apply every command twice. */
-const used = new WeakSet<StateMachine>();
+const machinesInUse = new WeakSet<StateMachine>();
 
 const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
 
@@ -108,7 +108,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   // A name from an unset environment variable must not turn a real node into a temporary one.
   const isDefault = !("name" in options || "config" in options);
   const { config = isDefault ? SINGLE_NODE : undefined, master = false } = options;
-  const log = guarded(options.log);
+  const log = catchingErrors(options.log);
   const configuration = typeof config === "object"
     ? parseConfiguration(JSON.stringify(config), "the given configuration", { allowsOneNode: true })
     : loadConfiguration({ configFile: config, env: forNode(platform.env), allowsOneNode: true });
@@ -122,13 +122,13 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
         "import that file, and pass its class as the option machine.",
     );
   }
-  if (machine !== undefined && used.has(machine)) {
+  if (machine !== undefined && machinesInUse.has(machine)) {
     throw new ConfigurationError(
       `Another node of this program uses the state machine that node ${name} was given: ` +
         "give each node its own object, or give them the class.",
     );
   }
-  if (machine !== undefined) resources.adopt(used.add(machine), () => used.delete(machine));
+  if (machine !== undefined) resources.adopt(machinesInUse.add(machine), () => machinesInUse.delete(machine));
   const temporary = () => resources.adopt(temporaryDirectory("paxos-node-"), (made) => made[Symbol.dispose]()).path;
   const stateDir = options.stateDir ?? configuration.stateDir ??
     (isDefault ? temporary() : defaultStateDir(platform.os, platform.env));
@@ -155,7 +155,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     server.stop();
     await server.finished;
   });
-  const client = resources.adopt(await clientOf(server, configuration), (client) => client.close());
+  const client = resources.adopt(await openLocalClient(server, configuration), (client) => client.close());
   if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
   let isObserved = options.log !== undefined;
   const notice = (change: string, text: string) => event({ kind: "notice", text, change });

@@ -18,22 +18,22 @@ export class StoredCollection implements Collection<Key, unknown> {
   }
 
   /** `+` would build a rope, which V8 compares more slowly. */
-  #stored(key: Key): string {
+  #storeKeyOf(key: Key): string {
     return [this.#prefix, encodeKey(key)].join("");
   }
 
   get(key: Key): unknown {
-    const text = this.#keys.get(this.#stored(key));
+    const text = this.#keys.get(this.#storeKeyOf(key));
     return text === null ? undefined : fromJson(text);
   }
 
   set(key: Key, value: unknown): void {
     checkJson(value, 0);
-    this.#keys.set(this.#stored(key), JSON.stringify(value));
+    this.#keys.set(this.#storeKeyOf(key), JSON.stringify(value));
   }
 
   delete(key: Key): boolean {
-    const stored = this.#stored(key);
+    const stored = this.#storeKeyOf(key);
     const existed = this.#keys.get(stored) !== null;
     if (existed) this.#keys.set(stored, null);
     return existed;

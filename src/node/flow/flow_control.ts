@@ -10,7 +10,7 @@ import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
 import { abridge, expand } from "./abridgment.ts";
 import { LargeUpdates } from "./large_updates.ts";
 import { Link, type LinkHost, PACKET_BYTES } from "./link.ts";
-import { classify, isGreeting } from "./messages.ts";
+import { classify, reportsFlowControl } from "./messages.ts";
 import { Reassembly } from "./reassembly.ts";
 import { fromStreamText, toStreamText } from "./stream_text.ts";
 
@@ -19,9 +19,9 @@ const [ENTRY_SHARE, LARGE_SHARE] = [0.9, 0.5];
 /** Maximum number of messages of one kind that wait for a link. */
 const MAX_QUEUED = 8;
 /** A stream counts as stalled after this long without a chunk. A slice gets longer, because its sender may first have to fall back to UDP. */
-const ARRIVING_MS = { proposal: 300, slice: 1500 };
+const STALL_TIMEOUT_MS = { proposal: 300, slice: 1500 };
 /** The delay of chunks extends the node's timeouts by at most this much, and for this long after the last chunk was sent. */
-const CONGESTED_MS = 800;
+const MAX_CONGESTION_MS = 800;
 
 const validUpdate = updateShape("keep");
 
@@ -45,7 +45,7 @@ export class FlowControl implements Links {
   readonly #large: LargeUpdates;
   readonly #reassembly = new Reassembly();
   /** By peer and message type, the key of the last message that exceeded a packet but was sent whole. A repetition is streamed. */
-  readonly #lastKeys = new Map<string, string>();
+  readonly #lastUnstreamedKeys = new Map<string, string>();
   /** Each peer's latest message that names an update which has not arrived. */
   readonly #held = new Map<string, unknown>();
   #lastStream: { readonly content: unknown; readonly text: string } | null = null;
@@ -71,8 +71,8 @@ export class FlowControl implements Links {
 
   get roundTripMs(): number {
     const { env, peers, quorumSize } = this.node;
-    if (env.now() - this.#activeAtMs > CONGESTED_MS) return 0;
-    const timesMs = peers.flatMap((name) => this.#links.get(name)?.roundTripMs(CONGESTED_MS) ?? []);
+    if (env.now() - this.#activeAtMs > MAX_CONGESTION_MS) return 0;
+    const timesMs = peers.flatMap((name) => this.#links.get(name)?.roundTripMs(MAX_CONGESTION_MS) ?? []);
     return timesMs.sort((a, b) => a - b)[quorumSize - 2] ?? 0;
   }
 
@@ -110,7 +110,7 @@ export class FlowControl implements Links {
   // Sending.
 
   send(to: string, given: PeerMessage): void {
-    const message = isGreeting(given) ? { ...given, has: given.fetch ? this.#large.undecidedIds : [] } : given;
+    const message = reportsFlowControl(given) ? { ...given, has: given.fetch ? this.#large.undecidedIds : [] } : given;
     const link = this.#links.get(to);
     if (link === undefined) return this.host.send(to, message);
     const content = abridge(message, this.#large, link.peerHas);
@@ -142,8 +142,8 @@ export class FlowControl implements Links {
     if (link.isDown) return bytes > MAX_DATAGRAM_BYTES;
     if (bytes > link.chunkUnits || link.isCongested || message.type === "snapshot") return true;
     const [slot, [, key]] = [`${to} ${message.type}`, classify(message)];
-    if (this.#lastKeys.get(slot) === key || link.find(key) !== undefined) return true;
-    setBounded(this.#lastKeys, slot, key);
+    if (this.#lastUnstreamedKeys.get(slot) === key || link.find(key) !== undefined) return true;
+    setBounded(this.#lastUnstreamedKeys, slot, key);
     return false;
   }
 
@@ -173,7 +173,7 @@ export class FlowControl implements Links {
   #noteSender(from: string, message: PeerMessage): PeerMessage {
     this.#links.get(from)?.heard();
     const hello = message.type === "sync" ? message.hello : undefined;
-    if (!isGreeting(message)) {
+    if (!reportsFlowControl(message)) {
       // The peer runs another release now. If it was downgraded, it ignores chunks, and its first heartbeat would not show that.
       const known = this.#links.get(from)?.peerProgram;
       if (hello !== undefined && known !== undefined && hello.program !== known) this.#links.delete(from);
@@ -278,15 +278,15 @@ export class FlowControl implements Links {
     this.#reviewedInInstance = this.node.instanceNumber;
     this.#lastStream = null;
     for (const link of this.#links.values()) link.checkTimeout();
-    const hasStalled = this.node.env.now() - (this.#outputsAtMs ?? Infinity) > ARRIVING_MS.proposal;
+    const hasStalled = this.node.env.now() - (this.#outputsAtMs ?? Infinity) > STALL_TIMEOUT_MS.proposal;
     if (hasStalled) this.#outputsAtMs = null;
     return this.#large.review(this.#quorumWindow ?? 0) || hasStalled || this.silentPeers.length > 0;
   }
 
   /** Returns whether a stream of this kind is arriving or, for a proposal, is still being sent to a peer. */
-  isInTransit(kind: StreamKind & keyof typeof ARRIVING_MS): boolean {
+  isInTransit(kind: StreamKind & keyof typeof STALL_TIMEOUT_MS): boolean {
     const isSending = (link: Link) => !link.isSilent && link.streams.some((stream) => stream.kind === kind);
-    return this.#reassembly.isArriving(kind, this.node.env.now() - ARRIVING_MS[kind]) ||
+    return this.#reassembly.isArriving(kind, this.node.env.now() - STALL_TIMEOUT_MS[kind]) ||
       (kind === "proposal" && this.#links.values().some(isSending));
   }
 }

@@ -14,13 +14,13 @@ const [MAX_AHEAD, BULK_BYTES] = [2, 100_000];
 const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_000 }];
 /**
  * A peer outside the majority would have to fetch the update again, so the proposal waits for it: for `SHORT_WAIT` times as long as the
- * majority took, or `MAX_WAIT` times once the peer has received `NEARLY_THERE` of it. Meanwhile that peer has the whole uplink.
+ * majority took, or `MAX_WAIT` times once the peer has received `LONG_WAIT_SHARE` of it. Meanwhile that peer has the whole uplink.
  */
-const [NEARLY_THERE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
+const [LONG_WAIT_SHARE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
 /** A lower bound on the measured sending time. On a fast link, scheduling delays exceed the time that the update takes. */
-const MIN_TOOK_MS = 20;
+const MIN_SENDING_MS = 20;
 /** After a wait for a peer has timed out, proposals do not wait for that peer for this long. */
-const MISSED_MS = 2000;
+const SKIP_SLOW_PEER_MS = 2000;
 
 export interface LargeUpdate {
   /** Random, because a faulty client may send different updates with one session tag. */
@@ -127,7 +127,7 @@ export class LargeUpdates {
       }
       if (large.phase === "sending") {
         this.sendTo(peers, large);
-        if (this.#hasArrived(large)) [large.phase, hasChanged] = ["ready", true];
+        if (this.#isReadyToPropose(large)) [large.phase, hasChanged] = ["ready", true];
       } else if (large.phase !== "ready" || large.tookMs === undefined || !needed.has(large.id)) continue;
       ahead.count++;
       ahead.bytes += large.bytes;
@@ -135,20 +135,20 @@ export class LargeUpdates {
     return hasChanged;
   }
 
-  #hasArrived(large: LargeUpdate): boolean {
+  #isReadyToPropose(large: LargeUpdate): boolean {
     const { id, holders, sinceMs } = large;
     const { env, heartbeats, name: self, peers, state: { members } } = this.node;
     // A peer of an earlier release gets the update in the accept.
     const has = (name: string) => this.links.has(name) ? holders.has(name) : heartbeats.of(name) !== null;
     if (!members.hasQuorum((name) => name === self || has(name))) return false;
     const ageMs = env.now() - sinceMs;
-    const tookMs = large.tookMs ??= Math.max(ageMs, MIN_TOOK_MS);
+    const tookMs = large.tookMs ??= Math.max(ageMs, MIN_SENDING_MS);
     return !peers.some((name) => {
       const link = this.links.get(name);
       const stream = link?.find(id);
       if (link === undefined || stream === undefined || link.isSilent) return false;
-      if (env.now() - link.missedAtMs < MISSED_MS) return false;
-      const factor = stream.upTo >= NEARLY_THERE * stream.text.length ? MAX_WAIT : link.isLate ? 0 : SHORT_WAIT;
+      if (env.now() - link.missedAtMs < SKIP_SLOW_PEER_MS) return false;
+      const factor = stream.upTo >= LONG_WAIT_SHARE * stream.text.length ? MAX_WAIT : link.isLate ? 0 : SHORT_WAIT;
       if (ageMs < factor * tookMs) return true;
       link.missedAtMs = env.now();
       return false;

@@ -12,7 +12,7 @@ const CHUNKS_PER_WINDOW = 4;
 const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [200, 1000];
 /** After these numbers of timeouts in a row, TCP counts as blocked, and the peer as down. */
 const [TCP_TIMEOUTS, DOWN_TIMEOUTS] = [2, 5];
-const UNUSED_MS = 3000;
+const IDLE_RESTART_MS = 3000;
 const TCP_PROBE_MS = 250;
 /** A chunk counts as lost once another is acknowledged that was sent more than a round trip plus this time after it. */
 const REORDER_MS = 10;
@@ -154,7 +154,7 @@ export class Link {
 
   /** The link may have become slower since the window was last used. Source: RFC 2861. */
   #restartIfUnused(): void {
-    if (this.#inFlight === 0 && this.host.now() - this.#usedAtMs > UNUSED_MS) this.window.restart();
+    if (this.#inFlight === 0 && this.host.now() - this.#usedAtMs > IDLE_RESTART_MS) this.window.restart();
   }
 
   /** Returns the stream that the acknowledgment completes, if any. */
@@ -235,7 +235,7 @@ export class Link {
       const [start, end] = stream.unsent.shift()!;
       const from = Math.max(start, stream.upTo);
       if (from >= end) continue;
-      const chunk = this.#cut(stream, from, end);
+      const chunk = this.#nextChunk(stream, from, end);
       const to = from + chunk.text.length;
       if (to < end) stream.unsent.unshift([to, end]);
       this.#inFlight += to - from;
@@ -252,7 +252,7 @@ export class Link {
     return waiting.reduce((shortest, stream) => left(stream) < left(shortest) ? stream : shortest);
   }
 
-  #cut({ id, kind, text }: Stream, offset: number, end: number): Chunk {
+  #nextChunk({ id, kind, text }: Stream, offset: number, end: number): Chunk {
     const [sentAtMs, tcp] = [Math.floor(this.host.now()), this.#usesTcp];
     for (let units = Math.min(this.chunkUnits, end - offset);;) {
       const chunk = { id, kind, length: text.length, offset, text: text.slice(offset, offset + units), sentAtMs, tcp };

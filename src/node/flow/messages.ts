@@ -18,7 +18,7 @@ export function classify(message: PeerMessage): readonly [kind: StreamKind, key:
 }
 
 /** These messages say whether their sender has flow control. They go only to peers that ignore unknown keys. */
-export function isGreeting(message: PeerMessage): message is SyncMessage & PeerMessage {
+export function reportsFlowControl(message: PeerMessage): message is SyncMessage & PeerMessage {
   if (message.type !== "sync") return false;
   const { fetch, hello } = message;
   // A joining node has no initial members, and gets no echo until it is admitted.

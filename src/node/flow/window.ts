@@ -4,14 +4,14 @@ const INITIAL_UNITS = 32_000;
 const MAX_UNITS = 1_000_000;
 /** What each link may queue beyond its share. It makes the windows of links with a common bottleneck converge. */
 const FAIR_UNITS = 2000;
-/** The tolerated round trip is this multiple of the shortest one, plus `QUEUE_MS`. TCP paces a burst over about half a round trip. */
+/** The tolerated round trip is this multiple of the shortest one, plus `MAX_QUEUEING_MS`. TCP paces a burst over about half a round trip. */
 const DELAY_FACTOR = 1.75;
 /** The tolerated queueing delay. It is below the shortest retransmission timeout of Paxos, whose messages wait in the same queue. */
-const QUEUE_MS = 35;
+const MAX_QUEUEING_MS = 35;
 /** 5 Mbit/s, the slowest link that is planned for. */
 const SLOW_UNITS_PER_MS = 625;
 /** With at most this much in flight, a delay beyond what 5 Mbit/s explains has another cause. The limit keeps queues short on slower links. */
-const HARMLESS_UNITS = 20_000;
+const LIGHT_LOAD_UNITS = 20_000;
 /** The window grows to at most this multiple of what was in flight, because a measurement says nothing about larger amounts. */
 const MAX_GAIN = 5;
 /** Without queueing, the window grows to at least this multiple, so that an entry with one update can be followed by one with two. */
@@ -33,11 +33,11 @@ export class Window {
 
   /** Whether the round trip matters more to the window than the tolerated queue does. */
   get isDistant(): boolean {
-    return this.#toleratedMs > 2 * QUEUE_MS;
+    return this.#toleratedMs > 2 * MAX_QUEUEING_MS;
   }
 
   get #toleratedMs(): number {
-    return DELAY_FACTOR * this.#baseMs + QUEUE_MS;
+    return DELAY_FACTOR * this.#baseMs + MAX_QUEUEING_MS;
   }
 
   /** Records the round trip of any message. */
@@ -53,7 +53,7 @@ export class Window {
   acknowledged(units: number, inFlight: number, elsewhere: number, tookMs: number): void {
     // A smaller window would not help against a longer route, a slow disk or foreign traffic.
     const own = inFlight + elsewhere;
-    if (own <= HARMLESS_UNITS) this.#baseMs = Math.max(this.#baseMs, tookMs - own / SLOW_UNITS_PER_MS);
+    if (own <= LIGHT_LOAD_UNITS) this.#baseMs = Math.max(this.#baseMs, tookMs - own / SLOW_UNITS_PER_MS);
     this.roundTripMs += (tookMs - this.roundTripMs) / 4;
     this.queuedUnits = tookMs > 0 ? inFlight * (1 - this.#baseMs / tookMs) : 0;
     const isUnqueued = tookMs - this.#baseMs < (this.#toleratedMs - this.#baseMs) / 5;

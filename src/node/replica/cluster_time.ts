@@ -46,8 +46,8 @@ export class ClusterTime {
   review(): void {
     const { env, out, state: { now } } = this.node;
     // Restarting the extrapolation at every timestamp would lose the time that each decision takes.
-    if (now > this.#counted || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
-    const leadMs = this.#counted - (this.#median() ?? NaN);
+    if (now > this.#extrapolated || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
+    const leadMs = this.#extrapolated - (this.#median() ?? NaN);
     if (leadMs > LARGE_LEAD_MS && !this.#isAhead) {
       const text = `the cluster time is ${Math.round(leadMs / 1000)} s ahead of the members' clocks, ` +
         "and runs slightly slower until they catch up: check the clocks";
@@ -56,14 +56,14 @@ export class ClusterTime {
     if (!Number.isNaN(leadMs)) this.#isAhead = leadMs > (this.#isAhead ? 0 : LARGE_LEAD_MS);
   }
 
-  get #counted(): number {
+  get #extrapolated(): number {
     const { now, atMs } = this.#anchor;
     return now === 0 ? 0 : now + Math.floor(AHEAD_RATE * (this.node.env.now() - atMs));
   }
 
   #estimate(): number | null {
     const median = this.#median();
-    return median === null ? null : Math.max(median, this.#counted);
+    return median === null ? null : Math.max(median, this.#extrapolated);
   }
 
   #median(): number | null {

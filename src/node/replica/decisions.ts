@@ -43,7 +43,7 @@ export class Decisions {
     readonly votes: Votes;
   }[] = [];
   /** The promises behind the accepts that this node has sent in the current instance, by proposal number. */
-  #own = new Map<number, Pick<Decision, "promises" | "promisedEarlier">>();
+  #ownPromises = new Map<number, Pick<Decision, "promises" | "promisedEarlier">>();
 
   /** `node` is the node that sees the decisions. */
   constructor(readonly node: DecidingNode) {}
@@ -72,18 +72,18 @@ export class Decisions {
     const { paxos: { proposer }, promisedEarlier } = this.node;
     const promises: PromiseRecord[] = [];
     proposer.promises.forEach(({ acceptedId }, acceptor) => promises.push({ acceptor, acceptedId }));
-    this.#own.set(number, { promises, promisedEarlier });
+    this.#ownPromises.set(number, { promises, promisedEarlier });
   }
 
   /** Records how the current instance was decided. Call it before the next instance begins. */
   record({ proposalId, value }: Chosen<Entry>): void {
     const { name, instanceNumber, paxos: { acceptor, learner }, state: { members } } = this.node;
     const hasVoted = sameProposalId(acceptor.acceptedId, proposalId);
-    const own = proposalId.node === name ? this.#own.get(proposalId.number) : undefined;
+    const own = proposalId.node === name ? this.#ownPromises.get(proposalId.number) : undefined;
     const acceptedBy = learner.acceptedBy(proposalId);
     // Its own vote may have gone to the proposer only.
     if (hasVoted && !acceptedBy.includes(name)) acceptedBy.push(name);
-    const votes = this.#shared({
+    const votes = this.#deduplicate({
       proposalId,
       acceptedBy,
       promises: own?.promises ?? null,
@@ -92,7 +92,7 @@ export class Decisions {
     });
     const text = describe(value);
     this.#kept[instanceNumber % MAX_DECISIONS] = { instanceNumber, text, description: null, votes };
-    if (this.#own.size > 0) this.#own = new Map();
+    if (this.#ownPromises.size > 0) this.#ownPromises = new Map();
   }
 
   /**
@@ -108,7 +108,7 @@ export class Decisions {
   }
 
   /** Reuses an equal recent record. Under a master most are equal, and copies would lengthen garbage collection pauses. */
-  #shared(votes: Votes): Votes {
+  #deduplicate(votes: Votes): Votes {
     for (let back = 1; back <= LOOK_BACK; back++) {
       const earlier = this.#find(this.node.instanceNumber - back)?.votes;
       if (earlier !== undefined && areEqual(earlier, votes)) return earlier;

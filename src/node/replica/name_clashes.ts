@@ -55,16 +55,16 @@ const METHODS =
   nextResendMs pickSyncPeer quorumAnswers sendHead syncIntervalElapsed`.split(/\s+/);
 
 /** The simulator and the model checker create many nodes of one class. */
-const soundClasses = new WeakSet<object>();
+const clashFreeClasses = new WeakSet<object>();
 
 export class NameClashError extends TypeError {}
 
 /** Call it after the node's start, in which a subclass may still assign its members. */
 export function refuseNameClashes(node: Parts): void {
-  if (soundClasses.has(node.constructor)) return;
+  if (clashFreeClasses.has(node.constructor)) return;
   const clash = clashOf(node);
   if (clash !== null) throw clash;
-  soundClasses.add(node.constructor);
+  clashFreeClasses.add(node.constructor);
 }
 
 /** Returns what to throw for an error from the node: a report of the name clash that explains it, or else the error itself. */

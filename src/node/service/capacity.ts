@@ -174,7 +174,7 @@ export function refusalForRoom(storeBytes: number, lacks: readonly Lack[], down:
 }
 
 /** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */
-export function nearlyFull({ bytes, maxBytes, quota }: StoreUsage): { text: string; next: string } | null {
+export function describeNearlyFull({ bytes, maxBytes, quota }: StoreUsage): { text: string; next: string } | null {
   if (bytes < (quota === undefined ? 0.8 : 0.9) * maxBytes) return null;
   const when = bytes < maxBytes ? "; when it is full," : ", so";
   const text = `the store holds ${fullness(bytes, maxBytes)}${when} new values and jobs are refused`;

@@ -13,7 +13,7 @@ export function quotaRefusal(node: ChainView, bytes: number): string | null {
   const { quota } = node.state;
   if (quota === undefined) return firstQuotaObstacle(node);
   // A member that is down could hold the quota when it was chosen.
-  return bytes <= quota ? null : inability(node);
+  return bytes <= quota ? null : whyMembersCannotHold(node);
 }
 
 /** Explains why the store has no quota, and what to do; `null` if it has one. */
@@ -45,11 +45,11 @@ function firstQuotaObstacle(node: ChainView): string | null {
   const { lacking } = node.firstQuota;
   const silent = `the first quota needs every member, and node ${node.name} does not hear ${lacking.join(", ")}: ` +
     "start or remove the missing members";
-  return lacking.length === 0 ? null : inability(node) ?? silent;
+  return lacking.length === 0 ? null : whyMembersCannotHold(node) ?? silent;
 }
 
 /** Names the members that have said that they cannot hold a quota. */
-function inability({ name: self, firstQuota, heartbeats }: ChainView): string | null {
+function whyMembersCannotHold({ name: self, firstQuota, heartbeats }: ChainView): string | null {
   const names = firstQuota.lacking.filter((name) => name === self || heartbeats.of(name) !== null);
   if (names.length === 0) return null;
   const [who, them] = names.length === 1 ? ["node", "it"] : ["nodes", "them"];

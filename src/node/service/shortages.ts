@@ -2,7 +2,7 @@
 import type { ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { MAX_KEYS } from "../state/limits.ts";
-import { describeNoRoom, fullness, nearlyFull, shortagesOf } from "./capacity.ts";
+import { describeNearlyFull, describeNoRoom, fullness, shortagesOf } from "./capacity.ts";
 
 /** The fraction of the limits on leases and keys from which they are reported. */
 const WARN_FROM = 0.8;
@@ -41,7 +41,7 @@ function volatileState(name: string, type: string): ShortageFinding {
 
 function storeShortages({ usage, noRoom }: Levels): ShortageReport[] {
   if (usage === undefined) return [];
-  const [full, { keys, leaseBytes, maxLeaseBytes }] = [nearlyFull(usage), usage];
+  const [full, { keys, leaseBytes, maxLeaseBytes }] = [describeNearlyFull(usage), usage];
   return [
     ...noRoom === undefined ? [] : [{ code: "no_room", ...describeNoRoom(noRoom) }],
     ...full === null ? [] : [{ code: "full_store", ...full }],

@@ -34,9 +34,9 @@ export class AddressBook {
     const atMs = this.now();
     const last = before[0];
     const silentSinceMs = last === undefined || atMs - last.atMs < SOURCE_TTL_MS ? null : last.atMs;
-    if (last !== undefined && isSame(last.address, address)) last.atMs = atMs;
+    if (last !== undefined && isSameAddress(last.address, address)) last.atMs = atMs;
     else {
-      const others = before.filter((heard) => !isSame(heard.address, address));
+      const others = before.filter((heard) => !isSameAddress(heard.address, address));
       this.#sources.set(name, [{ address, atMs }, ...others].slice(0, MAX_SOURCES));
     }
     return silentSinceMs;
@@ -105,6 +105,6 @@ function isOverIpv4({ address }: Source): boolean {
   return address.hostname.includes(".");
 }
 
-function isSame(a: Deno.NetAddr, b: Deno.NetAddr): boolean {
+function isSameAddress(a: Deno.NetAddr, b: Deno.NetAddr): boolean {
   return a.port === b.port && a.hostname === b.hostname;
 }

@@ -84,7 +84,7 @@ export class Execution {
   }
 
   /** The run to propose before any other command. */
-  get #waiting(): CommandRun | null {
+  get #priorityRun(): CommandRun | null {
     const { env, instanceNumber, state: { clusterId, sessions, store } } = this.node;
     const last = this.#last;
     if (last === null || last.clusterId !== clusterId) return null;
@@ -96,7 +96,7 @@ export class Execution {
 
   #runFor(entry: Entry, entryNow: number, maxBytes: number): CommandRun & { reserves?: boolean } {
     const { instanceNumber, proposals, state } = this.node;
-    const waiting = this.#waiting;
+    const waiting = this.#priorityRun;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
     // A peer's timer may not be due by this node's clock.
     const now = Math.max(entryNow, waiting?.now ?? 0);
@@ -109,12 +109,12 @@ export class Execution {
     if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
     // Sharing a large output takes time too.
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
-    this.#keep(run, isSlow);
+    this.#rememberRun(run, isSlow);
     if (isSlow) tellPeers(this.node, { run });
     return { ...run, reserves };
   }
 
-  #keep(run: CommandRun, isSlow: boolean): void {
+  #rememberRun(run: CommandRun, isSlow: boolean): void {
     const { env, state: { clusterId, runner } } = this.node;
     // The node's clock is frozen during a step, so it does not include the time of the run.
     const untilMs = isSlow ? env.now() + 2 * (runner.policyOf()?.timeLimitMs ?? 0) + PRIORITY_MS : -Infinity;
@@ -125,12 +125,12 @@ export class Execution {
   receive(run: CommandRun): void {
     this.reservation.end();
     if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
-    if (run.instanceNumber >= (this.#waiting?.instanceNumber ?? 0)) this.#keep(run, true);
+    if (run.instanceNumber >= (this.#priorityRun?.instanceNumber ?? 0)) this.#rememberRun(run, true);
   }
 
   /** Call this after each entry. */
   applied(entry: Entry, results: readonly UpdateResult[]): void {
-    const last = this.#waiting?.updates.at(-1);
+    const last = this.#priorityRun?.updates.at(-1);
     // The state does not show every result: a timer may wait for room, and a session may stay unknown.
     const isLast = ({ update }: UpdateResult) => update.timer === last!.timer && update.session[1] === last!.session[1];
     if (last === undefined || results.some(isLast)) this.#last = null;
@@ -184,7 +184,7 @@ export class Execution {
       done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "", running.timer) }]);
     }
     for (const update of ran) this.reservation.ran(update, update === ran.at(-1) ? tookMs : 0);
-    if (done.length > 0) done.push(this.#fitted(...done.pop()!));
+    if (done.length > 0) done.push(this.#fitToEntry(...done.pop()!));
     return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs, reserves };
   }
 
@@ -197,7 +197,7 @@ export class Execution {
   }
 
   /** Only the last command of an entry can be large. An entry that cannot be sent or saved would be adopted for ever. */
-  #fitted(update: Update, output: Output | null): readonly [Update, Output | null] {
+  #fitToEntry(update: Update, output: Output | null): readonly [Update, Output | null] {
     const bytes = outputBytes(output);
     const refusal = output?.writes?.some(([, value]) => value !== null) ? this.room.refusalToSave(bytes) : null;
     if (refusal !== null) return [update, { refusal, lacksRoom: true }];

@@ -9,7 +9,7 @@ import { tellPeers } from "./time_limit.ts";
 export const RESERVATION_ENDS = "reservation";
 
 /** With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its client gives up. */
-const REPEATABLE_MS = 1000;
+const MAX_UNRESERVED_LIMIT_MS = 1000;
 /** A command needs no reservation after this many calls in a row that each took less than this many milliseconds. */
 const [QUICK_CALLS, QUICK_MS] = [10, 500];
 /** Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per command. */
@@ -17,7 +17,7 @@ const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */
 const GRACE_MS = 500;
 /** How long a node may take to begin its reserved command, on top of a few retransmission timeouts. */
-const BEGIN_MS = 200;
+const START_TIMEOUT_MS = 200;
 const MAX_NAMES = 1000;
 
 /**
@@ -42,7 +42,7 @@ export class Reservation {
     const { instanceNumber, peers, state: { rules, runner } } = this.node;
     if (this.#isOwn || this.#isLeaving || update.timer !== undefined) return false;
     if (peers.length === 0 || !rules.carriesOutputs) return false;
-    if (runner.policyOf()!.timeLimitMs <= REPEATABLE_MS) return false;
+    if (runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
     if ((this.#quickCalls.get(nameHashOf(update)) ?? 0) >= QUICK_CALLS) return false;
     // Even in an idle cluster, a master's successor would run the client's retry, and so lose its own lease.
     return instanceNumber >= FIRST_INSTANCES || this.node.leaseStatus().mode === "master";
@@ -62,7 +62,7 @@ export class Reservation {
     this.end();
     this.#isOwn = reservedBy === name;
     if (reservedBy === undefined) return;
-    if (this.#isOwn) return out.setTimer(RESERVATION_ENDS, BEGIN_MS + 4 * this.node.resendMs);
+    if (this.#isOwn) return out.setTimer(RESERVATION_ENDS, START_TIMEOUT_MS + 4 * this.node.resendMs);
     proposals[HOLDS] = this.isCommand;
     // The peer may crash, so clients must not wait for much longer than they do by default.
     out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);

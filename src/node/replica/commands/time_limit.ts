@@ -10,7 +10,7 @@ import { fnv1a } from "../peers/checksum.ts";
 export const TIME_LIMIT: unique symbol = Symbol("time limit");
 
 /** How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with exponential backoff. */
-const REFUSED_MS = 60_000;
+const MIN_REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
 const MAX_REMEMBERED = 1000;
 /** After `STRIKES` calls of one name exceed the limit in quick succession, that name is suspended for `SUSPENDED_LIMITS` times the limit. */
@@ -20,7 +20,7 @@ const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
 export const SLOW_MS = 50;
 
 /** How long after a slow query the node may still get copies of its request. */
-const COPIES_MS = 5000;
+const DUPLICATES_WITHIN_MS = 5000;
 const MAX_ANSWERS = 16;
 
 type Kind = "command" | "query";
@@ -66,14 +66,14 @@ export class TimeLimit {
    */
   query(call: string, requestId: string, read: () => string | null): string | null {
     if (this.#limitMs === 0) return read();
-    if (this.#answers.size > 0 && this.node.env.now() > this.#busyUntilMs + COPIES_MS) this.#answers.clear();
+    if (this.#answers.size > 0 && this.node.env.now() > this.#busyUntilMs + DUPLICATES_WITHIN_MS) this.#answers.clear();
     const request = `${requestId.replace(TCP_ID_SUFFIX, "")} ${call}`;
     const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(request);
     if (earlier !== undefined) return earlier();
     const known = this.knownRefusal("query", call);
     if (known !== null) throw new Error(known);
     let answer: (() => string | null) | undefined;
-    const tookMs = this.run(this.#limitMs, () => answer = settled(read));
+    const tookMs = this.run(this.#limitMs, () => answer = captureOutcome(read));
     if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
     if (answer === undefined) throw new Error(this.refuse("query", call));
     const isKept = tookMs >= SLOW_MS && requestId.startsWith(OPEN_ID);
@@ -132,7 +132,7 @@ export class TimeLimit {
   remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
     const [known, last] = [this.#overlong.get(id), this.#strikes.get(name)];
     if (known !== undefined && nowMs < known.untilMs) return;
-    const forMs = known === undefined ? REFUSED_MS : Math.min(2 * known.forMs, MAX_REFUSED_MS);
+    const forMs = known === undefined ? MIN_REFUSED_MS : Math.min(2 * known.forMs, MAX_REFUSED_MS);
     setBounded(this.#overlong, id, { text, untilMs: nowMs + forMs, forMs }, MAX_REMEMBERED);
     const count = last !== undefined && nowMs - last.atMs < 2 * SUSPENDED_LIMITS * this.#limitMs ? last.count + 1 : 1;
     setBounded(this.#strikes, name, { count, atMs: nowMs }, MAX_REMEMBERED);
@@ -147,7 +147,7 @@ export class TimeLimit {
 }
 
 /** Calls `run` now, and returns a function that returns or throws what it did. */
-function settled<T>(run: () => T): () => T {
+function captureOutcome<T>(run: () => T): () => T {
   try {
     const result = run();
     return () => result;

@@ -241,7 +241,7 @@ class ClusterSearch {
     [this.#asked, this.#listed] = [this.#listed, new Map()];
     for (const name of new Set([...peers, ...founders.keys(), ...this.#asked.keys()])) {
       if (name === self) continue;
-      out.sendWithoutClusterId(name, { type: "join", memory: this.#tag, address: "", instead: null });
+      out.sendWithoutClusterId(name, { type: "join", memory: this.#probeId, address: "", instead: null });
     }
   }
 
@@ -251,7 +251,7 @@ class ClusterSearch {
 
   /** Counts a snapshot. Returns whether a majority of its cluster has now answered, and that cluster is another than this node's. */
   findsCluster(from: string, { answers, snapshot: { members: theirs } }: SnapshotHeader): boolean {
-    if (answers !== this.#tag) return false;
+    if (answers !== this.#probeId) return false;
     const storageIds = storageIdsOf(theirs);
     const isSame = (others?: ReadonlySet<string>) => storageIds.some((id) => others?.has(id));
     this.#answers.set(from, new Set([...this.#answers.get(from) ?? [], ...storageIds]));
@@ -262,7 +262,7 @@ class ClusterSearch {
   }
 
   /** Sent in place of the storage ID, so that the answers to a probe differ from the invitations that answer a request for a seat. */
-  get #tag(): string {
+  get #probeId(): string {
     return `${this.own.storageId}-probe`;
   }
 }

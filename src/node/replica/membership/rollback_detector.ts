@@ -22,7 +22,7 @@ const ECHO_VERSION = 4;
 export class RollbackDetector {
   #peers = new Map<string, PeerProgress>();
   /** The progress in the state file at startup; `null` once the check has ended. */
-  #restored: Progress | null = null;
+  #progressAtStart: Progress | null = null;
   /** Whether the check has ended only because a peer is too old to answer. */
   #isSuspended = false;
   #beganAtMs = 0;
@@ -41,7 +41,7 @@ export class RollbackDetector {
 
   /** Whether the rollback check is running. The node does not vote meanwhile. */
   get isAsking(): boolean {
-    return this.#restored !== null;
+    return this.#progressAtStart !== null;
   }
 
   /** Returns what must survive a crash. */
@@ -52,7 +52,7 @@ export class RollbackDetector {
   /** Restores what `save` returned, and arms the check. */
   restore(peers: readonly PeerProgress[]): void {
     this.#peers = new Map(peers.map((peer) => [peer.name, peer]));
-    if (this.#isEnabled) this.#restored = this.#progress;
+    if (this.#isEnabled) this.#progressAtStart = this.#progress;
   }
 
   /** Starts the check. Non-members run it too, because the restored file may predate their admission. */
@@ -63,7 +63,7 @@ export class RollbackDetector {
 
   /** Queries the peers that have not replied, or ends the check. Called by the `recall` timer. */
   review(): void {
-    if (this.#restored === null) return;
+    if (this.#progressAtStart === null) return;
     const { node, node: { env, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } = this;
     const silent = this.#silent;
     const waitedMs = env.now() - this.#beganAtMs;
@@ -72,7 +72,7 @@ export class RollbackDetector {
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && this.#isMajorityWithout(missing));
     const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
     if (isEnough || waitedMs >= timeoutMs) {
-      this.#restored = null;
+      this.#progressAtStart = null;
       this.#isSuspended = !this.#isMajorityWithout(silent);
       return node.offerSoon();
     }
@@ -98,7 +98,7 @@ export class RollbackDetector {
     if (!this.#isSuspended || this.node.state.version === 1) return;
     this.#isSuspended = false;
     if (this.#isMajorityWithout(this.#silent)) return;
-    this.#restored = this.#progress;
+    this.#progressAtStart = this.#progress;
     this.#askFromMs = 0;
     this.node.out.setTimer("recall", 0);
   }
@@ -172,7 +172,7 @@ export class RollbackDetector {
     if (recalls?.memory !== this.own.storageId) return;
     // A copy is soon outdated. It must not apply for a new storage ID, which would evict the original.
     if (this.copies.isHeld) return void this.#answeredBy.set(from, null);
-    const mine = this.#restored ?? this.#progress;
+    const mine = this.#progressAtStart ?? this.#progress;
     if (recalls.progress !== null && isBehind(mine, recalls.progress)) {
       return this.#handleRollback(from, mine, recalls.progress);
     }
@@ -206,7 +206,7 @@ export class RollbackDetector {
       `${mine.instanceNumber}, and node ${from} remembers node ${name} at instance ${recalled.instanceNumber}. ` +
       "The others have to admit it anew";
     node.out.put({ kind: "trouble", text });
-    this.#restored = null;
+    this.#progressAtStart = null;
     node.actOn("outdated");
   }
 }

@@ -8,7 +8,7 @@ const MAX_ROUND_TRIP_MS = 800;
 /** The retransmission timeout in round trips. The margin covers the peer's disk write. */
 const TIMEOUT_FACTOR = 1.25;
 /** How long a measured quorum response time stays valid. */
-const ANSWERED_MS = 5000;
+const RESPONSE_TIME_TTL_MS = 5000;
 
 /** From this round trip on, the network limits the rate of commits more than disks and processors do. */
 export const SLOW_LINK_MS = 20;
@@ -27,7 +27,7 @@ interface Peer {
  */
 export class RoundTrips {
   #peers = new Map<string, Peer>();
-  #stampedMs = 0;
+  #heartbeatQuorumMs = 0;
   #answered = { tookMs: Infinity, atMs: -Infinity };
 
   readonly #congestedMs: () => number;
@@ -40,16 +40,16 @@ export class RoundTrips {
   /** The round trip to the nearest majority, in milliseconds; 0 if unknown or below `backoffMinMs`. */
   get quorumMs(): number {
     const { env, settings: { backoffMinMs } } = this.node;
-    if (this.#stampedMs < backoffMinMs) return 0;
+    if (this.#heartbeatQuorumMs < backoffMinMs) return 0;
     const { tookMs, atMs } = this.#answered;
-    const quorumMs = Math.min(this.#stampedMs, env.now() - atMs < ANSWERED_MS ? tookMs : Infinity);
+    const quorumMs = Math.min(this.#heartbeatQuorumMs, env.now() - atMs < RESPONSE_TIME_TTL_MS ? tookMs : Infinity);
     return quorumMs < backoffMinMs ? 0 : quorumMs;
   }
 
   /** Returns whether the peer sends heartbeats, and one round trip to it is no longer than two to a majority. */
   isNear(name: string): boolean {
     const samplesMs = this.#peers.get(name)?.samplesMs ?? [];
-    return Math.min(...samplesMs) <= 2 * this.#stampedMs + this.node.settings.backoffMinMs;
+    return Math.min(...samplesMs) <= 2 * this.#heartbeatQuorumMs + this.node.settings.backoffMinMs;
   }
 
   /** Records a quorum's reply to a message first sent at `askedAtMs`. Heartbeats alone take seconds to show that congestion has ended. */
@@ -94,6 +94,6 @@ export class RoundTrips {
     const timesMs = [...this.#peers.values()].map(({ samplesMs }) => Math.min(...samplesMs));
     const nearestMs = timesMs.filter((ms) => ms <= MAX_ROUND_TRIP_MS).sort((a, b) => a - b);
     // This node is part of the majority.
-    this.#stampedMs = nearestMs[this.node.state.members.quorumSize - 2] ?? 0;
+    this.#heartbeatQuorumMs = nearestMs[this.node.state.members.quorumSize - 2] ?? 0;
   }
 }

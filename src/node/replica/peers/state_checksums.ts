@@ -98,7 +98,7 @@ export class StateChecksums {
       [...this.#differences.values()].some((difference) => this.#awaitsVerdict(difference));
     const isBurst = instanceNumber - this.#instanceAtLastInterval > 2 * this.#spacing;
     if (isWanted || (instanceNumber + 1) % (isBurst ? CHECKSUM_INSTANCES : this.#spacing) === 0) {
-      this.#take(instanceNumber);
+      this.#recordChecksum(instanceNumber);
     }
   }
 
@@ -106,7 +106,7 @@ export class StateChecksums {
   timePasses(): void {
     const { instanceNumber } = this.node;
     this.#unitsOverBudget = Math.max(this.#unitsOverBudget - QUIET_UNITS, 0);
-    if (this.#isQuiet && this.#unitsOverBudget === 0) this.#unitsOverBudget = this.#take(instanceNumber - 1);
+    if (this.#isQuiet && this.#unitsOverBudget === 0) this.#unitsOverBudget = this.#recordChecksum(instanceNumber - 1);
     const applied = Math.max(instanceNumber - this.#instanceAtLastInterval, QUIET_INSTANCES);
     const perInterval = this.#lastUnits > QUIET_UNITS ? Infinity : 2 ** Math.ceil(Math.log2(applied));
     this.#spacing = Math.min(perInterval, CHECKSUM_INSTANCES);
@@ -265,7 +265,7 @@ export class StateChecksums {
   }
 
   /** Records the checksum of the current state, which follows this instance. Returns the size that was hashed. */
-  #take(instanceNumber: number): number {
+  #recordChecksum(instanceNumber: number): number {
     const { state, peers } = this.node;
     // Under protocol version 1, a restarted node may serialize an equal state in a different order.
     if (this.newest?.instanceNumber === instanceNumber || !state.rules.restoresState) return 0;

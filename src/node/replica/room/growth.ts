@@ -53,8 +53,8 @@ export class Growth {
     }
     let wholeWeight = weight;
     for (const [key, value] of written) {
-      const whole = this.#weigh(key, value);
-      const change = whole - this.#weigh(key, rows.get(key)?.[1]);
+      const whole = this.#weightOf(key, value);
+      const change = whole - this.#weightOf(key, rows.get(key)?.[1]);
       if (change > 0 || !this.#shrunk.has(key)) weight += change;
       if (change > 0) wholeWeight += whole;
       if (change < 0) this.#shrunk.add(key);
@@ -62,7 +62,7 @@ export class Growth {
     return { weight, wholeWeight, addsKeys };
   }
 
-  #weigh(key: string, value: string | undefined): number {
+  #weightOf(key: string, value: string | undefined): number {
     return value === undefined ? 0 : this.#scale(key, value) + OVERHEAD_BYTES;
   }
 }

@@ -13,7 +13,7 @@ const MAX_KEY_LENGTH = 60;
 const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|\\.)*")/;
 
 /** Encodes who lacks what as a key, for as many members as fit. The failed step quotes the key, so the session keeps the reason. */
-function keyFor(lacks: readonly Lack[]): string {
+function encodeAsKey(lacks: readonly Lack[]): string {
   const [first, ...others] = lacks.map(({ name, resource }) => `,${resource} ${name}`);
   let key = `\0short${first}`.slice(0, MAX_KEY_LENGTH);
   for (const other of others) if (key.length + other.length <= MAX_KEY_LENGTH) key += other;
@@ -22,11 +22,11 @@ function keyFor(lacks: readonly Lack[]): string {
 
 /** Returns the result that a stand-in would have. */
 export function resultFor(lacks: readonly Lack[]): string {
-  return REFUSALS.step.text(0, STEP_FAILURES.missing(keyFor(lacks)));
+  return REFUSALS.step.text(0, STEP_FAILURES.missing(encodeAsKey(lacks)));
 }
 
 export function standInFor({ session }: Update, lacks: readonly Lack[]): Update {
-  const key = keyFor(lacks);
+  const key = encodeAsKey(lacks);
   // One of these steps always fails, because a key cannot have two leases.
   return { value: null, session, steps: [{ op: "check", key, ifLease: "a" }, { op: "check", key, ifLease: "b" }] };
 }

@@ -11,25 +11,25 @@ import type { Fetch, PeerMessage, Slice } from "../../protocol/messages.ts";
  */
 export class Donor {
   /** The instance in each peer's latest message. It only saves a round trip, so it may be wrong. */
-  readonly #reported = new Map<string, number>();
+  readonly #reportedInstances = new Map<string, number>();
 
   constructor(readonly node: Context) {}
 
   heard(from: string, message: PeerMessage): void {
     const isKnown = "instanceNumber" in message && message.clusterId === this.node.state.clusterId;
-    if (isKnown && this.#reported.has(from)) this.#reported.set(from, message.instanceNumber!);
-    else setBounded(this.#reported, from, isKnown ? message.instanceNumber! : null);
+    if (isKnown && this.#reportedInstances.has(from)) this.#reportedInstances.set(from, message.instanceNumber!);
+    else setBounded(this.#reportedInstances, from, isKnown ? message.instanceNumber! : null);
   }
 
   /** Returns a slice with everything that a peer seems to lack; `undefined` if that is nothing, or too much to send unasked. */
   sliceFor(name: string): Slice | undefined {
     const { instanceNumber, sizes, state: { contents } } = this.node;
-    const since = this.#reported.get(name) ?? -1;
+    const since = this.#reportedInstances.get(name) ?? -1;
     if (contents === null || since >= instanceNumber) return undefined;
     const hasChanges = since >= contents.history.from(instanceNumber);
     if ((hasChanges ? contents.history.weightSince(since) : contents.weight) > sizes.unasked) return undefined;
     const [slice] = this.cut(contents, since, null);
-    return this.#isLast(slice, null) ? slice : undefined;
+    return this.#isLastSlice(slice, null) ? slice : undefined;
   }
 
   /** Answers a request for the next slice. The last one comes with a snapshot. */
@@ -40,7 +40,7 @@ export class Donor {
     if (contents === null) return node.sendSnapshot(from, answers);
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
-    if (weight <= node.sizes.slice && this.#isLast(slice, cursor)) node.sendHead(from, answers, slice);
+    if (weight <= node.sizes.slice && this.#isLastSlice(slice, cursor)) node.sendHead(from, answers, slice);
     else node.out.send(from, { type: "sync", instanceNumber, piece: { slice, size: contents.digest } });
   }
 
@@ -53,7 +53,7 @@ export class Donor {
     return this.node.sizes.slice;
   }
 
-  #isLast({ upTo, page }: Slice, cursor: Cursor | null): boolean {
+  #isLastSlice({ upTo, page }: Slice, cursor: Cursor | null): boolean {
     return upTo === this.node.instanceNumber && (page === undefined ? cursor === null : page.next === "");
   }
 

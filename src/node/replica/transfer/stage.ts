@@ -57,7 +57,7 @@ export class Stage {
       [this.upTo, this.cursor, this.#changes, this.#changesWeight] = [null, "", [], 0];
     }
     if (contents === null || page?.cursor !== this.cursor) return upTo > from;
-    contents.replay(own === null ? page.rows : page.rows.map((row) => shared(row, own.rows.get(row[0]))));
+    contents.replay(own === null ? page.rows : page.rows.map((row) => reuseIfSame(row, own.rows.get(row[0]))));
     contents.replay(page.leases);
     this.#pages++;
     this.cursor = page.next === "" ? null : page.next;
@@ -83,6 +83,6 @@ export class Stage {
   }
 }
 
-function shared(row: Row, own: Row | undefined): Row {
+function reuseIfSame(row: Row, own: Row | undefined): Row {
   return own !== undefined && isSameRow(own, row) ? own : row;
 }

@@ -14,10 +14,10 @@ const DENO = "deno";
  * @internal
  */
 export class MachineCode {
-  readonly #own: NonNullable<Hello["code"]>;
+  readonly #ownHashes: NonNullable<Hello["code"]>;
 
   constructor(private readonly node: NodeView, private readonly heartbeats: Heartbeats) {
-    this.#own = node.state.runner.keyedVersions
+    this.#ownHashes = node.state.runner.keyedVersions
       .map(({ version, names, source, upgrade }) => [version, fnv1a(names), fnv1a(source), fnv1a(upgrade)]);
   }
 
@@ -28,16 +28,16 @@ export class MachineCode {
   /** A node withdraws a version whose migration has failed, so that a corrected one waits until all have restarted. */
   tell(): Pick<Hello, "code" | "runtime"> {
     const { upgradeFailure, version: current } = this.node.state.runner;
-    if (this.#own.length === 0) return {};
+    if (this.#ownHashes.length === 0) return {};
     return {
       ...(this.#runtime !== DENO && { runtime: this.#runtime }),
-      code: this.#own.filter(([version]) => upgradeFailure === null ? version >= current : version === current),
+      code: this.#ownHashes.filter(([version]) => upgradeFailure === null ? version >= current : version === current),
     };
   }
 
   /** Returns what differs at the peer. A version that is not keyed counts as the same. */
   compare(peer: string, version: number): "same" | "unknown" | "names" | "source" {
-    const own = this.#own.find((code) => code[0] === version);
+    const own = this.#ownHashes.find((code) => code[0] === version);
     if (own === undefined) return "same";
     const { code, runtime = DENO } = this.heartbeats.of(peer) ?? {};
     const theirs = code?.find(([other]) => other === version);
@@ -50,7 +50,7 @@ export class MachineCode {
 
   /** Why this node must leave its clients to the others; `null` unless a quorum has other names. */
   get verdict(): string | null {
-    if (this.#own.length === 0) return null;
+    if (this.#ownHashes.length === 0) return null;
     const { name, state: { members, runner: { version } } } = this.node;
     if (!members.hasQuorum((member) => this.compare(member, version) === "names")) return null;
     return describe(name, version, true);

@@ -47,7 +47,7 @@ export class OutdatedPeers {
       if (message.clusterId === undefined || this.#peers.has(from)) this.#heardJoin(from);
     } else if (message.type === "sync" && message.hello !== undefined) {
       // Forget a peer that has joined, because another host may take its name later.
-      if (message.clusterId !== undefined && message.hello.version >= this.#needed) this.#peers.delete(from);
+      if (message.clusterId !== undefined && message.hello.version >= this.#requiredVersion) this.#peers.delete(from);
       else this.#peer(from).version = message.hello.version;
     } else if (message.type === "position" && message.poll >= RELEASE_PROBE.poll) {
       const peer = this.#peer(from);
@@ -62,13 +62,13 @@ export class OutdatedPeers {
   }
 
   /** An accepted upgrade may have been chosen, so this node can propose nothing else. */
-  get #needed(): number {
+  get #requiredVersion(): number {
     return this.node.paxos.acceptor.acceptedValue?.version ?? this.node.state.version;
   }
 
   #heardJoin(from: string): void {
     const { env, out } = this.node;
-    if (this.#needed === 1) return;
+    if (this.#requiredVersion === 1) return;
     const peer = this.#peer(from);
     if (peer.version === null && ++peer.joins >= JOINS_BEFORE_PROBE) {
       for (const probe of [CONTROL_PROBE, RELEASE_PROBE]) out.sendWithoutClusterId(from, probe);
@@ -79,7 +79,7 @@ export class OutdatedPeers {
   }
 
   #isTooOld({ version }: Peer): boolean {
-    return version !== null && version < this.#needed;
+    return version !== null && version < this.#requiredVersion;
   }
 
   #isReported(peer: Peer): boolean {

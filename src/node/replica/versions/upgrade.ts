@@ -54,10 +54,10 @@ export class Upgrade {
   }
 
   #supports(hello: Hello, version: number): boolean {
-    return version <= hello.version && (version !== ALIKE_VERSION || this.#isAlike(hello));
+    return version <= hello.version && (version !== ALIKE_VERSION || this.#hasSameKindOfValues(hello));
   }
 
-  #isAlike({ customValues = false }: Hello): boolean {
+  #hasSameKindOfValues({ customValues = false }: Hello): boolean {
     return customValues === this.node.state.hasCustomValues;
   }
 
@@ -65,7 +65,7 @@ export class Upgrade {
   get #next(): number {
     const next = this.node.state.version + 1;
     const hellos = next === ALIKE_VERSION ? this.node.peers.flatMap((name) => this.heartbeats.of(name) ?? []) : [];
-    return hellos.every((hello) => this.#isAlike(hello)) ? next : next + 1;
+    return hellos.every((hello) => this.#hasSameKindOfValues(hello)) ? next : next + 1;
   }
 
   /** Adds the highest protocol version that all members support to an entry, if it is newer than the current one. */

@@ -116,14 +116,14 @@ export class SubclassWriter implements StoreRunner, Writer {
     runner.begin(this.rules);
     const all = prefix ? this.#allValues() : null;
     const rows = [...prefix ? this.keys(key, all) : [key]].map((name) =>
-      this.#present(name, all === null || name === "" ? undefined : all.get(name) ?? null)
+      this.#rowAsRead(name, all === null || name === "" ? undefined : all.get(name) ?? null)
     );
     const { revision } = store.list({ key, prefix }, Infinity);
     return { ...takeRows(seekIn(rows.filter((row) => row !== undefined)), selection, maxBytes), revision };
   }
 
   /** Returns a key as `read` presents it, or with the value that is `known` from reading all. */
-  #present(key: string, known?: string | null): Row | undefined {
+  #rowAsRead(key: string, known?: string | null): Row | undefined {
     const row = this.store.rows.get(key);
     if (attributesOf(row).binary) return row;
     const value = known === undefined ? this.runner.read(key, this.#place) : known;
@@ -146,7 +146,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     const row = this.store.rows.get(key);
     const needsRead = ifValue !== undefined || (row === undefined && (ifRevision ?? ifExists) !== undefined);
     if (!this.#overridesRead || !needsRead) return row;
-    const shown = this.#present(key);
+    const shown = this.#rowAsRead(key);
     if (row === undefined && shown !== undefined && ifRevision && this.runner.machine.decidedBy?.(key) === null) {
       throw new Error(REFUSALS.noRevision.text(key));
     }
@@ -157,7 +157,7 @@ export class SubclassWriter implements StoreRunner, Writer {
   keys(prefix: string, all = this.#overridesRead ? this.#allValues() : null): Iterable<string> {
     const stored = this.store.keys(prefix);
     if (!this.#overridesRead) return stored;
-    const unnamed = prefix === "" && this.#present("") !== undefined ? [""] : [];
+    const unnamed = prefix === "" && this.#rowAsRead("") !== undefined ? [""] : [];
     const named = [...all?.keys() ?? []].filter((key) => key.startsWith(prefix));
     return new Set([...stored, ...unnamed, ...named]);
   }

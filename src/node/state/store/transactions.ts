@@ -44,7 +44,7 @@ export function applyUpdate(writer: Writer, update: Write): Applied | string {
   store.endEmptyLeases();
   if (typeof outcome === "string") return rollBack(store, update, outcome);
   const provisional = store.provisional(writer.revision);
-  const reason = excess(writer, update, before, provisional) ?? writer.objection?.(before) ?? null;
+  const reason = exceededLimit(writer, update, before, provisional) ?? writer.objection?.(before) ?? null;
   if (reason !== null) return rollBack(store, update, reason);
   // Watchers hear of every plain write, even if its key did not exist or a subclass keeps it elsewhere.
   if (steps === undefined && outcome.applied && !store.rows.replaced.has(key)) {
@@ -64,7 +64,12 @@ function rollBack(store: Store, { steps }: Write, reason: string): string {
 }
 
 /** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
-function excess(writer: Writer, { steps }: Write, before: StoreSize, { changes, weight }: Provisional): string | null {
+function exceededLimit(
+  writer: Writer,
+  { steps }: Write,
+  before: StoreSize,
+  { changes, weight }: Provisional,
+): string | null {
   const { store, limits: { rules, quota } } = writer;
   const { rows, leases } = store;
   const maxBytes = quota ?? rules.maxStateBytes;

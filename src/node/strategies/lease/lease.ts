@@ -21,7 +21,7 @@ export interface LeaseState {
 export const LEASE_MARGIN = 0.05;
 
 /** The fraction of the lease after which it is renewed. The rest leaves time for retries. */
-const RENEW_AFTER = 1 / 3;
+const RENEW_AFTER_SHARE = 1 / 3;
 
 const NOTHING: LeaseState = {
   known: null,
@@ -145,7 +145,7 @@ export class Lease extends LeaseGuard {
     this.#state = {
       ...this.#state,
       masterUntilMs: sinceMs + this.masterWindowMs,
-      renewFromMs: sinceMs + durationMs * RENEW_AFTER,
+      renewFromMs: sinceMs + durationMs * RENEW_AFTER_SHARE,
     };
   }
 

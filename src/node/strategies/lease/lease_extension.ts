@@ -6,7 +6,7 @@ import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Lease } from "./lease.ts";
 
 /** The fraction of the lease that a master waits for confirmations, before it renews through the chain. */
-const TIMEOUT = 1 / 20;
+const TIMEOUT_SHARE = 1 / 20;
 /** Only a save detects a failed disk, so a master renews through the chain at least this often. */
 const MAX_IDLE_MS = 60_000;
 
@@ -66,7 +66,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       if (!this.#isIdleMaster || !this.#isOnlyRenewal(this.nextEntry())) return super.offer();
       if (this.#poll !== null) return;
       const { lease, voters } = this;
-      const timeoutMs = TIMEOUT * lease.windowMs;
+      const timeoutMs = TIMEOUT_SHARE * lease.windowMs;
       const isHopeless = this.roundTripMs > timeoutMs || this.peers.some((name) => this.heartbeats.of(name) === null);
       if (isHopeless || this.env.now() - this.#idleSinceMs > MAX_IDLE_MS) return super.offer();
       const gainMs = this.env.now() + lease.masterWindowMs - lease.save().masterUntilMs;
@@ -87,7 +87,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       // It leaves before the save, as an accept does. Nobody would confirm it after that accept.
       for (const name of names) this.out.send(name, { type: "position_request", poll: 0, extension }, true);
       this.expectReplies(names.filter((name) => name !== this.name));
-      this.out.setTimer("extension", TIMEOUT * this.lease.windowMs);
+      this.out.setTimer("extension", TIMEOUT_SHARE * this.lease.windowMs);
     }
 
     [POSITION_HEARD](from: string, message: PositionMessage): void {

@@ -93,7 +93,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
         if (held.sends.length === 0) continue;
         held.sends = held.sends.filter(({ message }) => message.type === "accept" || this.#isAwaited(message));
       }
-      const passed = this.#screen(effects, nowMs);
+      const passed = this.#withoutHeld(effects, nowMs);
       if (this.#hasTimedOut || !isUnderLoad) this.#held.forEach((held) => held.releaseInto(passed, nowMs));
       this.#hasTimedOut = false;
       if (!isUnderLoad) this.#held.clear();
@@ -102,7 +102,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
     }
 
     /** Returns the effects that are not held. Sending a message to a peer first releases what was held for it. */
-    #screen(effects: readonly Effect[], nowMs: number): Effect[] {
+    #withoutHeld(effects: readonly Effect[], nowMs: number): Effect[] {
       const passed: Effect[] = [];
       // Within a broadcast, the quorum's copies must not queue behind a burst.
       const toSpares: Send[] = [];
