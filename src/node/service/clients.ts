@@ -14,7 +14,7 @@ import { respondList } from "./store_replies.ts";
 import type { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 
-/** A removal follows its status request at once, so few addresses need to be remembered. */
+/** Maximum number of remembered client addresses. A removal follows its status request at once, so a few are enough. */
 const MAX_ADDRESSES = 64;
 
 /**

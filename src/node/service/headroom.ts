@@ -1,9 +1,9 @@
 // Computes from a host's measurements how much weight its store may still gain. The section "Size a node" in deploy.md repeats the factors.
 import { historyWeightOf, MIN_HISTORY_BYTES } from "../state/limits.ts";
 
-/** Segments hold up to twice the store before compaction catches up, and each has two copies. */
+/** Disk space per byte of the store: segments hold up to twice the store before compaction catches up, and each has two copies. */
 const DISK_PER_BYTE = 4;
-/** A row's revisions, which the size of the store leaves out. */
+/** The space for a row's revisions, which the size of the store leaves out. */
 const DISK_BYTES_PER_KEY = 20;
 /** Room for the state file, its successor and the segments that are being written, with the largest values. */
 export const WORKING_BYTES = 80_000_000;
@@ -16,7 +16,7 @@ const MAX_STORE_SHARE = 0.2;
 /** With less free space, the store does not grow even if its own files could shrink. */
 const MIN_FREE_BYTES = 1_000_000;
 
-/** Overwrites add a quarter to the live heap for the history, and V8 gives up before it reaches its limit. */
+/** The usable fraction of the heap limit. Overwrites add a quarter for the history, and V8 gives up before it reaches its limit. */
 const USABLE_HEAP = 0.7;
 /** Room in the heap for the requests of a burst. */
 const REQUEST_BYTES = 32_000_000;

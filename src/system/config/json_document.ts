@@ -3,7 +3,7 @@ import { parse } from "@std/jsonc/parse";
 import { ConfigurationError } from "../platform/errors.ts";
 import { lineOf } from "./text_file.ts";
 
-/** No format has deeper keys, and recording their paths would take quadratic space. */
+/** Key paths are recorded up to this depth. No format has deeper keys, and recording all would take quadratic space. */
 const MAX_KEY_DEPTH = 4;
 
 export interface JsonDocument {

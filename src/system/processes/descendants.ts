@@ -13,7 +13,7 @@ const POLL_MS = { least: 10, most: 500 } as const;
 const SCAN_MS = { least: 500, most: 10_000 } as const;
 /** The share of time that periodic scans may take. */
 const SCAN_SHARE = 1 / 200;
-/** A process that cannot be paused may keep starting others. */
+/** Limits the attempts to pause all descendants, because one that cannot be paused may keep starting others. */
 const MAX_PAUSE_ROUNDS = 10;
 const MAX_NAMES = 5;
 
@@ -82,7 +82,7 @@ export class Descendants implements AsyncDisposable {
     this.options.killer?.include(found);
   }
 
-  /** Returns those that are running. */
+  /** Returns the descendants that are running. */
   async list(): Promise<ListedProcess[]> {
     return await this.#find() ?? [];
   }

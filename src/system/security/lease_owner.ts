@@ -1,4 +1,4 @@
-// What the HTTP service records in a lease's note, which nodes of every release keep. The owner is its first line.
+// The HTTP service records a lease's owner as the first line of its note, because nodes of every release keep the note.
 
 const OWNER = /^token (\S+)\n/;
 

@@ -43,7 +43,7 @@ export type Opened = {
 
 /** Why a message was refused. */
 export interface Refused {
-  /** Contains no untrusted data. */
+  /** The reason. It contains no untrusted data. */
   readonly refused: Refusal;
   /** The claimed sender, if the message names one. */
   readonly sender: string | null;

@@ -1,8 +1,8 @@
 import type { Token, TokenSource } from "./token.ts";
 
-/** Comparing a secret with this many others is still cheaper than hashing it. */
+/** Maximum number of cached tokens. Comparing a secret with this many is still cheaper than hashing it. */
 const MAX_TOKENS = 8;
-/** Bounds the work that a long guess causes. */
+/** A longer secret bypasses the cache, which bounds the time that comparisons take. */
 const MAX_SECRET_UNITS = 256;
 
 /** Remembers the last accepted tokens until the source changes, which saves a hash for each request. */

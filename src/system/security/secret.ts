@@ -33,7 +33,7 @@ export interface Secrets {
   readonly allowsSigned: boolean;
 }
 
-/** Not valid in node names, so a client's name never collides with one. */
+/** Starts the name of a client. It is not valid in node names, so the two never collide. */
 const CLIENT_PREFIX = "@";
 
 export function randomClientName(): string {

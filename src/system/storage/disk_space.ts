@@ -7,7 +7,7 @@ import { sparePath } from "./spare_file.ts";
 
 /** The reserve is as large as the node's other files within these bounds, and takes at most this share of a small disk. */
 const RESERVE = { minBytes: 8_000_000, maxBytes: 32_000_000, share: 0.2 };
-/** What one call adds to the reserve, because writing blocks the node. */
+/** How many bytes one call adds to the reserve file. It is limited, because writing blocks the node. */
 const STEP_BYTES = 2_000_000;
 
 function reservePath(statePath: string): string {

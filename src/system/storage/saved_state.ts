@@ -50,7 +50,7 @@ export function savedState(store: StateStore, owner: Owner, joins: boolean, log?
   }
 }
 
-/** A smaller store loads in a moment. */
+/** The size from which loading a store takes long enough to be reported. */
 const SLOW_LOAD_BYTES = 10_000_000;
 
 /** Describes the store that a state file names, if loading it takes a while; otherwise, and for an unusable file, `null`. */

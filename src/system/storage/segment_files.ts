@@ -43,7 +43,7 @@ export class SegmentStore implements SegmentFiles {
   reserveReleased: () => void = () => {};
   /** The paths of the segments that must exist. */
   readonly #paths = new Set<string>();
-  /** Those whose first copy was damaged when they were read. */
+  /** The segments whose first copy was damaged when they were read. */
   readonly #degraded: string[] = [];
   readonly #toFind = roundRobin(this.#paths);
   readonly #toScrub = roundRobin(this.#paths);

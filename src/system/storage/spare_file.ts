@@ -6,7 +6,7 @@ import { cleanUp, closing, inheritOwner, type Machine, step, syncDirectory, writ
 
 /** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
 export const PAGE_BYTES = 4096;
-/** What is written between two turns of the event loop. */
+/** How many bytes are written between two turns of the event loop. */
 const STEP_BYTES = 1 << 20;
 const [SPACE, NEWLINE] = [0x20, 0x0a];
 

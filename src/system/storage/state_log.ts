@@ -15,7 +15,7 @@ const SMALLEST_LOG_SLOT_BYTES = 32_768;
 /** The last block of a slot is never overwritten, which distinguishes an incomplete copy of the file from a torn write. */
 const RESERVED_BYTES = 4096;
 const SPACE = 0x20;
-/** What one save blanks of an older log. Blanking megabytes at once would be a noticeable pause. */
+/** One save overwrites this much of an older log with spaces. Overwriting megabytes at once would be a noticeable pause. */
 const BLANKS = new Uint8Array(32_768).fill(SPACE);
 /** A larger file is prepared when a checkpoint of twice the size, or of this many bytes more, would need it. */
 const MAX_HEADROOM_BYTES = 600_000;

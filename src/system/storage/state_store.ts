@@ -54,7 +54,7 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
 export class StateStore {
   /** Set while the disk is nearly full: the file then grows only as far as it must. */
   savesSpace = false;
-  /** Called when a full disk has cost the reserve file. */
+  /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
   /** A file made by this process, unless the disk had no room for one. */
   #file: OpenedFile | null = null;
@@ -144,7 +144,7 @@ export class StateStore {
     }
   }
 
-  /** After a failure behind the rename, nobody knows which file is durable. */
+  /** Retry only if the temporary file could not be written. After a failure past the rename, it is unknown which file is durable. */
   #mayRetry(error: unknown): boolean {
     return isDiskFull(error) && String(error).includes(temporaryPath(this.path));
   }

@@ -6,7 +6,7 @@ import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { CopyDetector } from "./copy_detector.ts";
 
-/** Peers that support this protocol version echo `check`. */
+/** The first protocol version whose nodes echo `check`. */
 const ECHO_VERSION = 4;
 
 /**

@@ -15,7 +15,7 @@ import { Stage } from "./stage.ts";
 /** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
 const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
 
-/** A slice that takes longer than at this rate was delayed by losses, which must not prolong the next wait. */
+/** The slowest expected transfer rate. A slice that takes longer was delayed by losses, which must not prolong the next wait. */
 const SLOWEST_WEIGHT_PER_MS = 50;
 
 /** After this many unanswered requests, no peer seems able to continue. */

@@ -3,7 +3,7 @@ import type { Update } from "../entry.ts";
 import { MACHINE_PREFIX } from "./program.ts";
 import type { Rows } from "./workspace.ts";
 
-/** The name of a collection starts with a letter. */
+/** This prefix cannot collide with a collection, whose name starts with a letter. */
 export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;
 
 export const TIME_DIGITS = 15;

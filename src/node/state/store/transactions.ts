@@ -21,7 +21,7 @@ const TOO_MANY_CHANGES = REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES);
 /** Room beyond `MAX_KEYS` for keys with a lease. */
 export const RESERVED_KEYS = 200;
 
-/** More changed keys always exceed `MAX_CHANGE_BYTES`. */
+/** Any update that changes more keys than this also exceeds `MAX_CHANGE_BYTES`. */
 const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
 
 /** Undoing more keys than this counts towards a full instance. A subclass of `Values` may apply plain writes twice, so they must not. */

@@ -7,7 +7,7 @@ import type { Lease } from "./lease.ts";
 
 /** The fraction of the lease that a master waits for confirmations, before it renews through the chain. */
 const TIMEOUT_SHARE = 1 / 20;
-/** Only a save detects a failed disk, so a master renews through the chain at least this often. */
+/** The longest time between renewals through the chain. They are needed because only a save detects a failed disk. */
 const MAX_IDLE_MS = 60_000;
 
 /**
