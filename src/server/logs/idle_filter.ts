@@ -3,9 +3,10 @@ import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
+import { ProbeFilter } from "./probe_filter.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
-export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
+export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and status checks; --verbose shows them";
 
 /** Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself. */
 const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version|address is not known/;
@@ -16,7 +17,7 @@ const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleU
 /** The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown. */
 const MAX_ROUNDS = 4;
 
-/** Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals and idle polls. */
+/** Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals, watches and probes. */
 export class IdleFilter {
   #instanceNumber = 0;
   #master: string | null = null;
@@ -24,8 +25,6 @@ export class IdleFilter {
   #isRenewed = false;
   /** For the latest instances, whether all that was seen of them is a renewal. Once a message of a round is shown, the rest is too. */
   readonly #rounds = new Map<number, boolean>();
-  /** The last request for the status that makes the node poll its peers. */
-  #statusId: string | null = null;
   /** The instance of the last snapshot that arrived, if it was hidden. */
   #hiddenSnapshot: number | null = null;
   /** The peers that have been silent since this node asked them for a snapshot. */
@@ -36,6 +35,11 @@ export class IdleFilter {
   readonly #positions = new Map<string, number>();
   /** By peer, the instance of the last message that told it a decision. */
   readonly #announcedInstances = new Map<string, number>();
+  readonly #probes: ProbeFilter;
+
+  constructor(now: () => number) {
+    this.#probes = new ProbeFilter(now);
+  }
 
   hidesSent(to: string, message: Message): boolean {
     if (!("type" in message)) return this.#hidesCall(message);
@@ -51,6 +55,8 @@ export class IdleFilter {
       this.#silent.add(to);
       return false;
     }
+    if (message.type === "position_request" && this.#probes.hidesOwnPoll(message)) return true;
+    if (message.type === "position" && this.#probes.hidesPeerPoll(to, message)) return true;
     this.#syncs.sent.delete(to);
     if (message.type === "snapshot") return this.#skipsOnlyRenewals(message, this.#positions.get(to) ?? 0);
     if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
@@ -64,6 +70,8 @@ export class IdleFilter {
     this.#silent.delete(from);
     if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
     if (isHeartbeat(message)) return true;
+    if (message.type === "position" && this.#probes.hidesOwnPoll(message)) return true;
+    if (message.type === "position_request" && this.#probes.hidesPeerPoll(from, message)) return true;
     this.#syncs.received.delete(from);
     if (message.type === "sync" && isBareSync(message)) {
       const isHidden = this.#areHidden(message.instanceNumber, this.#instanceNumber);
@@ -107,7 +115,9 @@ export class IdleFilter {
         return null;
       case "chosen":
         this.#instanceNumber = Math.max(instanceAfter(event.entry, event.instanceNumber), this.#instanceNumber);
-        return this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry)) ? null : event;
+        if (this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry))) return null;
+        this.#probes.endSeries();
+        return event;
       case "lease":
         this.#isRenewed = event.change === "renewed";
         this.#master = event.change === "granted" || this.#isRenewed ? event.holder : null;
@@ -123,14 +133,10 @@ export class IdleFilter {
     }
   }
 
-  /** Clients ask for the status to see who is up, and repeat a watch until something changes. */
+  /** Clients repeat a watch until something changes. */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
-    if ("operation" in call) {
-      if (call.operation !== "status") return call.operation === "watch" || call.operation === "changes";
-      if (call.reach) this.#statusId = call.requestId;
-      return !call.reach;
-    }
-    if (call.result === "status") return call.requestId !== this.#statusId;
+    if (this.#probes.hidesCall(call)) return true;
+    if ("operation" in call) return call.operation === "watch" || call.operation === "changes";
     if (call.result === "changes") return call.changes.length === 0;
     return call.result === "updates" && call.updates.length === 0;
   }

@@ -76,7 +76,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
   // Programs read the JSON log, and may rely on every event and decision.
-  const idle = format === "text" && !verbose ? new IdleFilter() : null;
+  const idle = format === "text" && !verbose ? new IdleFilter(() => timers.now()) : null;
   const messageText = verbose ? fullText : summaryOf;
   const transfers = new TransferFilter(() => timers.now());
   const start = new StartFilter(() => timers.now());
@@ -149,15 +149,12 @@ function requestText(request: ClientRequest): string {
       return `request to get ${request.key ? describeKey(request.key) : "the value"}${
         request.local ? " from this node's copy" : ""
       }`;
-    case "watch":
-      return `request to watch ${request.key ? describeKey(request.key) : "the value"}`;
     case "open":
       return "request to open a session";
     case "explain":
       return `request to explain @${request.instanceNumber}`;
-    case "status":
     case "leases":
-      return `request for the ${request.operation}`;
+      return "request for the leases";
     default:
       return describeRequest(request, describeLiteralWrite);
   }

@@ -51,9 +51,8 @@ export class StartFilter {
   }
 }
 
-/** A status does not count, because programs ask for it to wait for the start. */
 function servesClient(message: Message): boolean {
-  if (!("type" in message)) return "operation" in message && message.operation !== "status";
+  if (!("type" in message)) return "operation" in message;
   const updates = message.type === "accept" ? message.value.updates : message.type === "sync" ? message.updates : [];
   return Boolean(updates?.length);
 }

@@ -7,8 +7,6 @@ import { START_NOTICE } from "../../../src/server/logs/start_filter.ts";
 import { eventFields, logLine } from "../../../src/server/http/event_json.ts";
 import { LiveCluster } from "../../../src/learn/lab/model/live.ts";
 import { MasterNode, PlainNode } from "../../../src/mod.ts";
-import type { Effect, Input } from "../../../src/node/replica/ports.ts";
-import type { NodeLog } from "../../../src/server/host/log.ts";
 import { describeApplied } from "../../../src/node/state/entry_text.ts";
 import { ChainState } from "../../../src/node/state/chain_state.ts";
 import { describeEntry, type Entry, type Update } from "../../../src/node/state/entry.ts";
@@ -16,49 +14,7 @@ import { Members } from "../../../src/node/state/members.ts";
 import { withoutLaterKeys } from "../../../src/node/wire/protocol_v1.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { FakeSystem } from "../../system/platform/fake_system.ts";
-import { hasLines } from "../../support/doc_steps.ts";
-import { VirtualCluster } from "../../support/virtual_cluster.ts";
-
-/** Starts a new cluster. `take` removes and returns the lines of a node. */
-function loggedCluster(Base: typeof PlainNode = PlainNode, { verbose = false, names = "ABC", forMs = 10_000 } = {}) {
-  const lines = new Map(["A", "B", "C"].map((name) => [name, [] as string[]]));
-  class LoggedNode extends Base {
-    readonly #log: NodeLog = nodeLog(
-      { name: this.name, format: "text", quiet: false, verbose, print: (line) => lines.get(this.name)!.push(line) },
-      Object.assign(new FakeSystem(), { now: () => this.env.now() }),
-    );
-
-    override step(input: Input): void {
-      const { name, instanceNumber } = this;
-      if (input.kind === "start") {
-        this.#log.event({ kind: "listening", name, address: "", statePath: "", instanceNumber });
-      }
-      if (input.kind === "message") this.#log.received(input.from, input.message);
-      if (input.kind === "request") this.#log.received("client", input.request);
-      super.step(input);
-    }
-
-    override takeEffects(): Effect[] {
-      const effects = super.takeEffects();
-      for (const effect of effects) {
-        if (effect.kind === "send") this.#log.sent(effect.to, effect.message);
-        if (effect.kind === "respond") this.#log.sent("client", effect.response);
-        if (effect.kind === "chosen" || effect.kind === "caught_up" || effect.kind === "lease") this.#log.event(effect);
-      }
-      return effects;
-    }
-  }
-  const cluster = new VirtualCluster({ nodeClass: LoggedNode, founded: false });
-  for (const name of names) cluster.start(name);
-  cluster.run(forMs);
-  const take = (name: string) => lines.get(name)!.splice(0);
-  const clear = () => lines.forEach((_, name) => take(name));
-  return { cluster, take, clear };
-}
-
-function assertShows(lines: readonly string[], wanted: readonly string[]): void {
-  assert(hasLines(lines, wanted), lines.join("\n"));
-}
+import { assertShows, loggedCluster } from "./logged_cluster.ts";
 
 Deno.test("the start of new nodes takes a few lines, also if one starts late", () => {
   for (const nodeClass of [PlainNode, MasterNode]) {

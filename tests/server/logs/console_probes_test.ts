@@ -1,0 +1,70 @@
+// What a node prints by default while clients check its status.
+import { MasterNode, PlainNode } from "../../../src/mod.ts";
+import { assertEquals } from "../../assert.ts";
+import type { VirtualCluster } from "../../support/virtual_cluster.ts";
+import { assertShows, loggedCluster } from "./logged_cluster.ts";
+
+function askStatus(cluster: VirtualCluster, name: string, requestId = `+${name} ${cluster.nowMs}`): void {
+  cluster.request(name, { operation: "status", reach: true, requestId });
+}
+
+const isPoll = (line: string): boolean => / poll$/.test(line);
+
+Deno.test("a node prints nothing for a status request while a peer is down, unless it is verbose", () => {
+  for (const [nodeClass, verbose] of [[PlainNode, false], [MasterNode, false], [PlainNode, true]] as const) {
+    const { cluster, take, clear } = loggedCluster(nodeClass, { verbose });
+    const [asked = "A"] = cluster.masters;
+    cluster.crash(asked === "C" ? "B" : "C");
+    clear();
+    askStatus(cluster, asked);
+    cluster.run(1000);
+    if (verbose) {
+      assertShows(take(asked), ["<- client status ...", "-> C position_request ...", "-> client status ..."]);
+    } else assertEquals(take(asked), []);
+  }
+});
+
+Deno.test("a node without a quorum prints nothing for the probes of its status page", () => {
+  const { cluster, take, clear } = loggedCluster();
+  for (const name of "BC") cluster.crash(name);
+  clear();
+  const read = { operation: "list", key: "", prefix: false, keysOnly: true, local: false, timeoutMs: 3000 } as const;
+  cluster.request("A", { ...read, requestId: "+probe" });
+  for (let second = 0; second < 5; second++) {
+    askStatus(cluster, "A");
+    cluster.run(1000);
+  }
+  assertEquals(take("A").filter((line) => /poll|client/.test(line)), []);
+});
+
+Deno.test("a read shows its poll while a repeated status request is waiting", () => {
+  const { cluster, take, clear } = loggedCluster();
+  cluster.crash("C");
+  clear();
+  for (let copy = 0; copy < 2; copy++) askStatus(cluster, "A", "+same");
+  cluster.get("A");
+  cluster.run(1000);
+  const lines = take("A");
+  assertShows(lines, ["<- client request to get ...", "-> B poll", "<- B poll answer: ...", "-> client value none"]);
+  assertEquals(lines.filter(isPoll), ["-> B poll", "-> C poll"]);
+});
+
+Deno.test("a peer shows only the first polls of a steady series, and shows polls again after a decision or a pause", () => {
+  const { cluster, take, clear } = loggedCluster();
+  const pollEachSecond = () => {
+    clear();
+    for (let second = 0; second < 20; second++) {
+      askStatus(cluster, "A");
+      cluster.run(1000);
+    }
+    return take("B").length;
+  };
+  assertEquals([pollEachSecond(), pollEachSecond()], [6, 0]);
+  cluster.propose("A", "x");
+  cluster.run(100);
+  assertEquals(pollEachSecond(), 6);
+  cluster.run(3000);
+  cluster.get("A");
+  cluster.run(100);
+  assertShows(take("B"), ["<- A poll", "-> A poll answer: ..."]);
+});
