@@ -110,21 +110,21 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
   if (answers.length > 0 && 2 * members.filter(({ name }) => silent.includes(name)).length >= members.length) {
     reasons.push("waiting: the remaining nodes need a majority to serve this request; `paxos doctor` says what to do");
   }
-  reasons.push(...new Set(reports.flatMap(({ objection }) => objection ? [`waiting: ${objection.text}`] : [])));
-  if (answers.some(({ name, master }) => name === master)) return reasons;
-  for (const { name, master, leaseRemainingMs, leaseWaitMs, troubles } of answers) {
+  reasons.push(...reports.flatMap(({ objection }) => objection ? [`waiting: ${objection.text}`] : []));
+  if (answers.some(({ name, master }) => name === master)) return [...new Set(reasons)];
+  for (const { name, master, leaseWaitMs, troubles } of answers) {
     if (leaseWaitMs > 0) {
       reasons.push(
         `waiting ${seconds(leaseWaitMs)}: a lease may still be valid (node ${name} was restarted or has caught up)`,
       );
     } else if (master !== null && silent.includes(master)) {
-      reasons.push(
-        `waiting ${seconds(leaseRemainingMs ?? 0)}: the lease of ${master}, which does not answer, is still valid`,
-      );
+      // Each follower has its own timer for the same lease.
+      const leftMs = Math.max(...answers.map((one) => one.master === master ? one.leaseRemainingMs ?? 0 : 0));
+      reasons.push(`waiting ${seconds(leftMs)}: the lease of ${master}, which does not answer, is still valid`);
     }
     reasons.push(...troubles.filter(({ kind }) => kind === "waiting").map(({ text }) => `waiting: ${text}`));
   }
-  return reasons;
+  return [...new Set(reasons)];
 }
 
 /** Returns a hint if no configuration file was found and the default nodes do not respond. */

@@ -3,11 +3,12 @@ import { withoutLaterKeys } from "../../../src/node/wire/protocol_v1.ts";
 import { diagnoseUnresponsive } from "../../../src/cli/doctor/diagnosis.ts";
 import type { GetOutcome } from "../../../src/client/client.ts";
 import { findingsOf } from "../../../src/client/diagnosis/findings.ts";
-import type { NodeReport } from "../../../src/client/diagnosis/reports.ts";
+import { answersOf, type NodeReport } from "../../../src/client/diagnosis/reports.ts";
 import { adviceOf, missingConfiguration, reasonsToWait, summaryOf } from "../../../src/client/diagnosis/summary.ts";
+import { usageSummary } from "../../../src/client/diagnosis/usage.ts";
 import { REACH_MS } from "../../../src/node/service/health.ts";
 import type { VersionReport } from "../../../src/node/protocol/requests.ts";
-import { MasterNode } from "../../../src/mod.ts";
+import { MasterNode, PlainNode } from "../../../src/mod.ts";
 import { builtInConfiguration, parseConfiguration } from "../../../src/system/config/configuration.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals, assertMatch } from "../../assert.ts";
@@ -140,6 +141,17 @@ Deno.test("reasonsToWait names an unresponsive master", () => {
   cluster.crash(master!);
   const reasons = reasonsToWait(ask(cluster, { reach: false }));
   assertEquals(reasons[0], `waiting: 1 of 3 nodes does not answer (${master})`);
+  assertEquals(reasons.filter((reason) => reason.includes(`the lease of ${master}`)).length, 1);
+});
+
+Deno.test("status tells the leases of keys from the master's lease", () => {
+  for (const [nodeClass, ending] of [[MasterNode, /, 0 key leases$/], [PlainNode, /, 0 leases$/]] as const) {
+    const cluster = new VirtualCluster({ nodeClass });
+    cluster.run(5000);
+    cluster.propose(cluster.masters[0] ?? "A", "v", { key: "k" });
+    cluster.run(100);
+    assertMatch(usageSummary(answersOf(ask(cluster)))[0]!, ending);
+  }
 });
 
 Deno.test("a missing configuration file is reported only if no default node responds", () => {
