@@ -119,7 +119,15 @@ systemTest("propose, get, watch and explain have the documented output and exit 
     assertEquals(code, 0);
     assertStringIncludes(printed[0]!, `Instance ${first} chose: hello.`);
     assertEquals(JSON.parse((await run("explain", String(first), "--json")).printed[0]!).chose, "hello");
-    assertMatch((await run("explain", "999")).noted[0]!, /^instance 999 is not decided yet/);
+    assertMatch((await run("explain", "999")).noted[0]!, /^instance 999 is not decided yet: [^.]*$/);
+  });
+
+  await t.step("explain names the instance of a revision, and still exits with code 1", async () => {
+    const written = JSON.parse((await run("kv", "put", "explained", "on", "--json")).printed[0]!);
+    const { code, printed, noted } = await run("explain", String(written.revision));
+    assertEquals([code, printed], [1, []]);
+    assertStringIncludes(noted[0]!, `is a revision, instance ${written.instance_number} chose it`);
+    assertEquals((await run("kv", "del", "explained")).code, 0);
   });
 
   await t.step("invalid arguments and unknown nodes exit with code 2", async () => {

@@ -1,6 +1,7 @@
 import type { Decision, PaxosClient } from "../../client/client.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
+import { instanceOf } from "../../node/state/store/steps.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
@@ -27,7 +28,7 @@ export const explain: Command = command({
   },
   help: [
     "Each change of a value is chosen by an instance of Paxos, whose number `paxos propose` prints. This command shows which nodes promised " +
-    "and accepted it, why no other value could win, and whether an update had no effect.",
+    "and accepted it, why no other value could win, and whether an update had no effect. For a revision, which `paxos kv put` prints, it names the instance.",
     "Nodes remember the last 1,024 instances since they started. Only the node that made the proposal knows the promises.",
     "Exit codes: 0 explained, 1 the instance is not decided or no node remembers it, 3 no node answers.",
   ],
@@ -108,9 +109,12 @@ async function readTrace(path: string, number: number, terminal: Terminal): Prom
 }
 
 function unexplainedReason(number: number, reached: number, otherwise: string): string {
-  return number >= reached
-    ? `instance ${number} is not decided yet: the nodes are at instance ${reached}`
-    : `instance ${number} is decided, but ${otherwise}`;
+  if (number < reached) return `instance ${number} is decided, but ${otherwise}`;
+  const reason = `instance ${number} is not decided yet: the nodes are at instance ${reached}`;
+  // Only a hint, because a script may be waiting for this instance, and must not get another one's explanation.
+  const instance = instanceOf(number);
+  if (instance < 0 || instance >= reached) return reason;
+  return `${reason}. If ${number} is a revision, instance ${instance} chose it: try \`explain ${instance}\``;
 }
 
 function printResult(found: Found, asJson: boolean, terminal: Terminal): number {
