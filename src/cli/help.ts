@@ -1,5 +1,5 @@
 import { UsageError } from "../system/platform/errors.ts";
-import { editDistance } from "../system/platform/spelling.ts";
+import { didYouMean } from "../system/platform/spelling.ts";
 import {
   type Command,
   command,
@@ -10,7 +10,7 @@ import {
   select,
   VERBS,
 } from "./shared/command.ts";
-import { kvCommandFor } from "./shared/hints.ts";
+import { KV_SYNONYMS, suggestSynonym } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 import { optionsOf } from "./shared/arguments.ts";
 
@@ -119,10 +119,10 @@ export function wrap(text: string, indent: string = ""): string {
 
 /** Throws a `UsageError` for an unknown command, suggesting the closest name. */
 export function refuseCommand(name: string, names: readonly string[]): never {
-  if (/^--\w/.test(name)) throw new UsageError(`the command must come first: write ${JSON.stringify(name)} after it`);
-  const ranked = names.map((known) => ({ known, distance: known.startsWith(name) ? 0 : editDistance(name, known) }));
-  const { known, distance } = ranked.sort((a, b) => a.distance - b.distance)[0]!;
-  const meant = kvCommandFor(name) ?? (distance > 2 || distance >= known.length ? null : known);
-  const hint = meant === null ? "`paxos help` lists all commands" : `did you mean ${meant}?`;
-  throw new UsageError(`there is no command ${JSON.stringify(name)}: ${hint}`);
+  const known = name.startsWith("-") ? ["--help", "--version"] : names;
+  const hint = suggestSynonym(name, "kv", KV_SYNONYMS) ?? didYouMean(name, known);
+  if (hint === undefined && /^--\w/.test(name)) {
+    throw new UsageError(`the command must come first: write ${JSON.stringify(name)} after it`);
+  }
+  throw new UsageError(`there is no command ${JSON.stringify(name)}: ${hint ?? "`paxos help` lists all commands"}`);
 }

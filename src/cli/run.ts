@@ -41,28 +41,15 @@ export async function run(
       return EXIT.usage;
     }
     const name = ALIASES.get(first) ?? first;
-    command = await COMMANDS.load(name);
-    if (command === null) {
-      const { refuseCommand } = await import("./help.ts");
-      return refuseCommand(name, COMMANDS.names);
-    }
+    command = await COMMANDS.load(name) ?? (await import("./help.ts")).refuseCommand(name, COMMANDS.names);
     [command, rest] = await select(command, rest);
-    if (!asksForHelp(rest)) {
-      refuseEarlyOption(command, rest);
-      return await command.run(rest, terminal);
-    }
+    if (!asksForHelp(rest)) return await command.run(rest, terminal);
     const { commandHelp } = await import("./help.ts");
     terminal.print(await commandHelp(command));
     return EXIT.done;
   } catch (error) {
-    if (error instanceof UnknownOption && command !== null) {
-      const { adviceFor } = await import("./option_advice.ts");
-      const advice = adviceFor(command, error.option);
-      if (advice !== undefined) error.message = `${error.option} is not an option of ${command.name}: ${advice}`;
-    }
-    if (error instanceof SurplusArgument && command !== null) {
-      const advice = (await import("./option_advice.ts")).adviceForSurplus(command);
-      if (advice !== undefined) error.message += `. ${advice}`;
+    if (command !== null && (error instanceof UnknownOption || error instanceof SurplusArgument)) {
+      error.message = (await import("./option_advice.ts")).withAdvice(command, error);
     }
     return report(error, command, terminal);
   }
@@ -78,13 +65,6 @@ function isOlder(version: string, min: string): boolean {
 
 function asksForHelp(args: readonly string[]): boolean {
   return beforeDashes(args).some((arg) => arg === "--help" || arg === "-h");
-}
-
-/** A group such as `kv` has no options of its own. */
-function refuseEarlyOption({ name, subcommands, options }: Command, [word = ""]: readonly string[]): void {
-  if (subcommands === undefined || options !== undefined || !/^--\w/.test(word)) return;
-  const verbs = Object.keys(subcommands).join(", ");
-  throw new UsageError(`${name} must be followed by one of: ${verbs}; write ${JSON.stringify(word)} after that`);
 }
 
 function report(error: unknown, command: Command | null, terminal: Terminal): number {

@@ -1,5 +1,5 @@
 // Parses a line at the demo's prompt. Any text is a value, unless it looks like a command.
-import { editDistance } from "../../system/platform/spelling.ts";
+import { slipsBetween } from "../../system/platform/spelling.ts";
 
 export type Input =
   | { readonly command: "help" | "status" | "quit" }
@@ -86,8 +86,5 @@ export function parseInput(line: string, nodes: readonly string[]): Input {
 /** Returns the command that differs from the word by one letter or in the order of its letters, if the argument count fits. */
 function misspelled(word: string, argumentCount: number): string | undefined {
   if (argumentCount > 1 || word.length < 2) return undefined;
-  const sorted = (text: string) => [...text].sort().join("");
-  return (argumentCount === 0 ? BARE : [...COMMANDS.keys()]).find((name) =>
-    editDistance(word, name) === 1 || sorted(word) === sorted(name)
-  );
+  return (argumentCount === 0 ? BARE : [...COMMANDS.keys()]).find((name) => slipsBetween(word, name) === 1);
 }

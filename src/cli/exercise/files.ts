@@ -6,6 +6,7 @@ import { type Exercise, EXERCISES } from "../../learn/exercises/catalog.ts";
 import type { PartName, Strategy } from "../../learn/exercises/parts.ts";
 import { ConfigurationError, isNamed, osReason, UsageError } from "../../system/platform/errors.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
+import { didYouMean } from "../../system/platform/spelling.ts";
 import { VERSION } from "../../version.ts";
 import { asTyped } from "../shared/self.ts";
 import { importUserFile, UserFileError, userFileError } from "../../server/user_code/user_file.ts";
@@ -51,7 +52,9 @@ export function findExercise(text: string): Exercise {
   const found = EXERCISES.find(({ number, name }) => text === String(number) || text === name);
   if (found !== undefined) return found;
   const all = EXERCISES.map(({ number, name }) => `${number} (${name})`).join(", ");
-  throw new UsageError(`there is no exercise ${JSON.stringify(text)}: use ${all}, or one of all, serve and propose`);
+  const words = [...EXERCISES.map(({ name }) => name), "all", "serve", "propose"];
+  const advice = didYouMean(text, words) ?? `use ${all}, or one of all, serve and propose`;
+  throw new UsageError(`there is no exercise ${JSON.stringify(text)}: ${advice}`);
 }
 
 export function answerPath(directory: string | undefined, { number, name }: Exercise): string {

@@ -1,6 +1,6 @@
-import { UsageError } from "../../system/platform/errors.ts";
 import type { Command, Loader } from "../shared/command.ts";
-import { kvCommandFor } from "../shared/hints.ts";
+import { group } from "../shared/group.ts";
+import { KV_SYNONYMS } from "../shared/hints.ts";
 
 const subcommands: Readonly<Record<string, Loader>> = {
   put: () => import("./put.ts").then(({ put }) => put),
@@ -15,18 +15,12 @@ const subcommands: Readonly<Record<string, Loader>> = {
   rollback: () => import("./rollback.ts").then(({ rollback }) => rollback),
 };
 
-export const kv: Command = {
+export const kv: Command = group({
   name: "kv",
   summary: "store keys, with prefixes, transactions and expiry",
-  usage: "kv <COMMAND> [ARGUMENTS]",
   examples: { "paxos kv put flags/dark on": "set a key" },
   help: [
     "Any node may answer, unless --node names one. All members must support protocol version 3. `paxos help kv put` explains a command.",
   ],
   subcommands,
-  run([word]) {
-    const meant = kvCommandFor(word ?? "");
-    if (meant !== undefined) throw new UsageError(`there is no command "kv ${word}": did you mean ${meant}?`);
-    throw new UsageError(`kv must be followed by one of: ${Object.keys(subcommands).join(", ")}`);
-  },
-};
+}, KV_SYNONYMS);

@@ -1,5 +1,5 @@
-import { UsageError } from "../../system/platform/errors.ts";
 import type { Command, Loader } from "../shared/command.ts";
+import { group } from "../shared/group.ts";
 
 const subcommands: Readonly<Record<string, Loader>> = {
   grant: () => import("./writes.ts").then(({ grant }) => grant),
@@ -16,10 +16,9 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   "revoke ID": ["destroy"],
 };
 
-export const lease: Command = {
+export const lease: Command = group({
   name: "lease",
   summary: "manage leases, which let several keys expire together",
-  usage: "lease <COMMAND> [ARGUMENTS]",
   examples: { "paxos lease list": "each lease with its remaining time and keys" },
   help: [
     "When a lease ends, its keys are deleted. `paxos kv put --ttl` and Consul's sessions create such leases too. " +
@@ -28,11 +27,4 @@ export const lease: Command = {
     "key. `paxos help lease grant` explains a command.",
   ],
   subcommands,
-  run([word = ""]) {
-    const meant = Object.keys(SYNONYMS).find((usage) => SYNONYMS[usage]!.includes(word));
-    if (meant !== undefined) {
-      throw new UsageError(`there is no command "lease ${word}": did you mean \`paxos lease ${meant}\`?`);
-    }
-    throw new UsageError(`lease must be followed by one of: ${Object.keys(subcommands).join(", ")}`);
-  },
-};
+}, SYNONYMS);

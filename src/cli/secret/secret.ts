@@ -3,6 +3,7 @@ import { builtInConfiguration, type ClusterConfiguration } from "../../system/co
 import { ENVIRONMENT_SOURCE } from "../../system/config/environment.ts";
 import { ConfigurationError, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
+import { didYouMean } from "../../system/platform/spelling.ts";
 import { encodeSecrets, readSecrets, SECRET_FILE, type Secrets, variableAt } from "../../system/security/secret.ts";
 import { withClient } from "../shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
@@ -77,7 +78,8 @@ export const secret: Command = command({
 
 function parseStep(word: string | undefined, fingerprint: string | undefined): Step | undefined {
   if (word !== undefined && !Object.hasOwn(STEPS, word)) {
-    throw new UsageError(`STEP is ${JSON.stringify(word)}: use one of ${Object.keys(STEPS).join(", ")}`);
+    const advice = didYouMean(word, Object.keys(STEPS)) ?? `use one of ${Object.keys(STEPS).join(", ")}`;
+    throw new UsageError(`STEP is ${JSON.stringify(word)}: ${advice}`);
   }
   if (fingerprint !== undefined && word !== "promote" && word !== "retire") {
     throw new UsageError(`${word} takes no FINGERPRINT: leave it out`);

@@ -50,16 +50,15 @@ export function optionsOf(syntax: Syntax): Record<string, string> {
   return options;
 }
 
+export const DASH_ADVICE = "write -- before a value that begins with a dash";
+
 /** The caller may know how the command does what `option` does elsewhere. */
 export class UnknownOption extends UsageError {
   readonly option: string;
 
   constructor(arg: string, known: readonly string[]) {
     const options = known.map((name) => `--${name}`).join(", ") || "none";
-    super(
-      `${JSON.stringify(arg)} is not an option of this command (it has ${options}); ` +
-        "write -- before a value that begins with a dash",
-    );
+    super(`${JSON.stringify(arg)} is not an option of this command (it has ${options}); ${DASH_ADVICE}`);
     this.option = arg.split("=")[0]!;
   }
 }

@@ -5,8 +5,10 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** The words that other tools use for each `paxos kv` command. */
-const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+/** The words that other tools use for each command of a group, by its usage. */
+export type Synonyms = Readonly<Record<string, readonly string[]>>;
+
+export const KV_SYNONYMS: Synonyms = {
   "put KEY VALUE": ["put", "set", "write"],
   "get KEY": ["read", "cat"],
   "del KEY": ["del", "delete", "rm", "unset"],
@@ -18,16 +20,17 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   "rollback KEY REVISION": ["rollback", "revert", "undo", "undelete"],
 };
 
-/** Returns the `paxos kv` command that does what this word does elsewhere. */
-export function kvCommandFor(word: string): string | undefined {
-  const usage = Object.keys(SYNONYMS).find((usage) => SYNONYMS[usage]!.includes(word));
-  return usage && `paxos kv ${usage}`;
+/** Suggests the command of a group that does what this word does elsewhere. */
+export function suggestSynonym(word: string, group: string, synonyms: Synonyms): string | undefined {
+  const usage = Object.keys(synonyms).find((usage) => synonyms[usage]!.includes(word));
+  return usage && `did you mean \`paxos ${group} ${usage}\`?`;
 }
 
 /** Returns an error handler for a command whose NODE may really be a key. */
 export function hintKey(verb: string, node: string | undefined): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof ConfigurationError) || !error.message.startsWith("There is no node")) throw error;
+    if (error.message.includes(" Did you mean ")) throw error;
     const line = `paxos kv ${verb} ${asArgument(node ?? "")}${verb === "put" ? " VALUE" : ""}`;
     throw new ConfigurationError(`${error.message.replace(/ To use a key.*/, "")} If it is a key: ${line}`);
   };

@@ -9,6 +9,7 @@ import { parseQuota } from "../shared/byte_size.ts";
 import { counted } from "../../system/platform/counted.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
+import { group } from "../shared/group.ts";
 import { asTyped } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { applicationWriter } from "./application_files.ts";
@@ -132,20 +133,16 @@ const remove: Command = command({
 
 const SUBCOMMANDS = { add, list, set, rotate, retire, remove };
 
-export const token: Command = {
+export const token: Command = group({
   name: "token",
   summary: "manage tokens that limit applications to their own keys",
-  usage: "token <COMMAND> [ARGUMENTS]",
   help: [
     "These commands edit a local file of names, prefixes and hashes. Copy it to every node, and name it in " +
     "`paxos serve --http-tokens`. Nodes reload it automatically, and keep their tokens if it is invalid.",
   ],
   examples: add.examples!,
   subcommands: Object.fromEntries(Object.entries(SUBCOMMANDS).map(([word, it]) => [word, () => Promise.resolve(it)])),
-  run() {
-    throw new UsageError(`token must be followed by one of: ${Object.keys(SUBCOMMANDS).join(", ")}`);
-  },
-};
+});
 
 /** The prefix tells a token from its hash and from the cluster's secret. */
 function newToken(): string {

@@ -1,6 +1,7 @@
 import { AddressBook } from "../../system/net/address_book.ts";
 import { type NodeAddress, writeAddress } from "../../system/net/addresses.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
+import { caseHint } from "../../system/platform/spelling.ts";
 
 export class NodeList {
   readonly book: AddressBook = new AddressBook((name) => new Set(this.#addresses.get(name)));
@@ -51,6 +52,7 @@ export class NodeList {
       return first === 0 ? names : [...names.slice(first), ...names.slice(0, first)];
     }
     if (this.has(name)) return [name];
+    hint = caseHint(name, names) ?? hint;
     throw new ConfigurationError(`There is no node ${JSON.stringify(name)}: the nodes are ${names.join(", ")}.${hint}`);
   }
 }

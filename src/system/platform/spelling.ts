@@ -10,3 +10,28 @@ export function editDistance(typed: string, meant: string): number {
   }
   return row.at(-1)!;
 }
+
+/** Suggests the words that `typed` most likely misspells or abbreviates, if any. Ignores case and leading dashes. */
+export function didYouMean(typed: string, words: readonly string[]): string | undefined {
+  const [text = "", ...known] = [typed, ...words].map((word) => word.replace(/^-+/, "").toLowerCase());
+  // An abbreviation ranks between the word itself and a slip.
+  const distances = known.map((word) =>
+    text && text !== word && word.startsWith(text) ? 0.5 : slipsBetween(text, word)
+  );
+  // The shorter the text, the fewer slips it takes to match anything.
+  const least = Math.min(...distances, text.length > 4 ? 2 : text.length > 1 ? 1 : 0.5);
+  const meant = words.filter((_, index) => distances[index] === least);
+  return meant.length === 0 ? undefined : `did you mean ${meant.join(" or ")}?`;
+}
+
+/** Like `editDistance`, but letters in the wrong order count as one slip. */
+export function slipsBetween(typed: string, meant: string): number {
+  const sorted = (text: string): string => [...text].sort().join("");
+  return typed !== meant && sorted(typed) === sorted(meant) ? 1 : editDistance(typed, meant);
+}
+
+/** Returns a sentence to append if a name differs only in case. Other similar names, such as n1 and n2, are no slips. */
+export function caseHint(typed: string, names: readonly string[]): string | undefined {
+  const meant = names.find((name) => name.toLowerCase() === typed.toLowerCase());
+  return meant && ` Did you mean ${meant}?`;
+}
