@@ -17,6 +17,23 @@ import { optionsOf } from "./shared/arguments.ts";
 const COLUMNS = 88;
 const MAX_NAME_COLUMNS = 38;
 
+const INTRODUCTION = "usage: paxos <COMMAND> [ARGUMENTS]\n\n" + wrap(
+  "Replicates a small key-value store across several hosts with Multi-Paxos, and stays available while a majority " +
+    "of them is up. It can also run a job or a service on exactly one of the hosts.",
+);
+
+/** These need no configuration, and work in this order. */
+const FIRST_STEPS: Readonly<Record<string, string>> = {
+  "paxos serve A": "run a node, which prints its messages",
+  "paxos serve B": "in a second terminal",
+  "paxos serve C": "in a third",
+  "paxos propose A hello": "in a fourth, have the nodes choose a value",
+  "paxos get": "read it",
+  "paxos status": "see which nodes are up",
+  "paxos lab": "learn Paxos in the browser",
+  "paxos exercise": "write Multi-Paxos yourself",
+};
+
 export function helpFor(commands: CommandRegistry): Command {
   return command({
     name: "help",
@@ -48,27 +65,30 @@ export async function commandHelp(command: Command, typed: (text: string) => str
       (await loadSubcommands(command)).map(([word, { summary }]) => [word, summary + others(word)]),
     ),
     ...Object.entries(tables).flatMap(([title, rows]) => section(title, Object.entries(rows))),
-    ...section("Examples:", Object.entries(examples).map(([line, text]) => [typed(line), typed(text)])),
+    ...exampleSection("Examples:", examples, typed),
   ].join("\n\n");
+}
+
+/** What `paxos` prints without arguments: only what a newcomer needs. */
+export function shortHelp(): string {
+  const rest = asTyped("`paxos help` lists all commands, and `paxos help COMMAND` explains one.");
+  return [asTyped(INTRODUCTION), ...exampleSection("Try it:", FIRST_STEPS, asTyped), rest].join("\n\n");
 }
 
 export function generalHelp(commands: readonly ListedCommand[], typed: (text: string) => string = asTyped): string {
   const width = Math.max(...commands.map(({ name }) => name.length));
   return [
-    typed("usage: paxos <COMMAND> [ARGUMENTS]"),
-    wrap(
-      "Replicates a small key-value store across several hosts with Multi-Paxos, and stays available while a majority " +
-        "of them is up. It can also run a job or a service on exactly one of the hosts.",
-    ),
+    typed(INTRODUCTION),
     ...[...Map.groupBy(commands, ({ group }) => group)].flatMap(([group, members]) =>
       section(`${group}:`, members.map(({ name, summary }) => [name.padEnd(width), summary]))
     ),
-    ...section("Try it:", [
-      [typed("paxos demo"), "run three nodes in this terminal"],
-      [typed("paxos serve --dev"), "run a one-node cluster; then, in another terminal:"],
-      [typed("paxos kv put color red"), "set a key"],
-      [typed("paxos kv get color"), "read it"],
-    ]),
+    ...exampleSection("Try it:", {
+      ...FIRST_STEPS,
+      "paxos demo": "or run three nodes in this terminal",
+      "paxos serve --dev": "or run a one-node cluster to develop against",
+      "paxos kv put color red": "set a key",
+      "paxos kv get color": "read it",
+    }, typed),
     ...section("Environment:", [
       [
         "PAXOS_NODES",
@@ -86,6 +106,10 @@ export function generalHelp(commands: readonly ListedCommand[], typed: (text: st
         "Exit codes: 0 success, 1 definite failure, 2 invalid usage or configuration, 3 unknown outcome.",
     )),
   ].join("\n\n");
+}
+
+function exampleSection(title: string, examples: Readonly<Record<string, string>>, typed: typeof asTyped): string[] {
+  return section(title, Object.entries(examples).map(([line, text]) => [typed(line), typed(text)]));
 }
 
 /** Formats a two-column table. A long name gets a line of its own. */

@@ -36,8 +36,7 @@ export async function run(
   let command: Command | null = null;
   try {
     if (first === undefined) {
-      const { generalHelp } = await import("./help.ts");
-      terminal.note(generalHelp(await COMMANDS.loadAll()));
+      terminal.note((await import("./help.ts")).shortHelp());
       return EXIT.usage;
     }
     const name = ALIASES.get(first) ?? first;

@@ -102,3 +102,13 @@ Deno.test("child processes use the executable's original path after an upgrade r
     Deno.execPath = execPath;
   }
 });
+
+Deno.test("without a command, paxos shows only the first steps, and --help begins its examples with them", async () => {
+  const stepsOf = (text: string) =>
+    [...text.split("Try it:")[1]!.matchAll(/^ {2}\S*.*?paxos (.+?)(?: {2}|$)/gm)].map(([, line]) => line!);
+  const [short] = (await paxos([])).noted;
+  const steps = ["serve A", "serve B", "serve C", "propose A hello", "get", "status", "lab", "exercise"];
+  assertEquals(stepsOf(short!), steps);
+  assertStringIncludes(short!, "paxos help` lists all commands");
+  assertEquals(stepsOf((await paxos(["--help"])).printed[0]!).slice(0, steps.length), steps);
+});
