@@ -1,7 +1,6 @@
 import type { GetOutcome } from "../client/client.ts";
 import { ALL_VALUES } from "../node/state/limits.ts";
-import { UsageError } from "../system/platform/errors.ts";
-import { timeoutMs } from "./shared/arguments.ts";
+import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";
@@ -42,7 +41,7 @@ export const get: Command = command({
   },
 }, async (given, terminal) => {
   const { NODE: node, key, local, all, json } = given;
-  if (all && key !== undefined) throw new UsageError("use only one of --key and --all");
+  refuseSeveral({ "--key": key, "--all": all });
   const waitMs = timeoutMs(given.timeout);
   return await withClient(terminal, given, async (client, { explained }) => {
     const wanted = all ? ALL_VALUES : key;

@@ -1,6 +1,6 @@
 // Says how a command does what an option does in other commands.
 import { didYouMean } from "../system/platform/spelling.ts";
-import { DASH_ADVICE, optionsOf, type SurplusArgument, UnknownOption } from "./shared/arguments.ts";
+import { DASH_ADVICE, optionsOf, SurplusArgument, type UnknownOption } from "./shared/arguments.ts";
 import type { Description } from "./shared/command.ts";
 
 /** The first pattern that matches the command's name applies. */
@@ -143,7 +143,11 @@ const ARGUMENTS: Advice = [
 
 /** Returns the error's message, with what the user has probably meant. */
 export function withAdvice(command: Description, error: UnknownOption | SurplusArgument): string {
-  if (!(error instanceof UnknownOption)) return error.message + adviceForSurplus(command);
+  if (error instanceof SurplusArgument) {
+    const nodeAdvice = command.options?.["node NODE"] && "If an argument names a node, use --node NODE";
+    const advice = ARGUMENTS.find(([commands]) => commands.test(command.name))?.[1] ?? nodeAdvice;
+    return advice === undefined ? error.message : `${error.message}. ${advice}`;
+  }
   const advice = adviceFor(command, error.option) ?? adviceForTypo(command, error.option);
   return advice === undefined ? error.message : `${error.option} is not an option of ${command.name}: ${advice}`;
 }
@@ -151,13 +155,6 @@ export function withAdvice(command: Description, error: UnknownOption | SurplusA
 function adviceForTypo(command: Description, option: string): string | undefined {
   const hint = didYouMean(option, [...Object.keys(optionsOf(command)), "help"].map((one) => `--${one.split(" ")[0]}`));
   return hint === undefined || option.startsWith("--") ? hint : `${hint} Otherwise, ${DASH_ADVICE}`;
-}
-
-/** Returns a sentence to append for a command that got an argument too many, or the empty text. */
-function adviceForSurplus({ name, options = {} }: Description): string {
-  const advice = ARGUMENTS.find(([commands]) => commands.test(name))?.[1];
-  if (advice !== undefined) return `. ${advice}`;
-  return "node NODE" in options ? ". If an argument names a node, use --node NODE" : "";
 }
 
 /** `option` is one that the command lacks, such as `--raw`. */

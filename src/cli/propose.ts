@@ -4,7 +4,7 @@ import { textOf } from "../client/kv/encoding.ts";
 import { outcomeToJson } from "../server/http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../node/state/limits.ts";
 import { UsageError } from "../system/platform/errors.ts";
-import { integerInRange, LITERAL, refuseGarbled, timeoutMs } from "./shared/arguments.ts";
+import { integerInRange, LITERAL, refuseGarbled, refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { checkSmallStore, withClient, WRITE_TIMEOUT, writeTimeout } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT, NODE, QUIET } from "./shared/command.ts";
 import { escapeLine } from "../system/platform/escape.ts";
@@ -55,7 +55,7 @@ export const propose: Command = command({
   const { key } = given;
   const isValueAlone = given.VALUE === undefined && !given.delete;
   const [named, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
-  if (named !== undefined && given.node !== undefined) throw new UsageError("use only one of NODE and --node");
+  refuseSeveral({ NODE: named, "--node": given.node });
   const node = named ?? given.node;
   if (!given.delete) refuseGarbled({ value: typed, key });
   if (given.delete !== (typed === undefined)) throw new UsageError("give either VALUE or --delete");
@@ -107,9 +107,7 @@ async function isNodeName(client: PaxosClient, word: string): Promise<boolean> {
 type Condition = Pick<ProposeOptions, "expect" | "expectInstance">;
 
 function conditionOf(value: string | undefined, none: boolean, instance: string | undefined): Condition {
-  if (Number(value !== undefined) + Number(none) + Number(instance !== undefined) > 1) {
-    throw new UsageError("use only one of --expect, --expect-none and --expect-instance");
-  }
+  refuseSeveral({ "--expect": value, "--expect-none": none, "--expect-instance": instance });
   if (none) return { expect: null };
   if (instance === undefined) return value === undefined ? {} : { expect: value };
   return { expectInstance: integerInRange("--expect-instance", instance, 0, 2 ** 52) };

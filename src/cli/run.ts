@@ -31,8 +31,7 @@ export async function run(
     terminal.note(`error: paxos needs Deno ${MIN_DENO} or later, and this is ${deno}. Run: deno upgrade`);
     return EXIT.usage;
   }
-  const [first] = args;
-  let rest: readonly string[] = args.slice(1);
+  const [first, ...others] = args;
   let command: Command | null = null;
   try {
     if (first === undefined) {
@@ -41,8 +40,10 @@ export async function run(
     }
     const name = ALIASES.get(first) ?? first;
     command = await COMMANDS.load(name) ?? (await import("./help.ts")).refuseCommand(name, COMMANDS.names);
-    [command, rest] = await select(command, rest);
-    if (!asksForHelp(rest)) return await command.run(rest, terminal);
+    const [selected, rest] = await select(command, others);
+    command = selected;
+    const asksForHelp = beforeDashes(rest).some((arg) => ALIASES.get(arg) === "help");
+    if (!asksForHelp) return await command.run(rest, terminal);
     const { commandHelp } = await import("./help.ts");
     terminal.print(await commandHelp(command));
     return EXIT.done;
@@ -60,10 +61,6 @@ function isOlder(version: string, min: string): boolean {
   const [major = 0, minor = 0] = version.split(".").map(Number);
   const [minMajor = 0, minMinor = 0] = min.split(".").map(Number);
   return major < minMajor || (major === minMajor && minor < minMinor);
-}
-
-function asksForHelp(args: readonly string[]): boolean {
-  return beforeDashes(args).some((arg) => arg === "--help" || arg === "-h");
 }
 
 function report(error: unknown, command: Command | null, terminal: Terminal): number {

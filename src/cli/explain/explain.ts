@@ -1,8 +1,8 @@
 import type { Decision, PaxosClient } from "../../client/client.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import { ConfigurationError, UsageError } from "../../system/platform/errors.ts";
+import { ConfigurationError } from "../../system/platform/errors.ts";
 import { instanceOf } from "../../node/state/store/steps.ts";
-import { integerInRange } from "../shared/arguments.ts";
+import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { STATUS_TIMEOUT, statusTimeoutMs } from "../shared/status_timeout.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT } from "../shared/command.ts";
@@ -39,7 +39,7 @@ export const explain: Command = command({
 }, async (given, terminal) => {
   const number = integerInRange("INSTANCE", given.INSTANCE, 0, 2 ** 52);
   const { trace, config } = given;
-  if (trace !== undefined && config !== undefined) throw new UsageError("use only one of --trace and --config");
+  refuseSeveral({ "--trace": trace, "--config": config });
   const found = trace === undefined
     ? await withClient(terminal, config, (client) => askAll(client, number, statusTimeoutMs(given.timeout)))
     : await readTrace(trace, number, terminal);

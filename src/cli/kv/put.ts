@@ -3,7 +3,7 @@ import { textOf } from "../../client/kv/encoding.ts";
 import { jsonBytes, MAX_UPDATE_BYTES } from "../../node/state/limits.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { keepAlive } from "../lease/keep_alive.ts";
-import { type Given, LITERAL, refuseGarbled } from "../shared/arguments.ts";
+import { type Given, LITERAL, refuseGarbled, refuseSeveral } from "../shared/arguments.ts";
 import { type Command, command, EXIT, NODE, nodeOf, QUIET } from "../shared/command.ts";
 import { hintFile } from "../shared/hints.ts";
 import { failureText, readInput, WRITE_EXIT } from "../shared/requests.ts";
@@ -46,9 +46,7 @@ export const put: Command = command({
 }, async (given, terminal) => {
   const key = checkKey(given.KEY);
   refuseGarbled({ value: given.VALUE, key });
-  if (given["keep-lease"] && given["expect-none"]) {
-    throw new UsageError("use only one of --keep-lease and --expect-none");
-  }
+  refuseSeveral({ "--keep-lease": given["keep-lease"], "--expect-none": given["expect-none"] });
   const options = { ...conditionsOf(given), ...expiryOf(given), ...nodeOf(given) };
   const isInput = given.VALUE === "-" && !given.literal;
   const input = isInput ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
@@ -75,9 +73,7 @@ export const put: Command = command({
 
 function expiryOf(given: Given<{ options: typeof EXPIRY }>): KvPutOptions {
   const { ttl, lease, "keep-lease": keepLease } = given;
-  if (Number(ttl !== undefined) + Number(lease !== undefined) + Number(keepLease) > 1) {
-    throw new UsageError("use only one of --ttl, --lease and --keep-lease");
-  }
+  refuseSeveral({ "--ttl": ttl, "--lease": lease, "--keep-lease": keepLease });
   if (ttl !== undefined) return { ttlMs: ttlOf("--ttl", ttl) };
   if (given["keep-alive"]) {
     const advice = lease === undefined && !keepLease

@@ -12,7 +12,7 @@ import { UsageError } from "../../system/platform/errors.ts";
 import { platform } from "../../system/platform/platform.ts";
 import { keyError, MAX_COMMAND_BYTES, MAX_SHORT_KEY_UNITS, tooLarge } from "../../node/state/limits.ts";
 import { type Connection, nodeOf } from "./command.ts";
-import { timeoutMs } from "./arguments.ts";
+import { refuseSeveral, timeoutMs } from "./arguments.ts";
 import { asTyped } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
@@ -75,7 +75,7 @@ export async function withClient<T>(
 function configurationFor(given: Connection | string | undefined, terminal: Terminal): ClusterConfiguration {
   if (typeof given !== "object") return load(given, false, terminal);
   const { config, url, "token-file": tokenFile, "ca-file": caFile } = given;
-  if (url !== undefined && config !== undefined) throw new UsageError("use only one of --url and --config");
+  refuseSeveral({ "--url": url, "--config": config });
   if (url !== undefined) return applicationConfiguration("--url", { urls: url.split(","), tokenFile, caFile });
   if ((tokenFile ?? caFile) !== undefined) throw new UsageError("--token-file and --ca-file need --url");
   return load(config, true, terminal);

@@ -1,6 +1,5 @@
-import { type Given, parseCommandLine, type Syntax } from "./arguments.ts";
+import { type Given, parseCommandLine, refuseSeveral, type Syntax } from "./arguments.ts";
 import type { Terminal } from "./terminal.ts";
-import { UsageError } from "../../system/platform/errors.ts";
 
 export const EXIT = {
   /** Success, such as a chosen value or a healthy cluster. */
@@ -99,8 +98,7 @@ export function command<const D extends Description>(
       const given = parseCommandLine(args, description);
       const options: Readonly<Record<string, unknown>> = given;
       if (!options.quiet || description.options?.quiet !== QUIET.quiet) return run(given, terminal);
-      const other = ["json", "dry-run"].find((name) => options[name]);
-      if (other !== undefined) throw new UsageError(`use only one of --quiet and --${other}`);
+      for (const other of ["json", "dry-run"]) refuseSeveral({ "--quiet": true, [`--${other}`]: options[other] });
       return quietly(terminal, (terminal) => run(given, terminal));
     },
   };

@@ -1,9 +1,9 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
 import type { WatchOptions } from "../../client/api/options.ts";
-import { ReportedError, UsageError } from "../../system/platform/errors.ts";
+import { ReportedError } from "../../system/platform/errors.ts";
 import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
 import { isQuery } from "../../node/state/keyed/program.ts";
-import { integerInRange } from "../shared/arguments.ts";
+import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
 import { hintKey, hintMachine, hintPrefix } from "../shared/hints.ts";
@@ -53,9 +53,7 @@ export const watch: Command = command({
 }, async (given, terminal) => {
   const { NODE: node, key, json, COMMAND: program } = given;
   const from = given.from === undefined ? undefined : integerInRange("--from", given.from, 0, 2 ** 52);
-  if (program.length > 0 && json) {
-    throw new UsageError("use only one of --json and COMMAND");
-  }
+  refuseSeveral({ "--json": json, COMMAND: program[0] });
   const limit = outageLimit(given["max-outage"]);
   if (program.length > 0) warnIfInit(terminal);
   hintPrefix("watch", key, terminal);
