@@ -3,7 +3,7 @@ import { modelOf, type Plan } from "../../sim/model_checker/model.ts";
 import { LARGE, PLANS, STANDARD } from "../../sim/model_checker/models.ts";
 import type { Progress as Explored } from "../../sim/model_checker/search.ts";
 import { UsageError } from "../../system/platform/errors.ts";
-import { BUGS } from "../../sim/bugs/index.ts";
+import { findBug } from "../../sim/bugs/index.ts";
 import { traceSchedule } from "../../sim/report/trace.ts";
 import { type Given, integerInRange } from "../shared/arguments.ts";
 import { type CheckJob, modelOfJob } from "./job.ts";
@@ -52,14 +52,16 @@ export const check: Command = command(DESCRIPTION, async (given, terminal) => {
   if (given.list) return list(terminal);
   const jobs = readJobs(given);
   const beginMs = performance.now();
-  const { done, interrupted } = await explore(jobs);
+  using progress = new Progress();
+  using stop = abortOnStopSignal();
+  const done = await runJobs(jobs, stop.signal, (all) => progress.show(progressLine(jobs, all)));
+  progress.clear();
   const wallMs = performance.now() - beginMs;
   if (given.trace !== undefined) writeTrace(given.trace, done, terminal);
   if (given.json) terminal.print(JSON.stringify(checkJson(done, wallMs)));
   else {
-    const { red, dim } = colours(terminal.isInteractive, terminal.env("NO_COLOR"));
-    const style = { escape: escapeForTerminal, red, dim };
-    for (const line of reportLines(done, interrupted, wallMs, style)) terminal.print(line);
+    const style = { escape: escapeForTerminal, ...colours(terminal.isInteractive, terminal.env("NO_COLOR")) };
+    for (const line of reportLines(done, stop.signal.aborted, wallMs, style)) terminal.print(line);
   }
   return exitCodeOf(done);
 });
@@ -77,7 +79,7 @@ function list(terminal: Terminal): number {
   printPlans("The large set:", LARGE);
   terminal.print("Bugs that can be planted (--bug):");
   for (const { bug, plan } of GALLERY) {
-    terminal.print(`  ${bug.padEnd(width)}  ${BUGS.find(({ name }) => name === bug)!.rule} (${plan})`);
+    terminal.print(`  ${bug.padEnd(width)}  ${findBug(bug)!.rule} (${plan})`);
   }
   return EXIT.done;
 }
@@ -90,30 +92,21 @@ function readJobs({ nodes, bug, states, large, MODEL: names }: Given<typeof DESC
   }
   if (bug !== undefined) {
     if (large || names.length > 0) throw new UsageError("--bug selects its own model: omit --large and model names");
-    const entry = GALLERY.find((entry) => entry.bug === bug) ?? refuseBug(bug);
-    return [{ plan: entry.plan, nodes: count ?? entry.nodes, bug, maxStates }];
+    const entry = GALLERY.find((entry) => entry.bug === bug);
+    if (entry !== undefined) return [{ plan: entry.plan, nodes: count ?? entry.nodes, bug, maxStates }];
+    if (findBug(bug) !== undefined) {
+      throw new UsageError(`no model can find the bug ${bug}: use paxos sim --bug ${bug}`);
+    }
+    throw new UsageError(`unknown bug ${JSON.stringify(bug)}: --list shows the names`);
   }
   const plans = names.length > 0 ? names.map(findPlan) : large ? LARGE : STANDARD;
   return plans.map(({ name }) => ({ plan: name, nodes: count ?? 3, bug: null, maxStates }));
-}
-
-function refuseBug(name: string): never {
-  const known = BUGS.some((bug) => bug.name === name);
-  if (known) throw new UsageError(`no model can find the bug ${name}: use paxos sim --bug ${name}`);
-  throw new UsageError(`unknown bug ${JSON.stringify(name)}: --list shows the names`);
 }
 
 function findPlan(name: string): Plan {
   const found = PLANS.find((plan) => plan.name === name);
   if (found !== undefined) return found;
   throw new UsageError(`unknown model ${JSON.stringify(name)}: --list shows the names`);
-}
-
-async function explore(jobs: readonly CheckJob[]): Promise<{ done: readonly JobResult[]; interrupted: boolean }> {
-  using progress = new Progress();
-  using stop = abortOnStopSignal();
-  const done = await runJobs(jobs, stop.signal, (all) => progress.show(progressLine(jobs, all)));
-  return { done, interrupted: stop.signal.aborted };
 }
 
 function progressLine(jobs: readonly CheckJob[], all: readonly Explored[]): string {
@@ -126,10 +119,7 @@ function progressLine(jobs: readonly CheckJob[], all: readonly Explored[]): stri
 function writeTrace(path: string, done: readonly JobResult[], terminal: Terminal): void {
   const found = done.find(({ report }) => report?.finding);
   const finding = found?.report?.finding;
-  if (!found || !finding) {
-    terminal.note("note: no violation was found, so no trace was written");
-    return;
-  }
+  if (!found || !finding) return terminal.note("note: no violation was found, so no trace was written");
   const { plan, bug, nodes } = found.job;
   const { schedule, violation } = finding;
   const head = { check: plan, count: nodes, bug, shortcuts: schedule.shortcuts };

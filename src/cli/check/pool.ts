@@ -24,20 +24,16 @@ export async function runJobs(
   onProgress: (progress: readonly Progress[]) => void,
   cores: number = navigator.hardwareConcurrency,
 ): Promise<readonly JobResult[]> {
-  const progress = jobs.map(() => NO_PROGRESS);
   const done: JobResult[] = jobs.map((job) => ({ job, report: null, progress: NO_PROGRESS, wallMs: 0 }));
-  let next = 0;
+  // All cores take their next job from this iterator.
+  const queue = jobs.entries();
   const work = async (run: typeof inProcess): Promise<void> => {
-    while (next < jobs.length && !signal.aborted) {
-      const index = next++;
-      const job = jobs[index]!;
-      await run(job, signal, (message) => {
-        if (message.kind === "report") {
-          done[index] = { ...done[index]!, report: message.report, wallMs: message.wallMs };
-        } else progress[index] = message.progress;
-        onProgress(progress);
+    for (const [index, job] of queue) {
+      if (signal.aborted) return;
+      await run(job, signal, ({ kind: _, ...news }) => {
+        done[index] = { ...done[index]!, ...news };
+        onProgress(done.map(({ progress }) => progress));
       });
-      done[index] = { ...done[index]!, progress: progress[index]! };
     }
   };
   const count = mayStartWorker(WORKER) ? Math.min(cores, jobs.length) : 1;
@@ -57,25 +53,21 @@ async function inProcess(job: CheckJob, signal: AbortSignal, onMessage: OnMessag
 }
 
 /** Uses one worker per job to release its memory afterwards. Falls back to this thread if the worker fails. */
-function inWorker(job: CheckJob, signal: AbortSignal, onMessage: OnMessage): Promise<void> {
-  return new Promise((resolve) => {
-    const worker = new Worker(WORKER, { type: "module" });
-    const end = (): void => {
-      worker.terminate();
-      signal.removeEventListener("abort", end);
-      resolve();
-    };
-    signal.addEventListener("abort", end);
-    worker.onmessage = ({ data }: MessageEvent<WorkerMessage>) => {
-      onMessage(data);
-      if (data.kind === "report") end();
-    };
-    worker.onerror = (event) => {
-      event.preventDefault();
-      worker.terminate();
-      signal.removeEventListener("abort", end);
-      resolve(inProcess(job, signal, onMessage));
-    };
-    worker.postMessage(job);
-  });
+async function inWorker(job: CheckJob, signal: AbortSignal, onMessage: OnMessage): Promise<void> {
+  const worker = new Worker(WORKER, { type: "module" });
+  const { promise: ended, resolve } = Promise.withResolvers<Event>();
+  signal.addEventListener("abort", resolve);
+  worker.onmessage = (event: MessageEvent<WorkerMessage>) => {
+    onMessage(event.data);
+    if (event.data.kind === "report") resolve(event);
+  };
+  worker.onerror = (event) => {
+    event.preventDefault();
+    resolve(event);
+  };
+  worker.postMessage(job);
+  const { type } = await ended;
+  worker.terminate();
+  signal.removeEventListener("abort", resolve);
+  if (type === "error") await inProcess(job, signal, onMessage);
 }

@@ -8,6 +8,7 @@ import { tellStory } from "../../sim/report/story.ts";
 import { type CheckJob, modelOfJob } from "./job.ts";
 import type { JobResult } from "./pool.ts";
 import { EXIT } from "../shared/command.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { asTyped } from "../shared/self.ts";
 
 export function boundsLine({ nodes, bounds }: Model): string {
@@ -24,37 +25,35 @@ export function boundsLine({ nodes, bounds }: Model): string {
 
 /** Returns 0 for a complete search without violations, 1 for a violation, and 3 for an incomplete search. */
 export function exitCodeOf(done: readonly JobResult[]): number {
-  const reports = done.map(({ report }) => report);
-  if (reports.some((report) => report !== null && hasFailed(report))) return EXIT.no;
-  return reports.every((report) => report?.complete) ? EXIT.done : EXIT.unknown;
+  if (done.some(({ job, report }) => report !== null && violationsOf(job, report).length > 0)) return EXIT.no;
+  return extentOf(done).complete ? EXIT.done : EXIT.unknown;
 }
 
-/** An unmet reachability condition is a failure only if the search was complete. */
-function hasFailed({ finding, complete, never }: Report): boolean {
-  return finding !== null || (complete && never.length > 0);
+/** How far these searches have come together, with the names that JSON uses. */
+function extentOf(done: readonly JobResult[]): { unique_states: number; depth: number; complete: boolean } {
+  return {
+    unique_states: done.reduce((sum, { report, progress }) => sum + (report ?? progress).states, 0),
+    depth: Math.max(...done.map(({ report, progress }) => (report ?? progress).depth)),
+    complete: done.every(({ report }) => report?.complete),
+  };
 }
 
 export function checkJson(done: readonly JobResult[], wallMs: number): unknown {
-  const reports = done.map(({ report }) => report);
-  const states = (one: JobResult): number => one.report?.states ?? one.progress.states;
   return {
-    unique_states: done.reduce((sum, one) => sum + states(one), 0),
-    depth: Math.max(...done.map(({ report, progress }) => report?.depth ?? progress.depth)),
-    complete: reports.every((report) => report?.complete ?? false),
+    ...extentOf(done),
     wall_ms: Math.round(wallMs),
     violations: done.flatMap(({ job, report }) => report === null ? [] : violationsOf(job, report)),
     models: done.map((one) => ({
       name: one.job.plan,
       bounds: boundsLine(modelOfJob(one.job)),
-      unique_states: states(one),
-      depth: one.report?.depth ?? one.progress.depth,
-      complete: one.report?.complete ?? false,
+      ...extentOf([one]),
       never: one.report?.never ?? [],
       wall_ms: Math.round(one.wallMs),
     })),
   };
 }
 
+/** An unmet reachability condition is a violation only if the search was complete. */
 function violationsOf(job: CheckJob, report: Report): unknown[] {
   const { finding, complete, never } = report;
   const replay = commandOf(job);
@@ -114,19 +113,14 @@ function counterexampleLines(job: CheckJob, { finding }: Report, style: Style): 
 }
 
 function summaryOf(done: readonly JobResult[], wallMs: number): string {
-  const states = done.reduce((sum, { report, progress }) => sum + (report?.states ?? progress.states), 0);
-  const depth = Math.max(...done.map(({ report, progress }) => report?.depth ?? progress.depth));
-  const reports = done.map(({ report }) => report);
-  const models = `${done.length} model${done.length === 1 ? "" : "s"}`;
-  const seconds = `${(wallMs / 1000).toFixed(1)} s`;
-  const counted = `${formatCount(states)} unique states, depth ${depth}`;
-  if (reports.some((report) => report?.finding)) return `A rule is broken; ${counted} in ${models}, ${seconds}.`;
-  if (reports.some((report) => report !== null && hasFailed(report))) {
-    return `An expected state is unreachable, so a model proves nothing; ${counted} in ${models}, ${seconds}.`;
-  }
-  return reports.every((report) => report?.complete)
-    ? `complete: ${counted} in ${models}, ${seconds}; within these bounds no rule is broken.`
-    : `not complete: ${counted} in ${models}, ${seconds}; no rule was broken so far, and nothing is proved.`;
+  const { unique_states: states, depth, complete } = extentOf(done);
+  const models = counted(done.length, "model");
+  const extent = `${formatCount(states)} unique states, depth ${depth} in ${models}, ${(wallMs / 1000).toFixed(1)} s`;
+  if (done.some(({ report }) => report?.finding)) return `A rule is broken; ${extent}.`;
+  if (exitCodeOf(done) === EXIT.no) return `An expected state is unreachable, so a model proves nothing; ${extent}.`;
+  return complete
+    ? `complete: ${extent}; within these bounds no rule is broken.`
+    : `not complete: ${extent}; no rule was broken so far, and nothing is proved.`;
 }
 
 function formatCount(count: number): string {
