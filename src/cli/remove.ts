@@ -4,6 +4,7 @@ import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONFIG, EXIT, JSON_OUTPUT, QUIET } from "./shared/command.ts";
 import { escapeForTerminal } from "../system/platform/escape.ts";
 import { answersOf, askNodes, membersOf } from "../client/diagnosis/reports.ts";
+import { pollUntil } from "./shared/poll.ts";
 import { failureText, WRITE_EXIT } from "./shared/requests.ts";
 
 const [POLL_MS, STATUS_TIMEOUT_MS] = [50, 500];
@@ -44,13 +45,10 @@ export const remove: Command = command({
     };
     if (outcome.outcome !== "chosen") return report(WRITE_EXIT[outcome.outcome], failureText(outcome));
     const removed = `removed ${name} by instance ${outcome.instanceNumber}`;
-    while (!await majorityHasLearned(client, name, outcome.instanceNumber)) {
-      if (performance.now() > untilMs) {
-        return report(EXIT.unknown, `${removed}, but too few members know it: keep it running`);
-      }
-      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    }
-    return report(EXIT.done, `${removed}: its host may be switched off`);
+    const isKnown = () => majorityHasLearned(client, name, outcome.instanceNumber);
+    return await pollUntil(isKnown, untilMs - performance.now(), POLL_MS)
+      ? report(EXIT.done, `${removed}: its host may be switched off`)
+      : report(EXIT.unknown, `${removed}, but too few members know it: keep it running`);
   });
 });
 

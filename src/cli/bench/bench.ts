@@ -71,25 +71,23 @@ export const bench: Command = command({
 }, async (given, terminal) => {
   const clients = integerInRange("--clients", given.clients ?? "64", 1, MAX_CLIENTS);
   const seconds = duration("--seconds", given.seconds ?? "5", 0.001, MAX_SECONDS) / 1000;
-  const use = (subject: Subject) => measure(subject, clients, seconds);
-  const report = given.config === undefined
-    ? await withLocalCluster(given, use)
-    : await use(await inspectCluster(given.config, given, terminal));
+  await using stack = new AsyncDisposableStack();
+  const subject = given.config === undefined
+    ? await startCluster(given, stack)
+    : await inspectCluster(given.config, given, terminal);
+  const report = await measure(subject, clients, seconds);
   if (given.json) terminal.print(JSON.stringify(reportToJson(report)));
   else for (const line of reportLines(report)) terminal.print(line);
   return report.writes.ops > 0 ? EXIT.done : EXIT.unknown;
 });
 
-async function withLocalCluster(
-  { master, secret }: ClusterFlags,
-  use: (subject: Subject) => Promise<BenchReport>,
-): Promise<BenchReport> {
-  await using cluster = new LocalCluster({ count: 3, secret, serveArgs: ["--quiet", ...master ? ["--master"] : []] });
-  await cluster.start();
-  const nodes = await addressesOf(Object.entries(cluster.nodes));
-  const mode = master ? "master" : "plain";
-  const pids = [...cluster.pids.values()];
-  return await use({ cluster: cluster.cluster, nodes, secretFile: cluster.secretFile, pids, mode });
+async function startCluster({ master, secret }: ClusterFlags, stack: AsyncDisposableStack): Promise<Subject> {
+  const serveArgs = ["--quiet", ...master ? ["--master"] : []];
+  const local = stack.use(new LocalCluster({ count: 3, secret, serveArgs }));
+  await local.start();
+  const { cluster, secretFile, pids } = local;
+  const nodes = await addressesOf(Object.entries(local.nodes));
+  return { cluster, nodes, secretFile, pids: [...pids.values()], mode: master ? "master" : "plain" };
 }
 
 /** Asks the nodes of a running cluster for their status. At least one must answer. */
@@ -139,7 +137,7 @@ async function measureLoad(
     : new CipherNegotiation(await MessageSecurity.create(randomClientName(), readSecrets(secretFile)));
   const socket = openSocket({ hostname: localAddress(nodes.map(([, address]) => address)), port: 0 });
   const load = new Load({ socket, cluster, nodes, negotiation, clients, value: "v".repeat(VALUE_BYTES) });
-  const progress = new Progress();
+  using progress = new Progress();
   let phase = "";
   const ticker = setInterval(() => progress.show(`${phase}: ${load.done.toLocaleString("en")} operations`), 200);
   try {
@@ -155,7 +153,6 @@ async function measureLoad(
     return results;
   } finally {
     clearInterval(ticker);
-    progress.clear();
     load.close();
   }
 }
@@ -163,6 +160,7 @@ async function measureLoad(
 function summarize(result: LoadResult, before: ResourceUsage[] | null, after: ResourceUsage[] | null): Measured {
   const { latenciesMs, elapsedMs, errors } = result;
   const ops = latenciesMs.length;
+  const cpuOf = (uses: ResourceUsage[]): number => uses.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
   const cpuMs = before && after && cpuOf(after) - cpuOf(before);
   return {
     ops,
@@ -174,8 +172,4 @@ function summarize(result: LoadResult, before: ResourceUsage[] | null, after: Re
     cpuUsPerOp: cpuMs === null || ops === 0 ? null : cpuMs * 1000 / ops,
     memoryBytes: after && Math.max(...after.map(({ memoryBytes }) => memoryBytes)),
   };
-}
-
-function cpuOf(uses: readonly ResourceUsage[]): number {
-  return uses.reduce((sum, { cpuMs }) => sum + cpuMs, 0);
 }

@@ -4,6 +4,7 @@ import { type DatagramSocket, receiveAll } from "../../system/net/datagram_socke
 import type { CipherNegotiation } from "../../system/security/version_1_negotiation.ts";
 import { PLAIN } from "../../system/security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../node/wire/datagram.ts";
+import { pollUntil } from "../shared/poll.ts";
 
 /** Bounds of the exponential backoff for resending a request. */
 const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 500];
@@ -96,9 +97,7 @@ export class Load {
     const latenciesMs = Float64Array.from(this.#latenciesMs).sort();
     this.#running = false;
     // Drain requests in flight, so that they do not slow the next run.
-    while (this.#waiting.size > 0 && performance.now() - beganMs < elapsedMs + NODE_TIMEOUT_MS) {
-      await new Promise((resolve) => setTimeout(resolve, SWEEP_MS));
-    }
+    await pollUntil(() => this.#waiting.size === 0, NODE_TIMEOUT_MS, SWEEP_MS);
     // The outcome of unfinished updates is unknown, so their sessions cannot be reused.
     for (const client of this.#waiting.values()) client.session = null;
     this.#waiting.clear();

@@ -56,13 +56,8 @@ function measuredToJson(measured: Measured): Record<string, number | null> {
 const HEADER = ["", "ops/s", "p50 ms", "p99 ms", "max ms", "errors", "CPU us/op", "MB per node"];
 
 export function reportLines({ clients, seconds, mode, writes, reads, bound, fairBound }: BenchReport): string[] {
-  const rows = [
-    HEADER,
-    row("writes", writes),
-    row("reads", reads),
-    row("baseline", bound),
-    row("fair baseline", fairBound),
-  ];
+  const results = Object.entries({ writes, reads, baseline: bound, "fair baseline": fairBound });
+  const rows = [HEADER, ...results.map(([name, measured]) => row(name, measured))];
   const widths = HEADER.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   const table = rows.map((row) => row.map((cell, i) => i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)));
   const compared = ({ opsPerSecond, p50Ms }: Measured) =>
@@ -82,16 +77,9 @@ export function reportLines({ clients, seconds, mode, writes, reads, bound, fair
 
 function row(name: string, measured: Measured): string[] {
   const { opsPerSecond, p50Ms, p99Ms, maxMs, errors, cpuUsPerOp, memoryBytes } = measured;
-  const megabytes = memoryBytes && memoryBytes / 1e6;
-  const cells = [
-    fixed(p50Ms, 3),
-    fixed(p99Ms, 3),
-    fixed(maxMs, 1),
-    String(errors),
-    fixed(cpuUsPerOp, 1),
-    fixed(megabytes, 0),
-  ];
-  return [name, Math.round(opsPerSecond).toLocaleString("en"), ...cells];
+  const latencies = [fixed(p50Ms, 3), fixed(p99Ms, 3), fixed(maxMs, 1)];
+  const resources = [fixed(cpuUsPerOp, 1), fixed(memoryBytes && memoryBytes / 1e6, 0)];
+  return [name, Math.round(opsPerSecond).toLocaleString("en"), ...latencies, String(errors), ...resources];
 }
 
 function times(own: number | null, other: number | null): string {

@@ -1,5 +1,6 @@
 // Waits for the demo's nodes to reach a state.
 import type { PaxosClient, StatusResult } from "../../client/client.ts";
+import { pollUntil } from "../shared/poll.ts";
 
 const POLL_MS = 20;
 /** A node that the user has killed delays each poll by this long. */
@@ -9,19 +10,17 @@ const ANSWER_TIMEOUT_MS = 500;
 type Statuses = readonly (StatusResult | null)[];
 
 /** Polls the nodes until their statuses satisfy the condition, and returns those; `null` on a timeout. */
-export async function awaitStatus(
+export function awaitStatus(
   client: Pick<PaxosClient, "status">,
   names: readonly string[],
   timeoutMs: number,
   condition: (statuses: Statuses) => boolean,
 ): Promise<Statuses | null> {
-  const untilMs = performance.now() + timeoutMs;
-  for (;;) {
+  const attempt = async () => {
     const statuses = await Promise.all(names.map((name) => client.status(name, { timeoutMs: ANSWER_TIMEOUT_MS })));
-    if (condition(statuses)) return statuses;
-    if (performance.now() >= untilMs) return null;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
+    return condition(statuses) ? statuses : null;
+  };
+  return pollUntil(attempt, timeoutMs, POLL_MS);
 }
 
 /**

@@ -2,6 +2,7 @@
 import { HIDDEN_NOTICE } from "../../server/logs/idle_filter.ts";
 import { START_NOTICE } from "../../server/logs/start_filter.ts";
 import { counted } from "../../system/platform/counted.ts";
+import { pollUntil } from "../shared/poll.ts";
 
 export interface Line {
   readonly node: string;
@@ -44,13 +45,13 @@ export class Consoles {
 
   #waitFor(nodes: readonly string[], matches: (text: string) => boolean, timeoutMs: number): Promise<boolean> {
     const hasPrinted = (name: string) => this.#lines.some(({ node, text }) => node === name && matches(text));
-    return until(() => nodes.every(hasPrinted), timeoutMs);
+    return pollUntil(() => nodes.every(hasPrinted), timeoutMs, POLL_MS);
   }
 
   /** Waits for a pause in the output. A client gets its answer before the nodes' last lines have passed their pipes. */
   async settle(pauseMs: number): Promise<void> {
     const startMs = performance.now();
-    await until(() => performance.now() - Math.max(startMs, this.#lastAtMs) >= pauseMs, MAX_SETTLE_MS);
+    await pollUntil(() => performance.now() - Math.max(startMs, this.#lastAtMs) >= pauseMs, MAX_SETTLE_MS, POLL_MS);
   }
 }
 
@@ -80,13 +81,4 @@ export function roundOf(lines: readonly Line[]): Line[] {
 
 export function formatLine({ node, text }: Line): string {
   return `   ${node}: ${text}`;
-}
-
-async function until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
-  const untilMs = performance.now() + timeoutMs;
-  while (!condition()) {
-    if (performance.now() >= untilMs) return false;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-  }
-  return true;
 }

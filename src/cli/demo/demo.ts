@@ -43,7 +43,7 @@ export const demo: Command = command({
     printed: consoles.add,
   });
   const removeListeners = onStopSignal(() => void cluster[Symbol.asyncDispose]().finally(() => Deno.exit(EXIT.done)));
-  const client = await PaxosClient.open(cluster);
+  using client = await PaxosClient.open(cluster);
   const page = given.lab
     ? await serveLab(0, Object.values(cluster.nodes).map(({ port }) => `http://127.0.0.1:${port}`))
     : null;
@@ -64,7 +64,6 @@ export const demo: Command = command({
     return EXIT.no;
   } finally {
     removeListeners();
-    client.close();
     await page?.close();
   }
 });

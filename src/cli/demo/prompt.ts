@@ -31,9 +31,7 @@ export async function runPrompt(demo: Prompt): Promise<void> {
   await cluster.start();
   await awaitBootstrap(client, cluster.names, ADMISSION_TIMEOUT_MS);
   const names = cluster.names.join(", ");
-  print(
-    `Nodes ${names} are running. Type a value to set it, then "crash C", another value, "restart C"; or "help".`,
-  );
+  print(`Nodes ${names} are running. Type a value to set it, then "crash C", another value, "restart C"; or "help".`);
   prompt();
   for await (const line of lines) {
     if (line.trim() !== "") {

@@ -1,5 +1,4 @@
 // The non-interactive demo. Each step reports its actual result, and a failed step aborts the tour.
-import type { PaxosClient } from "../../client/client.ts";
 import { awaitBootstrap, awaitStatus } from "./await_status.ts";
 import { formatLine, isMessage, type Line, roundOf } from "./consoles.ts";
 import type { Prompt } from "./prompt.ts";
@@ -88,12 +87,11 @@ async function runSteps(tour: Tour): Promise<void> {
   }
   await printLines();
 
-  const victim = await masterOf(client, names) ?? first;
+  const statuses = await Promise.all(names.map((name) => client.status(name, { timeoutMs: STEP_TIMEOUT_MS })));
+  const victim = statuses.find((status) => status?.master != null)?.master ?? first;
   const survivor = names.find((name) => name !== victim && name !== last)!;
   const role = victim === first ? "" : ", the master";
-  print(
-    `5. Now ${victim} is killed${role}. ${last} has a vote again, so the others still decide.`,
-  );
+  print(`5. Now ${victim} is killed${role}. ${last} has a vote again, so the others still decide.`);
   await kill(victim);
   await propose(survivor, "again");
 
@@ -106,9 +104,4 @@ async function runSteps(tour: Tour): Promise<void> {
   await printLines();
   print(`   ${victim} answers: ${JSON.stringify(read.value)}.`);
   print(`Done: ${names.length} nodes, one chain, one value. Run the demo in a terminal to try this interactively.`);
-}
-
-async function masterOf(client: PaxosClient, names: readonly string[]): Promise<string | null> {
-  const reports = await Promise.all(names.map((name) => client.status(name, { timeoutMs: STEP_TIMEOUT_MS })));
-  return reports.find((status) => status?.master != null)?.master ?? null;
 }

@@ -2,7 +2,7 @@ import { checkedUrl, credentialsOf } from "../../client/transport/https/credenti
 import { UsageError } from "../../system/platform/errors.ts";
 import { integerInRange } from "../shared/arguments.ts";
 import { type Command, command, EXIT } from "../shared/command.ts";
-import { onStopSignal } from "../shared/signals.ts";
+import { abortOnStopSignal } from "../shared/signals.ts";
 import { parseAttach } from "./live.ts";
 import { loadExcerpts } from "./page.ts";
 import { openBrowser, serveLab } from "./serving.ts";
@@ -65,14 +65,12 @@ export const lab: Command = command({
   }
   const { url, close } = await serveLab(port, attached, access);
   const address = run === null ? url : `${url}#run=${run}`;
-  const { promise: interrupted, resolve } = Promise.withResolvers<void>();
   // Listen for signals before the address is printed, because a reader may interrupt the lab at once.
-  const ignore = onStopSignal(() => resolve());
+  using stop = abortOnStopSignal();
   terminal.print(`the lab is at ${address} (Ctrl+C ends it)`);
   if (terminal.isInteractive && !given["no-open"]) openBrowser(attached.length > 0 ? `${url}#live` : address);
-  await interrupted;
+  await new Promise((resolve) => stop.signal.addEventListener("abort", resolve));
   await close();
-  ignore();
   return EXIT.done;
 });
 

@@ -1,8 +1,8 @@
 // Renews a lease for as long as a command runs.
 import type { KvClient } from "../../client/client.ts";
 import type { OutageCause, OutageMonitor } from "../../client/calls/outages.ts";
+import { within } from "../../system/platform/within.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
-import { platform } from "../../system/platform/platform.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { failureText } from "../shared/requests.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -35,7 +35,7 @@ export async function keepAlive(
     terminal.note(escapeForTerminal(`still trying: ${cause.text}`));
   };
   let nextMs = performance.now() + intervalMs;
-  while (await sleep(Math.max(nextMs - performance.now(), 0), ended)) {
+  while (await sleep(nextMs - performance.now(), ended)) {
     nextMs = performance.now() + intervalMs;
     const outcome = await kv.renew(lease);
     if (outcome.outcome === "chosen") {
@@ -53,13 +53,9 @@ export async function keepAlive(
 
 /** Returns `false` if the signal aborts first. */
 async function sleep(ms: number, signal: AbortSignal): Promise<boolean> {
-  if (signal.aborted) return false;
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const wake = () => resolve();
-  const stopTimer = platform.startTimer(ms, wake);
-  signal.addEventListener("abort", wake);
-  await promise;
-  stopTimer();
-  signal.removeEventListener("abort", wake);
+  const { promise: aborted, resolve } = Promise.withResolvers<unknown>();
+  signal.addEventListener("abort", resolve);
+  if (!signal.aborted) await within(ms, aborted);
+  signal.removeEventListener("abort", resolve);
   return !signal.aborted;
 }

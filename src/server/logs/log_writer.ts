@@ -1,3 +1,5 @@
+import { within } from "../../system/platform/within.ts";
+
 /** Lines buffered for a slow reader. Further lines are counted and dropped. */
 const MAX_WAITING = 10_000;
 const MAX_WAITING_UNITS = 8_000_000;
@@ -28,10 +30,7 @@ export class LogWriter {
 
   /** Waits up to `timeoutMs` for pending writes. Returns the number of unwritten lines. */
   async flush(timeoutMs: number): Promise<number> {
-    const { promise: timeout, resolve } = Promise.withResolvers<void>();
-    const timer = setTimeout(resolve, timeoutMs);
-    await Promise.race([this.#written, timeout]);
-    clearTimeout(timer);
+    if (this.#written !== null) await within(timeoutMs, this.#written);
     return this.#lost + this.#inFlight + this.#waiting.length;
   }
 
