@@ -34,6 +34,13 @@ const FIRST_STEPS: Readonly<Record<string, string>> = {
   "paxos exercise": "write Multi-Paxos yourself",
 };
 
+const CLUSTER_VARIABLES: Readonly<Record<string, string>> = {
+  PAXOS_NODES:
+    "without a file, the cluster, as in A=host1,B=host2; with PAXOS_CLUSTER, PAXOS_SECRET and other settings",
+  PAXOS_URLS:
+    "without a file, HTTPS addresses for an application; with PAXOS_TOKEN or PAXOS_TOKEN_FILE, and PAXOS_CA_FILE",
+};
+
 export function helpFor(commands: CommandRegistry): Command {
   return command({
     name: "help",
@@ -89,17 +96,7 @@ export function generalHelp(commands: readonly ListedCommand[], typed: (text: st
       "paxos kv put color red": "set a key",
       "paxos kv get color": "read it",
     }, typed),
-    ...section("Environment:", [
-      [
-        "PAXOS_NODES",
-        "without a file, the cluster, as in A=host1,B=host2; with PAXOS_CLUSTER, PAXOS_SECRET and other settings",
-      ],
-      [
-        "PAXOS_URLS",
-        "without a file, HTTPS addresses for an application; with PAXOS_TOKEN or PAXOS_TOKEN_FILE, and PAXOS_CA_FILE",
-      ],
-      ...Object.entries(ENVIRONMENT_VARIABLES),
-    ]),
+    ...section("Environment:", Object.entries({ ...CLUSTER_VARIABLES, ...ENVIRONMENT_VARIABLES })),
     wrap(typed(
       "`paxos help COMMAND` explains a command, with examples. Options may come before or after its arguments. " +
         "A TIME is in seconds, or has one of the units ms, s, m, h and d.\n" +

@@ -105,9 +105,7 @@ export const recover: Command = command(
       }
       if (running.length > 0) {
         const list = running.map((node) => `${node.name} (instance ${node.nodeInstanceNumber})`).join(", ");
-        terminal.note(
-          escapeForTerminal(`error: nothing was changed, because nodes are running: ${list}. Stop all of them first`),
-        );
+        note(`error: nothing was changed, because nodes are running: ${list}. Stop all of them first`);
         return EXIT.no;
       }
       if (lacksJoin) {

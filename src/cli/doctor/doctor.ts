@@ -104,13 +104,9 @@ export const doctor: Command = command({
     // Without this warning, a report on the default cluster could be mistaken for one on the user's cluster.
     const missing = missingConfiguration(reports, configuration);
     if (missing !== null) print(missing, colour.red);
-    for (const { kind, text, next } of findings) {
-      print(`${kind.replaceAll("_", " ")}: ${text}`, colour.red);
-      print(`  next: ${next}`);
-    }
-    for (const { text, next } of notices) {
-      print(`notice: ${text}`);
-      print(`  next: ${next}`);
+    for (const one of [...findings, ...notices.map((notice) => ({ ...notice, kind: "notice" }))]) {
+      print(`${one.kind.replaceAll("_", " ")}: ${one.text}`, one.kind === "notice" ? undefined : colour.red);
+      print(`  next: ${one.next}`);
     }
     const absent = absentMembers(reports, diagnose);
     const members = membersOf(reports);

@@ -124,12 +124,8 @@ function readState(
     const newest = newestText(Deno.readFileSync(path));
     if ("damage" in newest) return unusable("damaged", newest.damage);
     const { leaseWindowMs, log } = decodeState(newest.text, owner);
-    return {
-      state: "usable",
-      why: null,
-      hasLease: leaseWindowMs > 0,
-      unreadSegments: log ? checkSegments(path, log) : 0,
-    };
+    const unreadSegments = log ? checkSegments(path, log) : 0;
+    return { state: "usable", why: null, hasLease: leaseWindowMs > 0, unreadSegments };
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return unusable("none", null);
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));

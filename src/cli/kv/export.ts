@@ -6,10 +6,7 @@ export const kvExport: Command = command(
     name: "kv export",
     summary: "print all keys, or those with a prefix, as JSON to import",
     parameters: ["PREFIX?"],
-    options: {
-      "output FILE": "replace this file atomically, instead of printing",
-      ...SAVE_OPTIONS,
-    },
+    options: { "output FILE": "replace this file atomically, instead of printing", ...SAVE_OPTIONS },
     spellings: { file: "--output" },
     help: [
       "Writes a consistent snapshot in the format of `paxos backup`. Keys that expire are left out. `paxos kv " +

@@ -1,11 +1,12 @@
 import type { Step } from "../../client/client.ts";
 import { parseJson } from "../../system/config/json_document.ts";
+import { decodeText, MAX_FILE_BYTES, readText } from "../../system/config/text_file.ts";
 import { withoutNullFlags } from "../../server/http/store_json.ts";
 import { MAX_SHORT_KEY_UNITS } from "../../node/state/limits.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
 import { type Command, command, NODE, nodeOf, QUIET } from "../shared/command.ts";
-import { readFileOrInput } from "../shared/requests.ts";
+import { readInput, STANDARD_INPUT } from "../shared/requests.ts";
 import { checkSmallStore, WRITE_TIMEOUT, writeTimeout } from "../shared/cluster.ts";
 import { COMMON } from "./shared.ts";
 import { write } from "./writes.ts";
@@ -31,7 +32,11 @@ export const txn: Command = command({
   ],
   examples: { "paxos kv txn switch.json": "run the steps in switch.json" },
 }, async (given, terminal) => {
-  const [text, source] = await readFileOrInput(terminal, given.FILE ?? "-", "the steps", "Name a JSON file");
+  const isInput = STANDARD_INPUT.includes(given.FILE ?? "-");
+  const source = isInput ? "standard input" : given.FILE!;
+  const text = isInput
+    ? decodeText(await readInput(terminal, "the steps", MAX_FILE_BYTES), source)
+    : readText(source, "the steps", "Name a JSON file");
   const { value, repeated: [repeated] } = parseJson(text, source);
   const steps = withoutNullFlags(value);
   const problem = repeated === undefined ? stepsShape(steps) : `.${repeated} appears twice`;

@@ -1,6 +1,5 @@
 // The parts that `propose`, `get` and the `kv` commands share.
 import type { GetOutcome, ProposeOutcome } from "../../client/client.ts";
-import { decodeText, MAX_FILE_BYTES, readText } from "../../system/config/text_file.ts";
 import { UsageError } from "../../system/platform/errors.ts";
 import { EXIT } from "./command.ts";
 import { escapeLine } from "../../system/platform/escape.ts";
@@ -42,15 +41,4 @@ export async function readInput(terminal: Terminal, what: string, maxBytes: numb
   }
   if (bytes.length <= maxBytes) return bytes;
   throw new UsageError(`standard input exceeds the limit of ${maxBytes} bytes for ${what}`);
-}
-
-/** Reads a text file, or standard input for `-`. Returns the text and a name for its source. */
-export async function readFileOrInput(
-  terminal: Terminal,
-  file: string,
-  what: string,
-  advice: string,
-): Promise<[text: string, source: string]> {
-  if (!STANDARD_INPUT.includes(file)) return [readText(file, what, advice), file];
-  return [decodeText(await readInput(terminal, what, MAX_FILE_BYTES), "standard input"), "standard input"];
 }

@@ -229,7 +229,8 @@ async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }
       if (examined <= SHRINKS_PER_BLOCK) {
         // No more seeds are needed, and busy workers would slow shrinking down.
         if (job.bug === null) await outcomes.return();
-        summary.finding = shorter(summary.finding, await shrinkFailure(outcome, subject, bug, goesOn));
+        const next = await shrinkFailure(outcome, subject, bug, goesOn);
+        if (summary.finding === null || lengthOf(next) < lengthOf(summary.finding)) summary.finding = next;
         if (job.bug === null || lengthOf(summary.finding) <= SHORT_RUN_EVENTS) break;
       }
     }
@@ -240,10 +241,6 @@ async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }
 
 function lengthOf({ shrunk }: Finding): number {
   return shrunk?.schedule.events.length ?? Infinity;
-}
-
-function shorter(best: Finding | null, next: Finding): Finding {
-  return best === null || lengthOf(next) < lengthOf(best) ? next : best;
 }
 
 function writeTrace(path: string, { seed, result }: SeedOutcome, subject: Subject, { bug }: SimJob): void {
@@ -269,9 +266,9 @@ function report(
 ): void {
   const bug = findBug(job.bug ?? "");
   const style = { escape: escapeForTerminal, ...colours(terminal.isInteractive, terminal.env("NO_COLOR")) };
-  const lines = finding === null ? [] : findingLines(finding, job, bug, subject, style);
-  for (const line of lines) terminal.print(line);
-  if (lines.length > 0) terminal.print("");
+  for (const line of finding === null ? [] : [...findingLines(finding, job, bug, subject, style), ""]) {
+    terminal.print(line);
+  }
   const done = `${seeds} seed${seeds === 1 ? "" : "s"}, ${events} events, ` +
     `${(virtualMs / 60_000).toFixed(1)} virtual minutes in ${(wallMs / 1000).toFixed(1)} s`;
   const end = interrupted ? ", interrupted" : "";

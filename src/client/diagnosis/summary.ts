@@ -58,13 +58,9 @@ function master(answers: readonly Answer[]): string[] {
   if (holder !== undefined) {
     return [`master: ${holder.name}, for ${seconds(holder.leaseRemainingMs ?? 0)} unless it renews its lease`];
   }
-  const waitMs = Math.max(...answers.map(leaseWaitMs));
+  // A node votes for no new master until both its wait and the lease have ended.
+  const waitMs = Math.max(...answers.flatMap((one) => [one.leaseWaitMs, one.leaseRemainingMs ?? 0]));
   return [waitMs > 0 ? `master: none, and none can be elected for ${seconds(waitMs)}` : "master: none yet"];
-}
-
-/** Returns how long this node will not vote for a new master, in milliseconds. */
-function leaseWaitMs({ leaseWaitMs, leaseRemainingMs }: Answer): number {
-  return Math.max(leaseWaitMs, leaseRemainingMs ?? 0);
 }
 
 function lags(answers: readonly Answer[]): string[] {
@@ -114,9 +110,8 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
   if (answers.some(({ name, master }) => name === master)) return [...new Set(reasons)];
   for (const { name, master, leaseWaitMs, troubles } of answers) {
     if (leaseWaitMs > 0) {
-      reasons.push(
-        `waiting ${seconds(leaseWaitMs)}: a lease may still be valid (node ${name} was restarted or has caught up)`,
-      );
+      const why = `node ${name} was restarted or has caught up`;
+      reasons.push(`waiting ${seconds(leaseWaitMs)}: a lease may still be valid (${why})`);
     } else if (master !== null && silent.includes(master)) {
       // Each follower has its own timer for the same lease.
       const leftMs = Math.max(...answers.map((one) => one.master === master ? one.leaseRemainingMs ?? 0 : 0));

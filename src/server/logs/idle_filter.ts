@@ -3,7 +3,7 @@ import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
-import { ProbeFilter } from "./probe_filter.ts";
+import type { ProbeFilter } from "./probe_filter.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and status checks; --verbose shows them";
@@ -35,11 +35,8 @@ export class IdleFilter {
   readonly #positions = new Map<string, number>();
   /** By peer, the instance of the last message that told it a decision. */
   readonly #announcedInstances = new Map<string, number>();
-  readonly #probes: ProbeFilter;
 
-  constructor(now: () => number) {
-    this.#probes = new ProbeFilter(now);
-  }
+  constructor(private readonly probes: ProbeFilter) {}
 
   hidesSent(to: string, message: Message): boolean {
     if (!("type" in message)) return this.#hidesCall(message);
@@ -55,8 +52,8 @@ export class IdleFilter {
       this.#silent.add(to);
       return false;
     }
-    if (message.type === "position_request" && this.#probes.hidesOwnPoll(message)) return true;
-    if (message.type === "position" && this.#probes.hidesPeerPoll(to, message)) return true;
+    if (message.type === "position_request" && this.probes.hidesOwnPoll(message)) return true;
+    if (message.type === "position" && this.probes.hidesPeerPoll(to, message)) return true;
     this.#syncs.sent.delete(to);
     if (message.type === "snapshot") return this.#skipsOnlyRenewals(message, this.#positions.get(to) ?? 0);
     if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
@@ -70,8 +67,8 @@ export class IdleFilter {
     this.#silent.delete(from);
     if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
     if (isHeartbeat(message)) return true;
-    if (message.type === "position" && this.#probes.hidesOwnPoll(message)) return true;
-    if (message.type === "position_request" && this.#probes.hidesPeerPoll(from, message)) return true;
+    if (message.type === "position" && this.probes.hidesOwnPoll(message)) return true;
+    if (message.type === "position_request" && this.probes.hidesPeerPoll(from, message)) return true;
     this.#syncs.received.delete(from);
     if (message.type === "sync" && isBareSync(message)) {
       const isHidden = this.#areHidden(message.instanceNumber, this.#instanceNumber);
@@ -116,7 +113,7 @@ export class IdleFilter {
       case "chosen":
         this.#instanceNumber = Math.max(instanceAfter(event.entry, event.instanceNumber), this.#instanceNumber);
         if (this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry))) return null;
-        this.#probes.endSeries();
+        this.probes.endSeries();
         return event;
       case "lease":
         this.#isRenewed = event.change === "renewed";
@@ -135,7 +132,7 @@ export class IdleFilter {
 
   /** Clients repeat a watch until something changes. */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
-    if (this.#probes.hidesCall(call)) return true;
+    if (this.probes.hidesCall(call)) return true;
     if ("operation" in call) return call.operation === "watch" || call.operation === "changes";
     if (call.result === "changes") return call.changes.length === 0;
     return call.result === "updates" && call.updates.length === 0;

@@ -16,6 +16,7 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../system/platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
 import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
+import { ProbeFilter } from "./probe_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { describeTransfer } from "../../node/service/capacity.ts";
 
@@ -76,7 +77,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
   // Programs read the JSON log, and may rely on every event and decision.
-  const idle = format === "text" && !verbose ? new IdleFilter(() => timers.now()) : null;
+  const idle = format === "text" && !verbose ? new IdleFilter(new ProbeFilter(() => timers.now())) : null;
   const messageText = verbose ? fullText : summaryOf;
   const transfers = new TransferFilter(() => timers.now());
   const start = new StartFilter(() => timers.now());
@@ -109,7 +110,9 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
       const event = idle === null ? original : idle.filter(original);
       if (event === null || event.kind === "saved") return;
       if (event.kind === "stopped") { for (const budget of [messages, decisions]) budget.flush(); }
-      const isDecision = event.kind === "chosen" || (event.kind === "caught_up" && !isProgress) || isRoutine(event);
+      // Lease renewals are frequent, so `--quiet` omits them like decisions.
+      const isRenewal = event.kind === "lease" && event.change === "renewed";
+      const isDecision = event.kind === "chosen" || (event.kind === "caught_up" && !isProgress) || isRenewal;
       if (isDecision && (quiet || !decisions.allows())) return;
       const budget = isDecision && format === "text" ? decisions : undefined;
       write(event.kind, () => eventFields(event), () => eventText(event), budget);
@@ -164,11 +167,6 @@ function responseText(response: ClientResponse): string {
   const text = describeResult(response);
   if (response.result === "refused") return `${text}: ${response.reason}`;
   return response.result === "proposed" && response.text !== null ? `${text}: ${response.text}` : text;
-}
-
-/** Lease renewals are frequent, so `--quiet` omits them like decisions. */
-function isRoutine(event: NodeEvent): boolean {
-  return event.kind === "lease" && event.change === "renewed";
 }
 
 function eventText(event: Exclude<NodeEvent, { kind: "saved" }>): string {
