@@ -119,6 +119,7 @@ export class VirtualCluster {
     };
     const node = new nodeClass({
       logsChanges: true,
+      marksStatusPolls: true,
       ...rest,
       founders: this.founders,
       address: name,

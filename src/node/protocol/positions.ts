@@ -35,3 +35,6 @@ export interface PositionMessage extends Position, Typed<"position"> {
 
 /** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below 2 ** 40. */
 export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
+
+/** Added to the number of a poll that only serves a status request. Every release answers it like any other poll. */
+export const STATUS_POLLS: number = 2 ** 44;

@@ -90,6 +90,12 @@ export interface NodeOptions {
    */
   readonly logsChanges?: boolean;
   /**
+   * Whether polls for a status get numbers of their own, by which the logs of all nodes leave them out.
+   *
+   * @internal
+   */
+  readonly marksStatusPolls?: boolean;
+  /**
    * Smaller thresholds, for simulations and full disks.
    *
    * @internal

@@ -1,4 +1,5 @@
 import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
+import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
@@ -83,8 +84,8 @@ export class Health {
   }
 
   #beginPoll(asker: Asker): void {
-    const { polls, env, state: { clusterId } } = this.node;
-    const poll = polls.begin(() => this.review());
+    const { polls, env, options, state: { clusterId } } = this.node;
+    const poll = polls.begin(() => this.review(), options.marksStatusPolls ? STATUS_POLLS : 0);
     this.#pending.set(asker.requestId, { asker, poll, deadlineMs: env.now() + REACH_MS, clusterId });
   }
 

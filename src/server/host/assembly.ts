@@ -134,6 +134,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     runtime: serverPlatform.runtime,
     recalls: true,
     logsChanges: true,
+    marksStatusPolls: true,
     sizes,
     measureRoom: () => gauge.room(),
     markTimer: (key) => marker.mark(key),

@@ -1,12 +1,12 @@
 import type { Entry } from "../../node/state/entry.ts";
 import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
+import { RELEASE_PROBE, STATUS_POLLS } from "../../node/protocol/positions.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
-import type { ProbeFilter } from "./probe_filter.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
-export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and status checks; --verbose shows them";
+export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
 
 /** Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself. */
 const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version|address is not known/;
@@ -17,7 +17,7 @@ const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleU
 /** The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown. */
 const MAX_ROUNDS = 4;
 
-/** Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals, watches and probes. */
+/** Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals, watches and status checks. */
 export class IdleFilter {
   #instanceNumber = 0;
   #master: string | null = null;
@@ -36,8 +36,6 @@ export class IdleFilter {
   /** By peer, the instance of the last message that told it a decision. */
   readonly #announcedInstances = new Map<string, number>();
 
-  constructor(private readonly probes: ProbeFilter) {}
-
   hidesSent(to: string, message: Message): boolean {
     if (!("type" in message)) return this.#hidesCall(message);
     // The report of a decision may wait for a save, and come later than a message from the next instance.
@@ -52,8 +50,7 @@ export class IdleFilter {
       this.#silent.add(to);
       return false;
     }
-    if (message.type === "position_request" && this.probes.hidesOwnPoll(message)) return true;
-    if (message.type === "position" && this.probes.hidesPeerPoll(to, message)) return true;
+    if (isStatusPoll(message)) return true;
     this.#syncs.sent.delete(to);
     if (message.type === "snapshot") return this.#skipsOnlyRenewals(message, this.#positions.get(to) ?? 0);
     if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
@@ -67,8 +64,7 @@ export class IdleFilter {
     this.#silent.delete(from);
     if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
     if (isHeartbeat(message)) return true;
-    if (message.type === "position" && this.probes.hidesOwnPoll(message)) return true;
-    if (message.type === "position_request" && this.probes.hidesPeerPoll(from, message)) return true;
+    if (isStatusPoll(message)) return true;
     this.#syncs.received.delete(from);
     if (message.type === "sync" && isBareSync(message)) {
       const isHidden = this.#areHidden(message.instanceNumber, this.#instanceNumber);
@@ -112,9 +108,7 @@ export class IdleFilter {
         return null;
       case "chosen":
         this.#instanceNumber = Math.max(instanceAfter(event.entry, event.instanceNumber), this.#instanceNumber);
-        if (this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry))) return null;
-        this.probes.endSeries();
-        return event;
+        return this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry)) ? null : event;
       case "lease":
         this.#isRenewed = event.change === "renewed";
         this.#master = event.change === "granted" || this.#isRenewed ? event.holder : null;
@@ -130,10 +124,10 @@ export class IdleFilter {
     }
   }
 
-  /** Clients repeat a watch until something changes. */
+  /** Clients ask for the status to see who is up, and repeat a watch until something changes. */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
-    if (this.probes.hidesCall(call)) return true;
-    if ("operation" in call) return call.operation === "watch" || call.operation === "changes";
+    if ("operation" in call) return ["status", "watch", "changes"].includes(call.operation);
+    if (call.result === "status") return true;
     if (call.result === "changes") return call.changes.length === 0;
     return call.result === "updates" && call.updates.length === 0;
   }
@@ -194,4 +188,8 @@ function isHeartbeat(message: PeerMessage): boolean {
 /** Whether the message tells nothing but its sender's instance. Between nodes at the same instance, it is a heartbeat. */
 function isBareSync({ decidedId, updates, fetch, piece }: SyncMessage): boolean {
   return !(decidedId ?? updates ?? fetch ?? piece);
+}
+
+function isStatusPoll(message: PeerMessage): boolean {
+  return "poll" in message && message.poll >= STATUS_POLLS && message.poll < RELEASE_PROBE.poll;
 }

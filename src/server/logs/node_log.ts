@@ -16,7 +16,6 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { SYSTEM_TIMERS, type SystemTimers } from "../../system/platform/timers.ts";
 import { LogBudget } from "./log_budget.ts";
 import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
-import { ProbeFilter } from "./probe_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { describeTransfer } from "../../node/service/capacity.ts";
 
@@ -77,7 +76,7 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
   // Separate budgets keep message traffic from crowding out decisions.
   const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
   // Programs read the JSON log, and may rely on every event and decision.
-  const idle = format === "text" && !verbose ? new IdleFilter(new ProbeFilter(() => timers.now())) : null;
+  const idle = format === "text" && !verbose ? new IdleFilter() : null;
   const messageText = verbose ? fullText : summaryOf;
   const transfers = new TransferFilter(() => timers.now());
   const start = new StartFilter(() => timers.now());

@@ -24,19 +24,6 @@ Deno.test("a node prints nothing for a status request while a peer is down, unle
   }
 });
 
-Deno.test("a node without a quorum prints nothing for the probes of its status page", () => {
-  const { cluster, take, clear } = loggedCluster();
-  for (const name of "BC") cluster.crash(name);
-  clear();
-  const read = { operation: "list", key: "", prefix: false, keysOnly: true, local: false, timeoutMs: 3000 } as const;
-  cluster.request("A", { ...read, requestId: "+probe" });
-  for (let second = 0; second < 5; second++) {
-    askStatus(cluster, "A");
-    cluster.run(1000);
-  }
-  assertEquals(take("A").filter((line) => /poll|client/.test(line)), []);
-});
-
 Deno.test("a read shows its poll while a repeated status request is waiting", () => {
   const { cluster, take, clear } = loggedCluster();
   cluster.crash("C");
@@ -49,22 +36,15 @@ Deno.test("a read shows its poll while a repeated status request is waiting", ()
   assertEquals(lines.filter(isPoll), ["-> B poll", "-> C poll"]);
 });
 
-Deno.test("a peer shows only the first polls of a steady series, and shows polls again after a decision or a pause", () => {
+Deno.test("a peer prints no poll for a status, and the poll of every read", () => {
   const { cluster, take, clear } = loggedCluster();
-  const pollEachSecond = () => {
-    clear();
-    for (let second = 0; second < 20; second++) {
-      askStatus(cluster, "A");
-      cluster.run(1000);
-    }
-    return take("B").length;
-  };
-  assertEquals([pollEachSecond(), pollEachSecond()], [6, 0]);
-  cluster.propose("A", "x");
-  cluster.run(100);
-  assertEquals(pollEachSecond(), 6);
-  cluster.run(3000);
-  cluster.get("A");
-  cluster.run(100);
-  assertShows(take("B"), ["<- A poll", "-> A poll answer: ..."]);
+  clear();
+  for (let round = 0; round < 5; round++) {
+    askStatus(cluster, "A");
+    cluster.run(100);
+    assertEquals(take("B"), []);
+    cluster.get("A");
+    cluster.run(100);
+    assertShows(take("B"), ["<- A poll", "-> A poll answer: ..."]);
+  }
 });

@@ -43,12 +43,12 @@ export class Polls {
     return { instanceNumber, voter, hasAccepted: paxos.acceptor.acceptedId !== null };
   }
 
-  /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. */
-  begin(answered: () => void): Poll {
+  /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. `offset` is added to its number. */
+  begin(answered: () => void, offset = 0): Poll {
     // Start at a random number, so that replies to polls from before a restart do not match.
     if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * 2 ** 40);
     const answers = new Map<string, Position>();
-    const poll: Poll = { number: ++this.#lastNumber, answers, answered };
+    const poll: Poll = { number: offset + ++this.#lastNumber, answers, answered };
     this.#open.set(poll.number, poll);
     this.#ask(poll);
     if (this.#open.size === 1) this.#setTimer();
