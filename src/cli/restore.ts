@@ -54,7 +54,7 @@ export const restore: Command = command({
   if (count === 0 && prefix !== "") {
     const problem = `No key in ${backup.source} begins with ${prefix}`;
     if (prefix === strip) throw new ConfigurationError(`${problem}. Check --strip-prefix.`);
-    // Only a backup shows that there were none.
+    // Only a real backup proves that the prefix had no keys, so only then may --delete empty it.
     if (!given.delete || backup.origin.instance === undefined) {
       throw new ConfigurationError(`${problem}. Check --prefix; to put it before the keys, use paxos kv import.`);
     }

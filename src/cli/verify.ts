@@ -39,7 +39,7 @@ export const verify: Command = command({
     throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
   }
   const bytes = measure(backup);
-  // No release writes what the reader warns of, such as a checksum with a damaged name.
+  // No release writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means that the file has changed.
   const isDamaged = peer ? backup.hasLostText : hasWarned;
   const [code, verdict] = backup.isIntact
     ? [EXIT.done, "is intact: its checksum matches"]

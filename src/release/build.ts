@@ -57,8 +57,8 @@ async function compile(name: string, target: string): Promise<void> {
     // The cache has a predictable name in the shared temp folder, where another user could plant bytecode.
     "--no-code-cache",
     "--unstable-net",
-    // The compile runtime ignores DENO_V8_FLAGS, so the heap must suit the largest quota, whatever the store holds.
-    // Under that limit, V8 would first collect garbage too late for a small host.
+    // The compile runtime ignores DENO_V8_FLAGS, so the heap limit must suit the largest quota, whatever the store holds. With so
+    // high a limit, V8's first collection would come too late for a small host, so the initial size is set too.
     `${V8_FLAGS},--max-old-space-size=8192,--initial-old-space-size=32`,
     // Clients may use any port, and files may be anywhere.
     "--allow-net",

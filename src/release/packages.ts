@@ -94,13 +94,13 @@ function buildClient(source: string, folder: string): void {
   run(`${source}/package`, "npm", "pack", "--silent", `--pack-destination=${folder}`);
 }
 
-/** Jest runs CommonJS without `import()`. */
+/** Rewrites dynamic imports of Node's modules as `require` calls, because Jest runs CommonJS without `import()`. */
 function requireLazyImports(path: string): void {
   const text = Deno.readTextFileSync(path);
   Deno.writeTextFileSync(path, text.replace(/\bimport\(("node:[\w/]+")\)/g, "Promise.resolve(require($1))"));
 }
 
-/** Replaces modules until the result is disposed. */
+/** Replaces the text of these modules. Disposing of the result restores the originals. */
 function replace(source: string, texts: Readonly<Record<string, string>>): Disposable {
   const undo = new DisposableStack();
   for (const [name, text] of Object.entries(texts)) {

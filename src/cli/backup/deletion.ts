@@ -132,7 +132,7 @@ export class Deletion {
     return `--strip-prefix ${inFile} --prefix ${quoted(folder)}`;
   }
 
-  /** A warning comes too late for a person to act on it, but scripts rely on the result of release 0.4. */
+  /** Refuses the deletions only if a person runs the command, for whom a warning would come too late. Scripts rely on release 0.4, which deleted. */
   #doubt(deleted: Iterable<string>, problem: string, advice: string): void {
     if (this.options.isAttended) this.#refuseAny(deleted, problem, advice);
   }

@@ -67,7 +67,7 @@ export class LoadCommand implements ReadOptions, Disposable {
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     const code = await withClient(terminal, this.given, async (client) => {
-      // A signal may end the process until it writes. From then on, it must report, and open a machine that it has only compared.
+      // Until the first write, a signal may end the process. After it, the command must report, and reopen a machine that it has only compared.
       using listeners = new DisposableStack();
       const stop = new AbortController();
       const catchSignals = () => listeners.defer(onStopSignal(() => stop.abort()));

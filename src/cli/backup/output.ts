@@ -10,7 +10,7 @@ import { onStopSignal } from "../shared/signals.ts";
 
 type Write = (text: string) => Promise<void>;
 
-/** A running command writes without a pause. */
+/** A temporary file that is unchanged for this long is abandoned, because a running command writes continuously. */
 const ABANDONED_MS = 600_000;
 
 /** The file operations that tests replace. */
@@ -69,7 +69,7 @@ export function keepFile(path: string): string {
 }
 
 function syncName(path: string): void {
-  // A drop box cannot be read, and some network file systems cannot sync a directory. Either file is complete after a crash.
+  // A write-only directory cannot be opened, and some network file systems cannot sync one. Either file is complete after a crash.
   ignoreErrors(() => syncDirectory(REAL_HOST, dirname(path)));
 }
 
@@ -94,7 +94,7 @@ function removeAbandoned(target: string): void {
       if (Date.now() - Deno.statSync(path).mtime!.getTime() > ABANDONED_MS) Deno.removeSync(path);
     }
   } catch {
-    // The new file matters more, and a drop box cannot be listed.
+    // Writing the new file matters more than this cleanup, and a write-only directory cannot be listed.
   }
 }
 

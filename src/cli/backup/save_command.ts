@@ -21,7 +21,7 @@ import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { type Given, timeoutMs } from "../shared/arguments.ts";
 
-/** Deno would open the second only with `--allow-all`. */
+/** The file names that mean standard output. Deno would open /dev/stdout only with `--allow-all`. */
 const STANDARD_OUTPUT = ["-", "/dev/stdout"];
 
 /** Allows for the header and some notes, without reading all of a large flat object. */

@@ -19,7 +19,7 @@ export class Consoles {
   #lines: Line[] = [];
   #lastAtMs = 0;
 
-  /** For `LocalOptions.printed`. */
+  /** Records a line that a node has printed. Pass this as `LocalOptions.printed`. */
   readonly add = (node: string, text: string): void => {
     // The notices name a flag that the demo lacks.
     if (text === HIDDEN_NOTICE || text === START_NOTICE) return;

@@ -28,7 +28,7 @@ export async function tcpFindings(client: Client, reports: readonly NodeReport[]
   }));
   return members.flatMap(({ name: node, address }): Finding[] => {
     const { status } = results.find(({ from }) => from === node)!;
-    // It may have stopped since its first answer.
+    // The node may have stopped since it answered the first status request.
     if (status === null) return [];
     if (status.tcp?.listens === false) {
       const text = `node ${node} does not listen for TCP at ${address}, so large values are slow or do not arrive`;

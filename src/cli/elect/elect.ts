@@ -178,7 +178,7 @@ function hostName(): string {
   return name;
 }
 
-/** Warns at the first read of a value that seems to be somebody's data. The takeover waits for a TTL, so the user can still stop it. */
+/** Wraps the calls to warn once if the key seems to hold ordinary data. The takeover waits for a TTL, so the user can still stop it. */
 function warningOfData(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
   let hasWarned = false;
   return {
@@ -201,7 +201,7 @@ function unnamedValueWarning(value: string): string {
   return `without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`;
 }
 
-/** A service before release 0.4 stores a plain value too. `target` has the key, and the options that reach the cluster. */
+/** Warns of a value without a claim, which may also be a service before release 0.4. `target` has the key and the connection options. */
 function keyWarning(target: StartOptions, isJob: boolean): Warning {
   return (_value, { unclaimedRevision: revision }) => {
     if (revision === undefined) return null;

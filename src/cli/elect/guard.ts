@@ -132,13 +132,13 @@ class Guard {
     if (this.#causes.size > 0 || keepsDaemons) await all.stop(hasTimedOut ? TIMEOUT_GRACE_MS : GRACE_MS);
     else await this.#cleanUp(all, origin, sparesDaemons);
     if (keepsDaemons || sparesDaemons) return result;
-    // These have child processes too.
+    // The process scanner and the orphan killer have child processes of their own, which must end before the check for remaining children.
     await Promise.all([this.#killed, all[Symbol.asyncDispose](), killer[Symbol.asyncDispose]()]);
     await this.#awaitUnlisted(all, () => subreaper?.reap(awaited) ?? false);
     return result;
   }
 
-  /** Tells the killer and the parent of adopted daemons. If the guard dies, that may be their only link to the command. */
+  /** Reports adopted daemons to the orphan killer and the parent. If the guard dies, nothing else may link those daemons to the command. */
   #share(daemons: KnownProcesses, all: Descendants): void {
     if (daemons.length === 0) return;
     all.include(daemons);
@@ -182,7 +182,7 @@ class Guard {
     all.terminate();
   }
 
-  /** Whoever asks to keep daemons may expect that of `nohup server &` too. */
+  /** Warns of background processes that will be stopped. A user who keeps daemons may expect `nohup server &` to be kept too. */
   async #warnOfSteps(steps: Descendants): Promise<void> {
     const names = describeProcesses(await steps.list());
     if (names === "") return;

@@ -16,7 +16,7 @@ export interface CommandLimits {
   readonly keepsDaemons: "always" | "on-success" | "never";
 }
 
-/** Ends the greeting of a guard that takes limits and `TERMINATE`. After a downgrade, the guard may be an older one. */
+/** The last word of the guard's first line if it understands limits and `TERMINATE`. After a downgrade, the guard may be too old for them. */
 export const TAKES_ORDERS = "orders";
 /** The line that tells the guard to stop the command, while the lease is still renewed. */
 export const TERMINATE = "terminate";

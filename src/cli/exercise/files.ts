@@ -21,7 +21,7 @@ const DEFAULT_DIRECTORY = "paxos-exercises";
 export const DIRECTORY = {
   "dir DIR": `the folder of your answers (default: ${DEFAULT_DIRECTORY}, or the current one if it has answers)`,
 } as const;
-/** Lies beside the answers. */
+/** The folder for type definitions, which is created beside the answers. */
 export const TYPES_DIRECTORY = ".paxos-types";
 
 /** What starter files import. An installation from JSR has no import map. */
@@ -61,7 +61,7 @@ export function answerPath(directory: string | undefined, { number, name }: Exer
   return join(answerDirectory(directory), `${number}_${name}.ts`);
 }
 
-/** Anything but a clear "no" counts as yes, so that loading the file reports the problem. */
+/** Any error other than "not found" counts as existing, so that loading the file reports the problem. */
 export function exists(path: string): boolean {
   try {
     Deno.lstatSync(path);

@@ -5,7 +5,7 @@ import { programName, quoted, selfCommand } from "../shared/self.ts";
 import { linesOf } from "../../server/user_code/user_sources.ts";
 import { exists, isDedicated, LIBRARY, TYPES_DIRECTORY, writeFile } from "./files.ts";
 
-/** Copies, and no paths into the installation: an executable has none, and the folder may move to another host. */
+/** These point to copies, not into the installation: an executable has no source files, and the folder may move to another host. */
 const ENTRY_POINTS = [["", `./${TYPES_DIRECTORY}/mod.ts`], ["/core", `./${TYPES_DIRECTORY}/paxos/core.ts`]];
 
 const ROLE_FILE = /\/(acceptor|proposer|learner)\.ts$/;
@@ -43,7 +43,7 @@ function usesPaxos(configurationPath: string): boolean {
   return linesOf(configurationPath).some((line) => /paxos(?!-exercises)/.test(line));
 }
 
-/** One further up counts if it belongs to a checkout, or to a project that uses paxos. Ours would hide its tasks and imports. */
+/** A file in a parent folder counts if it belongs to a checkout or to a project that uses paxos, because ours would hide its tasks and imports. */
 function hasDenoConfiguration(directory: string): boolean {
   for (let folder = directory;; folder = dirname(folder)) {
     const path = ["deno.json", "deno.jsonc"].map((name) => join(folder, name)).find(exists);

@@ -1,4 +1,4 @@
-// Looks for slips in an answer that make it miss a goal for a reason which no story shows.
+// Looks for mistakes in an answer that make it miss a goal without showing in the failed run, such as a misspelled hook.
 import { BaseHooks } from "../../paxos/chain/hooks.ts";
 import { ExerciseChain } from "../../learn/exercises/exercise_chain.ts";
 import { compose, type PartName, WITH_LEASE } from "../../learn/exercises/parts.ts";
@@ -19,7 +19,7 @@ const TIMERS: Readonly<Record<string, PartName | "chain">> = {
 
 const HOOKS = [...Object.getOwnPropertyNames(BaseHooks.prototype), "timerFired", "nextEntry", "advance", "catchUp"];
 
-/** Returns a sentence for each, with its file and line. */
+/** Returns a sentence for each mistake, with its file and line. */
 export function slipsOf({ exercise: { name }, path, part }: Answer): string[] {
   if (name === "acceptor" || name === "counting") return [];
   const find = (pattern: RegExp, describe: (match: RegExpExecArray) => string | null): string[] => {

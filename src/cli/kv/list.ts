@@ -60,7 +60,7 @@ export const list: Command = command({
     const isOnePage = !page.more || page.entries.length === limit;
     const total = progress.isShown && !isOnePage ? await totalOf(client, page.node, prefix, options) : undefined;
     const { resumeRevision } = page;
-    // Whatever changes behind the cursor gets a higher revision than this.
+    // With several pages, report the resume revision: any change to a key that is already listed gets a higher one.
     const revision = isOnePage ? page.revision : resumeRevision;
     const start = `{"revision":${revision},"resume_revision":${resumeRevision},"entries":[`;
     let count = 0;

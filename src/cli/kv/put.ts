@@ -82,7 +82,7 @@ function expiryOf(given: Given<{ options: typeof EXPIRY }>): KvPutOptions {
     throw new UsageError(`--keep-alive needs --ttl${advice}`);
   }
   if (lease !== undefined) return { lease: checkLease("--lease", lease) };
-  // A key that has just expired would otherwise come back for good.
+  // Without `ifExists`, a key that has just expired would be created again without a lease, and never expire.
   return keepLease ? { keepLease, ifExists: true } : {};
 }
 

@@ -22,7 +22,7 @@ export function isNamed({ key }: KvEntry): boolean {
   return key !== "";
 }
 
-/** `name` appears in the `UsageError`. */
+/** Returns the ID if it is a valid lease ID. Otherwise throws a `UsageError` that calls the argument `name`. */
 export function checkLease(name: string, id: string): string {
   if (leaseId(id) === null) return id;
   throw new UsageError(

@@ -55,7 +55,7 @@ export class CredentialFile<T> {
     for (const listener of this.listeners) listener();
   }
 
-  /** Reloads, and warns of an error that the previous poll has also seen. A shorter one is a copy in progress. */
+  /** Reloads, and warns of an error only if the previous poll has seen it too. One that passes sooner may be a file that is being copied. */
   poll(): void {
     this.reload(0);
     const error = this.#file.lastError;

@@ -82,7 +82,7 @@ export class Credentials {
       if (token !== undefined) return token;
     }
     if (!mayReload) return null;
-    // The token may be newer than the last poll. A broken file waits for the next, or each guess would parse it again.
+    // The token may be newer than the last poll, so reload. A broken file is skipped, or every guessed token would cause it to be parsed again.
     for (const file of this.#tokenFiles) if (file.problem === null) file.reload(MIN_RELOAD_INTERVAL_MS);
     return this.#find(hash, false);
   }

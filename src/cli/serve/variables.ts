@@ -20,7 +20,7 @@ const WITHOUT_VARIABLE = ["config", "state-dir", "join", "node", "rejoin"];
 /** An option on the command line also overrides the variable of its opposite. */
 const OPPOSITES: Options = { quiet: "verbose", verbose: "quiet" };
 
-/** Returns the variable of each argument. */
+/** Returns the name of the environment variable for each argument of `paxos serve`. */
 export function variablesOf(options: Options): Map<string, string> {
   const rows = Object.keys(options).flatMap((option): [string, string][] => {
     const [name = "", value] = option.split(" ");

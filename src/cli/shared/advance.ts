@@ -32,7 +32,7 @@ export async function advancePastBackup(
   return false;
 }
 
-/** Only the clock orders the clusters that are rebuilt from different copies, or twice from one. */
+/** Warns if the instance is ahead of the clock. Only the clock orders clusters that are rebuilt from different copies, or twice from one. */
 export function warnIfAheadOfClock(instance: number, nowMs: number, remedy: string, terminal: Terminal): void {
   if (instance <= clockInstance(nowMs)) return;
   const now = new Date(nowMs).toISOString();

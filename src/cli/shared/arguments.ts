@@ -16,8 +16,8 @@ export interface Syntax {
 }
 
 /**
- * Options that stand for a parameter or for another option. Every command that has the latter accepts them, unless it has an option of
- * that name itself. So what is an option in one command may be written as one in all.
+ * Aliases: options that stand for a parameter or for another option. Every command that has the target accepts its alias, unless it has
+ * an option of that name itself. So `--key`, for example, works whether a command takes the key as an option or as a parameter.
  */
 const SPELLINGS: Readonly<Record<string, string>> = {
   key: "KEY",
@@ -52,7 +52,7 @@ export function optionsOf(syntax: Syntax): Record<string, string> {
 
 export const DASH_ADVICE = "write -- before a value that begins with a dash";
 
-/** The caller may know how the command does what `option` does elsewhere. */
+/** An option that the command lacks. It has its own class so that the caller can add advice on what to use instead. */
 export class UnknownOption extends UsageError {
   readonly option: string;
 
@@ -63,7 +63,7 @@ export class UnknownOption extends UsageError {
   }
 }
 
-/** The caller may know which option the argument was meant for. */
+/** An argument too many. It has its own class so that the caller can suggest the option that it was meant for. */
 export class SurplusArgument extends UsageError {
   constructor(values: readonly string[]) {
     super(
@@ -182,7 +182,7 @@ function checkPrefix(text: string): string {
   );
 }
 
-/** `--` cannot do this, because releases before 0.4 read standard input for a `-` after it. */
+/** `--` cannot make `-` literal, because releases before 0.4 read standard input for a `-` even after it. */
 export const LITERAL = { literal: "store VALUE as it is, even if it is `-`" } as const;
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = { "": 1, ms: 0.001, s: 1, m: 60, h: 3600, d: 86_400 };

@@ -36,7 +36,7 @@ const QUOTA_WAIT_MS = 2000;
 /** What a command gets besides its client. */
 export interface ClientContext {
   readonly configuration: ClusterConfiguration;
-  /** `explainWait` for this client. */
+  /** Waits for an outcome. If that takes longer than a second, prints the reason once. */
   explained<T>(outcome: Promise<T>): Promise<T>;
 }
 

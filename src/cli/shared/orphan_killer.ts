@@ -57,7 +57,7 @@ export class OrphanKiller implements AsyncDisposable {
     return this.#shell?.pid;
   }
 
-  /** Replaces the description of what to kill. The first process ever named may lead the command's group. */
+  /** Replaces the description of what to kill. The first process of the first call is remembered, because it may lead the command's process group. */
   async follow(origin: Origin, included: KnownProcesses = []): Promise<void> {
     this.#group ??= origin.known[0]?.[0];
     const text = `${this.#group ?? "none"} ${JSON.stringify(origin)}\n${JSON.stringify(included)}\n`;

@@ -1,16 +1,16 @@
-// Finds out whether an outage is really a cluster that was replaced, or that has another secret.
+// Finds out whether an apparent outage is caused by a changed cluster name or secret.
 import { PaxosClient } from "../../client/client.ts";
 import type { OutageCause } from "../../client/calls/outages.ts";
 import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../system/config/configuration.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 
 const ASK_MS = 1000;
-/** Nodes of every version use this wording, and send no code of its own. */
+/** Matches a node's refusal of a request for another cluster. It has no error code, but every release uses this wording. */
 const OTHER_NAME = /^node \S+ belongs to cluster /;
 
 /**
- * Call it while no quorum answers. The client follows new addresses, a re-created cluster and the content of its secret file, but it keeps
- * the cluster's name and the path of that file.
+ * Returns the cause of an outage, or `null` if none is found. Call it while no quorum answers. A running client adapts to new addresses,
+ * a re-created cluster and new content in its secret file, but not to a new cluster name or a new path of that file.
  */
 export async function outageCause(
   client: PaxosClient,
@@ -22,7 +22,7 @@ export async function outageCause(
     const failure = client.objectionOf(client.preferredNode);
     return failure && { text: failure.text, isFinal: false };
   }
-  // A named key keeps the answer small.
+  // Read an arbitrary key, because the default key may have a large value.
   const reads = await Promise.all(nodes.map((node) => client.get({ node, key: "-", local: true, timeoutMs: ASK_MS })));
   const refusals = reads.flatMap((read) =>
     read.outcome === "refused" && OTHER_NAME.test(read.reason) ? [read.reason] : []
@@ -32,15 +32,15 @@ export async function outageCause(
   const { source, cluster, secretFile } = configuration;
   const current = reload(configuration);
   const restart = "start this command again to use it";
-  // An edit may be a mistake, so it ends a command only if a node confirms it.
+  // The edit of the configuration may be a mistake, so it ends the command only if a node answers under the new name.
   const names = `${JSON.stringify(current.cluster)} instead of ${JSON.stringify(cluster)}`;
   const renaming = current.cluster === cluster ? null : `${source} now names the cluster ${names}`;
   if (renaming && (await answering(current)).length > 0) return { text: `${renaming}: ${restart}`, isFinal: true };
-  // A minority may be left over from another cluster, while this one is only down.
+  // Require a majority of refusals: a minority may be left over from another cluster, while this one is merely down.
   if (2 * refusals.length > nodes.length) return { text: refusals[0]!, isFinal: true };
   if (renaming) return { text: `${renaming}, but no node answers under that name: check the file`, isFinal: false };
   if (!objection) return null;
-  // An objection is not authenticated, so it never ends a command by itself.
+  // A report of a wrong secret is not authenticated, so it never ends a command by itself.
   if (current.secretFile === secretFile) return { text: objection.text, isFinal: false };
   const change = `${objection.text}, and "secretFile" in ${source} has changed`;
   return (await answering(current)).some((node) => objectors.includes(node))

@@ -8,7 +8,7 @@ import type { Terminal } from "./terminal.ts";
 
 export const WRITE_EXIT = { chosen: EXIT.done, not_chosen: EXIT.no, unknown: EXIT.unknown } as const;
 
-/** Deno would open the second only with `--allow-all`. */
+/** The file names that mean standard input. Deno would open /dev/stdin only with `--allow-all`. */
 export const STANDARD_INPUT: readonly string[] = ["-", "/dev/stdin"];
 
 type Unknown = Extract<ProposeOutcome, { outcome: "unknown" }>;

@@ -72,7 +72,7 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
   };
 }
 
-/** Each import map names itself. A checkout started without one uses the default; the JSR package needs none. */
+/** Returns the flag for this process's import map, which maps "#import-map" to itself. A checkout falls back to the default; JSR needs none. */
 function importMap(): string[] {
   const fallback = ROOT.protocol === "file:" ? new URL("src/npm_import_map.json", ROOT) : null;
   const url = ignoreErrors(() => import.meta.resolve("#import-map")) ?? fallback;

@@ -3,7 +3,7 @@ import { IS_UNDER_NPX } from "./self.ts";
 
 const SHELL = "/bin/sh";
 
-/** As a shell reports a process that the signal has ended. */
+/** The exit codes that a shell reports for a process that these signals have ended. */
 const EXIT_CODES: Partial<Record<Deno.Signal, number>> = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 };
 
 let isUnderNohup: boolean | undefined;

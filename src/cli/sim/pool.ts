@@ -48,7 +48,7 @@ export async function* sweep(
       const runner = runners[count++ % runners.length]!;
       for (const batch of batchesOf(block)) {
         const outcomes = runner.run(batch);
-        // An error counts when its turn comes, which may be never.
+        // Avoid an unhandled rejection. The error is thrown when this batch is awaited, unless the caller stops before that.
         outcomes.catch(() => {});
         pending.push(outcomes);
       }

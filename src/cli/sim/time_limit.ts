@@ -1,6 +1,6 @@
 import { runWithin } from "../../system/platform/run_within.ts";
 
-/** The limit once a call has exceeded its own. Shrinking repeats that call many times. */
+/** The time limit after any call has timed out. It is short because shrinking repeats that call many times. */
 const SHRINKING_MS = 200;
 
 let hasTimedOut = false;

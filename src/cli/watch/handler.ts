@@ -1,4 +1,4 @@
-// Runs the command of a watch, and stops it together with its steps: the processes that it has started.
+// Runs the command of a watch, and stops it together with its descendant processes.
 import type { Given } from "../shared/arguments.ts";
 import { signalChild, startCommand } from "../shared/child.ts";
 import type { Terminal } from "../shared/terminal.ts";
@@ -13,7 +13,7 @@ export interface HandlerOptions {
   readonly command: readonly string[];
   readonly env: Record<string, string>;
   readonly input: string | Uint8Array<ArrayBuffer>;
-  /** Stops the handler and its steps. */
+  /** Stops the handler and its descendants. */
   readonly signal: AbortSignal;
   readonly terminal: Terminal;
   readonly graceMs?: number;
@@ -35,8 +35,8 @@ export function handlerOf(
 }
 
 /**
- * Returns the handler's exit code. After a stop, it returns only when no step can apply an old value any more: all get SIGTERM, and those
- * that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
+ * Returns the handler's exit code. After a stop, it returns only when no descendant can apply an old value any more: all get SIGTERM, and
+ * those that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
  */
 export async function runHandler(options: HandlerOptions): Promise<number> {
   const { command, input, signal, terminal, graceMs, keepsDaemons = false, scope = scopeFor(command) } = options;
@@ -58,7 +58,7 @@ export async function runHandler(options: HandlerOptions): Promise<number> {
   const { code, signal: fatalSignal } = await child.status;
   if (code !== 0 && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, SIGNAL_DELAY_MS));
   signal.removeEventListener("abort", stop);
-  // The exit code alone could be one of the watch's own.
+  // Say that the command has failed, because its exit code alone could be mistaken for one of the watch's own.
   if (code !== 0 && !signal.aborted) {
     const how = fatalSignal === null ? "has failed" : `was ended by ${fatalSignal}`;
     terminal.note(`the command ${how}, so the watch ends with its exit code, ${code}`);

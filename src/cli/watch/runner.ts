@@ -63,7 +63,7 @@ export class Runner {
     const options = { from, signal, ...(node !== undefined && { node }), ...(key !== undefined && { key }) };
     for await (const event of client.watch(options)) {
       const newest = event.kind === "update" ? event : await this.#read();
-      // A gap need not hide a change.
+      // The value may be the same after a gap, and then the command must not run again.
       const isSame = event.kind === "gap" && newest?.value === last.value &&
         newest.instanceNumber === last.instanceNumber;
       if (newest !== null && !isSame) this.#newest = last = newest;

@@ -1,4 +1,4 @@
-// Chooses how the steps of a watch's command are kept track of.
+// Chooses how to keep track of the processes that a watch's command starts.
 import { mayCallSetsid } from "./setsid.ts";
 
 export const PROCESS_OPTIONS = {

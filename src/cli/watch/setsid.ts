@@ -5,7 +5,7 @@ import { startOf } from "../shared/child.ts";
 const MAX_SCRIPT_BYTES = 65_536;
 const MAX_WORDS = 64;
 
-/** The program, unless it is told to fork anyway. The group captures an `&` that ends the shell statement. */
+/** Matches a call of the program `setsid` without `--fork`. The group captures an `&` that ends the shell statement. */
 const STATEMENT = /(?<![\w.-])setsid["']?(?!\S| +(?:-f|--fork)\b)(?:'[^']*'|"[^"]*"|[<>&]&|&>|[^;&\n])*(&)?/;
 /** A shell runs a command in its own process only after `exec`, or at the end of a `-c` line. Child processes lead no group. */
 const AFTER_EXEC = new RegExp(String.raw`\bexec\s(?:[<>]&|[^;&\n])*?${STATEMENT.source}`, "g");

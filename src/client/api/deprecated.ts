@@ -63,7 +63,7 @@ export abstract class DeprecatedCalls {
   }
 }
 
-/** Explains why a value is too large to send without an answer; `null` if it is not. Nobody would hear that the store has no quota. */
+/** Returns an error if the value is too large to send without an answer, otherwise `null`. A store without a quota would refuse it unnoticed. */
 export function unansweredSizeError(value: string): string | null {
   const bytes = jsonBytes({ value });
   if (bytes <= MAX_COMMAND_BYTES) return null;

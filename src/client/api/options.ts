@@ -119,7 +119,7 @@ const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/
 const LOCK_EXPIRY =
   /^(?!leases?$)(lease|(lease|lock)?(ttl|expir(e|es|y|ation)))(at|in|after|ttl|time|duration)?(m?s|millis|(milli)?sec(ond)?s?|min(ute)?s?)?$/i;
 
-/** Beside a key, a string is the program's own setting. */
+/** Returns whether the options select a prefix. If there is a `key` too, a string in `prefix` is taken to be the calling program's own setting. */
 export function asksForPrefix({ key, prefix }: { readonly key?: unknown; readonly prefix?: unknown }): boolean {
   return Boolean(prefix) && (typeof prefix !== "string" || key === undefined);
 }

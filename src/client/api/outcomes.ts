@@ -91,7 +91,7 @@ export type GetOutcome =
   /** No node has answered in time. */
   | {
     readonly outcome: "unknown";
-    /** The nodes that have not answered. */
+    /** Why there is no result, such as which nodes have not answered. */
     readonly reason: string;
   };
 

@@ -54,12 +54,12 @@ export interface ReadOptions {
 /** Reports how much of a long task is done. `total` is `null` if it is unknown. */
 export type OnProgress = (task: string, done: number, total: number | null) => void;
 
-/** Returns at least the size of a step that writes the item. */
+/** Returns an upper bound on the size of a step that writes the item. */
 export function stepBytes(item: Item): number {
   return valueBytes(item.key) + valueBytes(item.value) + STEP_BYTES + attributeBytes(item);
 }
 
-/** More than the names in a step. It also covers the revisions in a row, which count towards `MAX_CHANGE_BYTES`. */
+/** An upper bound on a step's field names. It also covers the revisions stored with a key, which count towards `MAX_CHANGE_BYTES`. */
 const STEP_BYTES = 50;
 
 /** Returns the preferred quota if the data fits, and otherwise whole megabytes with a quarter to spare. */

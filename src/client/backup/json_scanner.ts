@@ -7,7 +7,7 @@ import { notUtf8 } from "../../system/config/text_file.ts";
 const MAX_UNITS = 13_000_000;
 const MAX_DEPTH = 1000;
 
-/** Unlike a configuration, these files are rarely written by hand. */
+/** The message suggests truncation first because, unlike a configuration, these files are rarely written by hand. */
 function endsTooEarly(source: string): string {
   return `${source} seems truncated: its JSON ends too early. Use a complete copy or, if you edited it, close all braces, quotes and comments.`;
 }
@@ -114,7 +114,7 @@ export class JsonScanner {
 
   #wordLength(): number {
     let length = 0;
-    // The empty string at the end is included too.
+    // The loop also stops at the end of the input, where the character is "", which every string includes.
     while (!' \t\r\n[]{}:,/"'.includes(this.#characterAt(length))) length++;
     return length;
   }

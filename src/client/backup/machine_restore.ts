@@ -38,11 +38,11 @@ export class MachineRestore implements AsyncDisposable {
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
-  /** Stops commands and upgrades. Call `check` first. Throws a `ReadError`, also if `added` cannot join the stored items. */
+  /** Stops the machine's commands and upgrades. Call `check` first. Throws a `ReadError` on failure, or if `added` conflicts with stored items. */
   async close(added?: Items): Promise<void> {
     this.#stored = orThrow(await this.client.kv.get(key, this.call)).entry?.text ?? null;
     this.isPartial = this.#stored?.startsWith("restoring") ?? false;
-    // A refusal must not stop a running machine, but it opens one that a killed restore has only compared.
+    // Check a running machine before closing it, so that a refusal does not stop it. One that a killed restore left in `comparing` is checked later.
     if (added && (this.isDryRun || this.#stored === this.#header)) await this.#refuseMerge(added);
     if (this.isDryRun) return;
     this.beforeClosing?.();
@@ -69,7 +69,7 @@ export class MachineRestore implements AsyncDisposable {
     if (this.isClosed) this.warn("the state machine refuses commands and queries until a restore of it has finished");
   }
 
-  /** The machine must be empty or equal, or hold what an unfinished restore has written of these items. */
+  /** Throws unless the machine's stored items are absent, equal to these, or the part of them that an unfinished restore has written. */
   async #refuseMerge(source: Items): Promise<void> {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
@@ -81,7 +81,7 @@ export class MachineRestore implements AsyncDisposable {
     if (stored > 1 && !this.isPartial && missing.some(() => true)) throw refusal;
   }
 
-  /** Has the size of the header, so that a full store can be closed and opened. */
+  /** Returns the header of a closed machine. It is padded to the size of the real header, so that a full store can be closed and opened. */
   #mark(phase: "comparing" | "restoring"): string {
     return `${phase} ${this.#id}`.padEnd(valueBytes(this.#header) - valueBytes(""));
   }

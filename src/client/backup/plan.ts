@@ -101,7 +101,7 @@ export class Plan implements Disposable {
   }
 }
 
-/** Stands for a value in comparisons, so that deleted values need no room. */
+/** A checksum that replaces a value in comparisons, so that the plan need not keep the values that it deletes. */
 export const fingerprintOf: (value: string) => number = crc32;
 
 /** A custom state machine may accept writes although it cannot list its keys. */

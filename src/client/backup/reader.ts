@@ -10,7 +10,7 @@ import { checksumOf } from "./checksum.ts";
 import { Spool } from "./spool.ts";
 import { type ContentAttributes, pickContent } from "../../node/state/store/row.ts";
 
-/** A member of the document (object 0), or of the object with this number. A value that is no string has only an excerpt. */
+/** A JSON member. `object` numbers the object that contains it, where 0 is the document. For a value that is not a string, only `excerpt` is kept. */
 type Member = readonly [name: string, object: number, line: number, value: string | null, excerpt?: string];
 
 /** A member of the document that has a meaning in a backup. */
@@ -129,7 +129,7 @@ class BackupDocument {
     const isFlat = this.#isFlat;
     const objects = [0, ...isFlat ? [] : SECTIONS.map((name) => this.#fields.get(name)?.object)];
     const unnamed = isFlat ? null : this.#fields.get("value")?.value;
-    // The unnamed value needs a turn even if no member has the empty name.
+    // Start with the empty key, so that the unnamed value is yielded even if no member has the empty name.
     let key = "";
     let found: (Member | undefined)[] = [];
     const finish = (): Item | null => {

@@ -65,7 +65,7 @@ export async function copyStore(client: PaxosClient, options: PageOptions, liste
   }
 }
 
-/** At most what the key counts towards the quota. */
+/** Returns a lower bound on the bytes that the key counts towards the quota. */
 function bytesOf(key: string, item: StoredItem | null): number {
   return key.length + (item?.value.length ?? 0);
 }
@@ -177,7 +177,7 @@ class Copier {
     }
   }
 
-  /** Returns a test for the leased keys that the end of their lease only releases. */
+  /** Returns a test for whether a leased key outlives its lease, because the end of the lease releases the key instead of deleting it. */
   async #findLasting(): Promise<(key: string, lease: string) => boolean> {
     const [{ kv }, options] = [this.client, this.#options];
     const releases = new Map<string, boolean>();

@@ -1,4 +1,4 @@
-// Finds and checks what `recover` can continue from.
+// Finds and checks the survivors: the state files and backups from which `recover` can rebuild a cluster.
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { MAX_FILE_BYTES } from "../../system/config/text_file.ts";
 import { type Segment, segmentNames } from "../../node/replica/log/segment.ts";
@@ -123,7 +123,7 @@ function stateAt(path: string, { stateDir }: Search): Found | string {
   });
 }
 
-/** The segments are those of the first of the paths that has any. */
+/** Returns the survivor for a state. Its segments are read from beside the first of `statePaths` that has a segment directory. */
 function survivorOf(path: string, state: NodeState, statePaths: readonly string[]): Found {
   const { log } = state;
   if (log === undefined) return { path, ...state };

@@ -55,7 +55,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   #isClosed = false;
 
-  /** `limitOutage` calls `giveUp` if an outage lasts too long, until the function that it returns is called. */
+  /** `limitOutage` starts monitoring, and calls `giveUp` if an outage lasts too long. It returns a function that stops the monitoring. */
   constructor(limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {}) {
     super();
     this.#limitOutage = limitOutage;

@@ -33,7 +33,7 @@ export interface Finding {
     | "blocked_tcp"
     | "one_way_connection"
     | "cut_connection";
-  /** Says what a shortage is of, as in a node's `/status` and metrics. */
+  /** For a shortage, the resource that is short, as named in a node's `/status` and metrics. */
   readonly code?: string;
   /** The node to repair; `null` if it is unknown. */
   readonly node: string | null;

@@ -37,7 +37,7 @@ export interface ContenderOptions {
   readonly ttlMs: number;
   /** Time limit for starting the command. A job gets it again for recording its result. */
   readonly waitMs: number;
-  /** For messages. */
+  /** The election's key, for use in messages. */
   readonly key?: string | undefined;
   /** The command line that deletes the key, for error messages. */
   readonly deleteCommand: string;

@@ -14,7 +14,7 @@ export interface Elected<Item extends Key = Key> {
   readonly state: JobSummary["state"];
 }
 
-/** `held` is the state if the key names a holder. Returns `null` for data. */
+/** Returns the job or service that a key represents; `null` if it holds ordinary data. `held` is the state to report if it names a holder. */
 export function decode<Item extends Key>(item: Item, held: Elected["state"]): Elected<Item> | null {
   const [parsed, claim] = [parseRecord(item.value), claimOf(item.value, item)];
   // A record of release 0.1 has no run, and cannot be told from data such as "failed 3 times".

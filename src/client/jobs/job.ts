@@ -158,7 +158,7 @@ export class Job implements Contender {
     if (this.lease !== null) this.#end(true, nowMs, RELEASE_MS);
   }
 
-  /** A cluster may serve reads while writes are stalled, including the holder's write of its result. */
+  /** Whether to send a probe write before a takeover. A cluster may serve reads while all writes are stalled, including the holder's. */
   #needsProbe(nowMs: number): boolean {
     const isSuspect = this.#instance === null && this.lease === null && this.#lastRead?.status.kind === "busy" &&
       nowMs >= this.#election.takeAtMs - this.options.ttlMs / 2;
@@ -206,7 +206,7 @@ export class Job implements Contender {
     }
     if (status.kind === "ahead") {
       log(futureRunNotice(record!, instanceNumber, nowMs, this.options), true);
-      // Going on risks a duplicate run.
+      // With --no-retry, exit rather than risk running the job twice.
       if (!this.options.retries) return void (this.#code = ELECT_EXIT.notStarted);
     }
     if (isOtherJob && !before?.isOtherJob && (status.kind === "busy" || (status.kind === "free" && status.dueMs))) {
@@ -239,7 +239,7 @@ export class Job implements Contender {
     const { isSuspect, isOverdue, holderTtlMs } = this.#election;
     if (status?.kind === "busy" && record !== null) {
       if (isOtherJob) log(otherJobNotice("was skipped", record.name, this.options), true);
-      // A short wait sees no silence, but the record shows its age.
+      // A short wait may end before the holder has missed a renewal. The age of its record can still show that it has stopped renewing.
       if (!isOverdue && (isSuspect || this.#classifier.isOlderThan(record, holderTtlMs, nowMs))) {
         log(`giving up: ${silenceNotice(record.name, instanceNumber, this.#election, this.options)}`, true);
       }
@@ -285,7 +285,7 @@ export class Job implements Contender {
   }
 
   #fail(reason: string): void {
-    // The last request before the lease expires has no time left, and its timeout must not hide a refusal.
+    // The last request before the lease expires has no time left and times out. That must not replace an earlier refusal as the reason.
     if (!this.#wasRefused || !this.#isRunning) this.#reason = reason;
     this.options.log(reason, false);
   }

@@ -7,7 +7,7 @@ export interface JobOptions extends ContenderOptions, ClassifierOptions {
   readonly name: string;
   /** The same on all hosts of a job, and different for other jobs. Only its fingerprint is stored. */
   readonly identity: string;
-  /** The identity without `--job`, which a host that lacks the label publishes. */
+  /** The identity that this job would have without `--job`. A host that was started without that option publishes this one. */
   readonly unlabelled?: string;
   /** What to type if another job uses the same key. */
   readonly keyAdvice: string;

@@ -7,7 +7,7 @@ export type JobSummary = {
   readonly key: string;
   readonly kind: "job" | "service";
   readonly holder: string;
-  /** A key is `claimed` until a renewal shows that its holder is `running`, or the wait for one leaves it `silent`. */
+  /** A held key is `claimed` at first. It becomes `running` once a renewal is seen, or `silent` if none is seen in time. */
   readonly state: "idle" | "claimed" | "running" | "silent";
   readonly ttl_ms: number | null;
   readonly run: string | null;

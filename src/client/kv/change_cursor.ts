@@ -106,7 +106,7 @@ export class ChangeCursor {
   }
 }
 
-/** Such a request has already taken its whole timeout. */
+/** Returns whether no node has answered, in which case the request has already used up its whole timeout. */
 function isSilence(found: Batch | Stop | Stall): boolean {
   return found.kind === "stalled" && found.failure.outcome === "unknown";
 }

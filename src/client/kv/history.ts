@@ -67,7 +67,7 @@ export async function readHistory(
     if (stop === null) break;
     if (stop.kind === "replaced") return { outcome: "unknown", reason: `${REPLACED}: try again` };
     if (stop.kind === "gap") {
-      // Writes trim a full log while we ask, so aim ever further ahead of its start. A gap that a restore has left does not move.
+      // Writes keep trimming a full log, so each retry starts further past its oldest revision. A gap left by a restore does not move.
       const isTrimmed = (await startOf(node) ?? Infinity) > cursor.position;
       since = cursor.position = stop.oldest + (isTrimmed ? lead : 0);
       if (isTrimmed) lead = 2 * lead + POSITIONS;

@@ -28,7 +28,7 @@ export const MAX_LIMIT = 1_000_000_000;
 /** The pause before busy nodes are asked again. They limit their large answers in windows of 50 ms. */
 const BUSY_MS = 25;
 
-/** The node's reason is meant for clients of 0.3, which cannot read in pages. */
+/** Replaces the node's own reason, which is worded for clients of release 0.3. Those cannot read in pages. */
 const TOO_LARGE: ReadFailure = {
   outcome: "refused",
   cause: "too_large",
@@ -173,7 +173,7 @@ function selectionOf(key: string, { limit, after, separator, within }: Kv.KvList
     ...(limit && { limit: Math.min(limit, MAX_LIMIT) }),
     ...(after !== undefined && { after }),
     ...(within && { within }),
-    // No key contains a longer one.
+    // A separator that is longer than any key cannot match, so it is left out.
     ...(separator && separator.length <= MAX_KEY_UNITS && { separator }),
   };
   return { key, prefix: true, ...page };

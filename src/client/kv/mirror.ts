@@ -10,7 +10,7 @@ const MIN_PENDING = 1000;
 /** Merges changes into the sorted keys only when somebody reads those, so that a change costs nothing for the other keys. */
 export class Mirror {
   #entries: readonly KvEntry[];
-  /** Written entries and deleted keys since then. Views share it, so it only grows. */
+  /** The written entries and deleted keys that are not merged into `#entries` yet. Views share this array, so it is only appended to. */
   #pending: (KvEntry | string)[] = [];
 
   constructor(entries: readonly KvEntry[]) {

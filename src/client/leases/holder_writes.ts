@@ -15,7 +15,7 @@ const MAX_LAST_READS = 1000;
 const UNPUBLISHED =
   "cannot publish this holder's TTL, because the cluster has no transactions or no room: a contender with a shorter one could overlap with it. Use the same TTL on all hosts, and check `paxos status` and `paxos lease list`";
 
-/** Why a plain write must decide. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
+/** Why a write falls back from a transaction to a plain write. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
 type Fallback = "unsupported" | "no_room" | "rejected";
 
 type WriteOptions = Parameters<ValueCalls["propose"]>[1];
@@ -44,7 +44,7 @@ export class HolderWrites implements ValueCalls {
   #last: Version & { readonly revision?: number; readonly lease?: string } | null = null;
   #isPublished = true;
 
-  /** Calls of `acquire` share `lastReads`, or those that wait less than a ttl could never replace a dead holder. */
+  /** Calls of `acquire` share `lastReads`. Otherwise, calls that each wait less than a ttl could never replace a dead holder. */
   constructor(
     private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> },
     private readonly warn?: (text: string) => void,
@@ -108,7 +108,7 @@ export class HolderWrites implements ValueCalls {
     return outcome;
   }
 
-  /** Nothing was written if this returns a `Fallback`. */
+  /** Writes the key and its claim in one transaction. Nothing was written if this returns a `Fallback`. */
   async #mark(
     value: string,
     claim: Claim | undefined,
@@ -133,7 +133,7 @@ export class HolderWrites implements ValueCalls {
     const step = kept === undefined ? grantFor(claim) : { op: "renew", lease: kept } as const;
     let attached = step && { lease: step.lease };
     let outcome = await kv.txn([...step ? [step] : [], { ...set, ...attached }], left());
-    // A full table may refuse even a renewal. Without a key lease, the flags still protect the key from `restore --delete`.
+    // A full table of key leases may refuse even a renewal, so retry without that step. The flags still protect the key from `restore --delete`.
     if (step && outcome.outcome === "not_chosen" && outcome.cause === "no_room") {
       if (kept === undefined) attached = null;
       outcome = await kv.txn([{ ...set, ...attached }], left());

@@ -29,7 +29,10 @@ function warnOnce(text: string, topic: "ttl" | "timeout" = "ttl"): void {
   warned.add(topic);
 }
 
-/** The option may be meant for another call, so it only warns, once that time has passed. Returns a function that cancels this. */
+/**
+ * Warns if `acquire` outlasts an option such as `timeout`. It does not throw, as the option may be for another call. Returns a function
+ * that cancels this.
+ */
 export function warnOfMisspeltTimeout(options: LeaseOptions): () => void {
   const [name, ms] =
     Object.entries(options).find(([name, ms]) =>

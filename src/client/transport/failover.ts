@@ -134,7 +134,7 @@ export function askWithFailover<T>(
     /** Tries a new node, or else retries one that redirected, because the master may have changed. */
     const askNext = () => {
       redirecting = [];
-      // A node that puts a large write off names no other, so they take turns.
+      // A node that postpones a large write names no other node to try, so retry the nodes round-robin.
       const turn = upload === null ? 0 : nodes.indexOf(lastRetried) + 1;
       const next = nodes.find((node) => !states.has(node)) ??
         [...nodes.slice(turn), ...nodes].find((node) => states.get(node) === "redirected");

@@ -15,7 +15,7 @@ export function largeBytesOf(written: unknown): number {
   return bytes < LARGE_BYTES ? 0 : bytes;
 }
 
-/** The depth reaches the fields of an update's steps. A JavaScript caller may pass anything, even a cycle. */
+/** Counts the UTF-16 units in a value, down to the fields of an update's steps. The depth is limited because a caller may pass a cycle. */
 function unitsOf(value: unknown, depth = 3): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null || depth === 0) return 1;

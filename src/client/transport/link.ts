@@ -50,7 +50,7 @@ export interface Pending {
   isStalled?: boolean;
   /** When it was handed to its connection. */
   queuedAtMs?: number;
-  /** Whether it was stuck there, and went by datagram. Its latency then shows the retry delay, and must not raise it. */
+  /** Whether it was resent by datagram because its connection was stuck. Its latency then includes the retry delay, and must not raise that delay. */
   hasBypassed?: boolean;
   /** Set once the node has said that the response does not fit into a datagram. Called if no connection can be established. */
   onNoTcp?: () => void;

@@ -18,7 +18,7 @@ type Ask<T> = (request: Question, untilMs: number, signal?: AbortSignal) => Prom
  * timeout while the cluster has a quorum. It remains the same request, so nothing is sent or applied twice.
  */
 export class LongTask {
-  /** Until then, there is no work to lose, and a timeout reports the node's own reason. */
+  /** Whether the task has begun. Before that, there is no work to lose, so a request times out as usual and reports the node's own reason. */
   isUnderWay = false;
 
   constructor(private readonly timeoutMs: number, private readonly hasQuorum: () => Promise<boolean>) {}

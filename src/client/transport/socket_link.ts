@@ -49,7 +49,7 @@ export class SocketLink implements Link {
   }
 
   parks({ connection, isRelayed, node, sent }: Pending): boolean {
-    // There may be thousands, and their own clients repeat them.
+    // Long polls relayed to the local node are not retransmitted: there may be thousands, and their own clients repeat them.
     if (isRelayed && node === this.options.local?.name) return sent > 0;
     if (connection?.isClosed !== false) return false;
     this.#watchSecrets();

@@ -15,7 +15,7 @@ import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
 const MAX_UNANSWERED = 2;
-/** Other requests keep their ID to avoid being queued twice. Every nth retry repeats them over TCP to fetch the result. */
+/** The node may have dropped the TCP copy of an update as a duplicate, so every nth retry repeats it over TCP to fetch the result. */
 const TCP_RESEND_EVERY = 5;
 /** Every nth retry of a request that is stuck on its connection goes by datagram, even if IP must fragment it. */
 const BYPASS_EVERY = 4;
@@ -55,7 +55,7 @@ export function isInFlightOverTcp({ isConnecting = false, isPosted = false, conn
   return isConnecting || isPosted || (connection !== null && !connection.isClosed);
 }
 
-/** A node builds a large response for each datagram too, only to refuse it. A long page is probably large. */
+/** Whether to use TCP alone. A node would build a large response for the datagram too, only to refuse to send it. A long page is probably large. */
 function skipsDatagram(pending: Pending, prefersTcp: boolean): boolean {
   const { request, onNoTcp, sent } = pending;
   if (isLongPoll(request)) return false;
@@ -160,7 +160,7 @@ export class Transmitter {
     this.#outbox.clear();
   }
 
-  /** Returns whether its connection has been silent since it was sent, as it is behind a large write or a new firewall rule. */
+  /** Whether to resend by datagram, because the connection has been silent since the request was queued. A large write or a firewall can cause that. */
   #isStuck({ node, connection, queuedAtMs = 0, sent }: Pending): boolean {
     const heardAtMs = this.#tcpHeardAtMs.get(node) ?? 0;
     // If an earlier request was stuck too, the first retry is late enough.

@@ -98,7 +98,7 @@ export class Upload {
     return this.#beganMs + this.timeoutMs - performance.now();
   }
 
-  /** Decides whether the other copies must go on waiting for this one. */
+  /** Probes the copy's node, and returns whether the copy is still making progress. The other copies go on waiting for it if so. */
   async #review(copy: Pending, probeMs: number): Promise<boolean> {
     const dueMs = this.#dueMs.get(copy) ?? performance.now() + slowWriteMs(this.#queuedBytes);
     if (!copy.isConnecting) this.#dueMs.set(copy, dueMs);

@@ -4,7 +4,7 @@ import type { AcceptedMessage, PromiseMessage } from "../../paxos/instance/messa
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import { describeNodes } from "./wording.ts";
 
-/** As the starter file describes it. */
+/** The interface that an answer to exercise 6 implements, as its starter file describes it. */
 export interface Counter {
   prepare(proposalId: ProposalId): void;
   receivePromise(from: string, promise: PromiseMessage<unknown>): boolean;

@@ -50,7 +50,7 @@ export interface Grade {
 
 /** How many failing storms are shrunk, to tell the shortest story. */
 const STORIES_COMPARED = 5;
-/** Bound the work for a goal's storms, and for shrinking one. The shipped parts need less than half of the first. */
+/** Limits on the work for all storms of a goal, and for shrinking one storm. The shipped parts need less than half of the first. */
 const [MAX_STORM_WORK, MAX_SHRINK_WORK] = [4_000_000, 300_000];
 
 export const MAX_SEED: number = 2 ** 32 - 1;
@@ -117,7 +117,7 @@ function problemOf(goal: Goal, run: Run): Problem | null {
   return wrongStep ?? goal.problem?.(run) ?? null;
 }
 
-/** How hard the story is to follow. A reader suspects every oddity, so one that the failure does not need is costly. */
+/** Scores how hard a failed run is to follow. Unusual settings, such as an empty value, count heavily because a reader suspects each one. */
 function difficultyOf(
   { run: { events, plan, requests }, problem: { untilMs = Infinity, hasTwoValues } }: Failure,
 ): number {

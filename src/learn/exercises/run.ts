@@ -68,7 +68,7 @@ export interface Run {
   readonly masters: readonly { readonly node: string | null; readonly event: RunEvent }[];
   /** The number of instances that have chosen an entry, whether or not any node has learned it. */
   readonly chosenCount: number;
-  /** The running nodes that have not learned all of those. */
+  /** The running nodes that have not learned all chosen instances. */
   readonly lagging: readonly string[];
   /** A violation of safety, or a node that never comes to rest. Either ends the run. */
   readonly violation: Problem | null;

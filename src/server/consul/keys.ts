@@ -46,7 +46,7 @@ export const keyRoute: Route = (access, request, { pathname, searchParams: query
   const mayReadClean = typeof cleanKey === "string" && mayRead(cleanKey);
   if (mayReadClean && !mayRead(key)) return redirectTo(path, request);
   const [literal, clean] = [readerOf(access, key, query), mayReadClean ? readerOf(access, cleanKey, query) : null];
-  // The wait happens here. With its index, the client would wait again, and for the clean name alone.
+  // The redirect drops `index`, because the wait has already happened here. The client would wait again, and only for the clean name.
   return readAs(options, query, wait, readEither(literal, clean, () => redirectTo(path, request, "index")));
 };
 

@@ -19,7 +19,7 @@ export const CHECKS: readonly string[] = ["check-index", "check-session", "check
 export const SETS: readonly string[] = ["set", "cas", "lock", "unlock"];
 export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"];
 
-/** Bounds the search for a common prefix. A shorter one only reads more of a store without a quota. */
+/** Bounds the search for a common prefix. Cutting the prefix short is safe: at worst, more keys are read from a store without a quota. */
 const MAX_PREFIX_LENGTH = 100;
 
 /** One read of these parts of their common prefix sees all keys of the operations at the same point in time. */

@@ -50,7 +50,7 @@ export function readEither(literal: Read, clean: Read | null, redirect: () => Ht
     const own = await withoutBody(literal(null, local));
     const awaitOwn = async () => {
       const next = await literal(wait, local);
-      // Its deletion uncovers the clean name.
+      // If the key with the literal name was deleted, the clean name applies again.
       return next.status === 404 ? await current(local) : next;
     };
     if (own.ok && indexOf(own) >= wait.after) return await awaitOwn();
@@ -70,7 +70,7 @@ export function readEither(literal: Read, clean: Read | null, redirect: () => Ht
   };
 }
 
-/** A streamed list keeps its place until its body is cancelled. */
+/** Discards the body. A streamed list counts towards the limit on such lists until its body is cancelled. */
 async function withoutBody(reading: Promise<HttpResponse>): Promise<HttpResponse> {
   const response = await reading;
   response.discard();

@@ -72,7 +72,7 @@ export class PriorState {
       const found = take(verb === "get-tree" ? rows.withPrefix(key) : row ? [row] : [], Infinity, room);
       if (found.next !== undefined || room < 0) throw resultsTooLarge();
       room -= found.bytes;
-      // It also returns what the transaction has written so far.
+      // A read also returns what earlier operations of the transaction have written, so count those values too.
       for (const earlier of operations.slice(0, index)) {
         if (verb === "get-tree" ? earlier.key.startsWith(key) : earlier.key === key) room -= earlier.value.length;
       }
@@ -103,7 +103,7 @@ export class PriorState {
     return true;
   }
 
-  /** For a node that lags, or has caught up by a snapshot and so has a gap in its history. */
+  /** Reads the changes from the peers. This node may lag, or have a gap in its history because it has caught up by a snapshot. */
   async #followPeers(revision: number, reporter: string | null): Promise<boolean> {
     const { name, node: { peers } } = this.options;
     // The cluster was re-created meanwhile.

@@ -29,7 +29,7 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
   // A node also loses touch by being outvoted, which can happen during either wait.
   if (!hasCopy(options.node)) return await read(remaining(), false);
   const response = await read(remaining(), true);
-  // What ends a wait is usually the return of the quorum.
+  // If the wait has ended because the quorum is back, read again, so that the answer is linearizable.
   if (!hasCopy(options.node) || (wait !== null && options.node.health.isInTouch)) {
     response.discard();
     return await (hasCopy(options.node) ? readStale(options, null, read) : read(null, false));
@@ -50,7 +50,7 @@ export async function whileInTouch(
   const reading = read();
   try {
     const response = await Promise.race([reading, lost]);
-    // A streamed list would keep its place until it times out.
+    // Discard a late response, or a streamed list would count towards the limit until it times out.
     if (response === null) reading.then((late) => late.discard()).catch(() => {});
     return response;
   } catch (error) {

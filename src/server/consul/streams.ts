@@ -5,7 +5,7 @@ import { failureOf, respond } from "./protocol.ts";
 import type { Access } from "../http/access/access.ts";
 import type { HttpResponse } from "../http/responses.ts";
 
-/** A client that reads nothing for this long loses its place. */
+/** A stream is aborted if its client reads nothing for this long. */
 const IDLE_MS = 60_000;
 
 const encoder = new TextEncoder();

@@ -27,7 +27,7 @@ import { memoryLimit } from "./memory_limit.ts";
 
 /** The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js 24 has eight times as much. */
 const MIN_YOUNG_BYTES = 24 * 2 ** 20;
-/** The margins of `spareInHeap` cover this much of it. */
+/** The margins of `spareInHeap` already allow for this much of the young generation. */
 const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
 /** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
 const AMPLE_BYTES = 1_000_000_000;
@@ -123,7 +123,7 @@ export class HostGauge {
     this.#blockBytes ??= blockBytesOf(dirname(store.path)) ?? found.bsize;
     this.#freeBytes = found.bavail * this.#blockBytes;
     const disk = this.#files.measure(segmentDirectory(store.path, this.log.directory), this.#freeBytes);
-    // Speed and the history on disk give way first. The state file has four copies of the tail.
+    // On a nearly full disk, give up speed and history first. The state file holds four copies of the tail, so the tail is shortened too.
     store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
     sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
     sizes.kept = keptWeight(disk, state.contents?.bytes ?? 0);
@@ -160,7 +160,7 @@ function blockBytesOf(directory: string): number | null {
     null;
 }
 
-/** Asks the operating system, as far as the process's permissions allow without a prompt. */
+/** Calls `read` to query the operating system, if the process's permissions allow that without a prompt. */
 function ask<T>(kind: "statfs" | "systemMemoryInfo", read: () => T): T | null {
   return ignoreErrors(() => serverPlatform.mayAsk(kind) ? read() : null);
 }

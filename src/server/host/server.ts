@@ -190,7 +190,7 @@ export class Server {
     this.#shutDown(new ConfigurationError(`${event.text}.${advice}`));
   }
 
-  /** The node goes on even without the copy, because a wrong peer must not cost the quorum. */
+  /** Keeps a copy of the present state. The node goes on even if that fails, because a faulty peer must not cost the cluster its quorum. */
   #keepState(reason: string): void {
     const { owner: { name }, store, log } = this.#parts;
     const warn = (text: string) => log.event({ kind: "trouble", text });

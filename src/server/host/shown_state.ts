@@ -1,4 +1,4 @@
-// The state that readers of events see. What a node saves under a quota is a head, without keys and leases.
+// The state that readers of events see. Under a quota, the state that a node saves (the head) lacks the keys and leases.
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ChainState } from "../../node/state/chain_state.ts";
 import { MAX_READ_BYTES } from "../../node/state/limits.ts";

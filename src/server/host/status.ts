@@ -18,7 +18,7 @@ export function withHostStatus(parts: ServerParts, status: ClientResponse & Stat
   ];
   const [capacity, { volatileFileSystem }] = [parts.capacity.report(status), parts.capacity];
   const tcp = { listens: transport.isListening, links: status.tcp ? transport.tcpCheck.report(parts.node.peers) : [] };
-  // With the result of a poll, it tells `doctor` that this release understands the request for a test.
+  // Report `tcp` after a poll too. Its presence tells `doctor` that this release understands the request for a TCP test.
   const hasTcp = status.tcp !== undefined || status.peers.some(({ answers }) => answers !== null);
   const credentials = parts.credentials?.();
   const own = {

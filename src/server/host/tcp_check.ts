@@ -53,7 +53,7 @@ export class TcpCheck {
       this.#links.set(name, { ...link, connects: true });
     } catch (failure) {
       const { errors } = failure as AggregateError;
-      // That says nothing about the network.
+      // Running out of file descriptors says nothing about the network.
       if (errors.some((error) => isOutOfDescriptors(error))) return void this.#links.delete(name);
       const reason = signal.aborted ? `no answer in ${TCP_TIMEOUT_MS / 1000} s` : osReason(errors.at(-1));
       this.#links.set(name, { ...link, connects: false, reason });

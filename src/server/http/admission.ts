@@ -13,7 +13,7 @@ const FREE_BYTES = 2048;
 const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
 
-/** A user with more connections is a crowd. Together, crowds get this many responses per tick of a timer. */
+/** Users with more than `MAX_UNPACED_CONNECTIONS` connections are paced. Together, they get `RESPONSES_PER_TURN` responses per tick of a timer. */
 const [CROWD, RESPONSES_PER_TURN] = [256, 16];
 const pacers = new Map<string, ReadPacer>();
 
@@ -62,8 +62,9 @@ async function upload(shares: Shares, exchange: Exchange, bytes: number, answer:
 }
 
 /**
- * Deno serves ready sockets from one queue. With thousands of busy connections in it, the peers' messages would wait there for seconds. So
- * a crowd gets its responses more slowly than that queue moves, and waits here instead. Turns of `setImmediate` would not let it move.
+ * Delays a response to a user with many connections. Deno serves ready sockets from one queue, where thousands of busy connections would
+ * hold up the peers' messages for seconds. So responses are released more slowly than that queue drains. This needs a timer, because the
+ * queue does not drain between turns of `setImmediate`.
  */
 function pace(user: string): Promise<void> | null {
   if (!pacers.has(user)) pacers.set(user, new ReadPacer((next) => setTimeout(next)));

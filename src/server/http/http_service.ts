@@ -76,7 +76,7 @@ export interface HttpOptions extends MonitoringOptions {
 
 /** Serves the routes of a node. */
 export class HttpService {
-  /** Empty without that address. */
+  /** The URL of `options.address`; empty if there is no such address. */
   readonly url: string = "";
   readonly metricsUrl: string = "";
   readonly #server: HttpListener | null = null;

@@ -3,7 +3,7 @@ export const STALL_MS = 10_000;
 /** Waiting claims are refused if no other has ended for this long. */
 export const MAX_WAIT_MS = 5000;
 
-/** What uses a claim, and can be made to give it up. */
+/** The holder of a claim. The pool calls `giveWay` when it takes the claim away. */
 export interface Holder {
   /** Since when it has waited for its client, on the pool's clock; `Infinity` while it does not. */
   readonly idleSinceMs: number;
@@ -99,7 +99,7 @@ export class Pool {
     return release;
   }
 
-  /** Returns whether that has made room. */
+  /** Ends stalled claims, and returns whether that has made room. */
   #endStalled(amount: number): boolean {
     const nowMs = this.#now();
     const targetUsed = Math.max(this.#used - amount, this.limit - 1);
@@ -124,7 +124,7 @@ export class Pool {
 
   #end({ holder, release }: Claim): void {
     this.report();
-    // The room is for the claim that has caused this, not for the waiting ones.
+    // The freed room is for the claim that has caused the eviction, so `release` must not admit waiting ones.
     this.#isEnding = true;
     release();
     this.#isEnding = false;
@@ -148,7 +148,7 @@ export class Pool {
     return [...this.#accounts.values()].sort((a, b) => b.used - a.used)[0];
   }
 
-  /** Reports a shortage. It names no user that has less than `unowned`, which is what is in use beside the claims. */
+  /** Reports a shortage, and blames the largest user only if it has more than `unowned`: the amount in use outside all claims. */
   report(unowned = 0): null {
     const { user = null, used = 0 } = this.#largest() ?? {};
     this.options.onShortage?.(used > unowned ? user : null, used);

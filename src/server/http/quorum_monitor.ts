@@ -4,13 +4,13 @@ import type { NodeView } from "./node_view.ts";
 export const CHECK_INTERVAL_MS = 1000;
 /** How long a node that is out of touch tries to read through any node. Shorter outages end no request. */
 const PROBE_MS = 3000;
-/** Checks that follow the last waiting client. One that retries after an error then fails as fast. */
+/** How many checks continue after the last waiting client has left, so that one that retries after an error fails fast too. */
 const LINGERING_CHECKS = 10;
 
 /** `cut_off`: no quorum answers. `behind`: others answer, and may have changes that the local node will not report. */
 export type Finding = "cut_off" | "behind" | "none";
 
-/** Tells waiting clients when the local node can no longer vouch for its silence. One check serves them all. */
+/** Tells waiting clients when the local node may be missing changes, so that its silence no longer means "unchanged". One check serves them all. */
 export class QuorumMonitor {
   readonly #listeners = new Set<(finding: Finding) => void>();
   #idleChecks = LINGERING_CHECKS;

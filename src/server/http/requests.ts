@@ -11,7 +11,7 @@ const LATE_MS = 20;
 /** Looks headers up by their names in lower case. */
 export type RequestHeaders = Pick<Headers, "get">;
 
-/** The client of a request that may wait. */
+/** The sender of a request, as seen by a handler that may have to wait, such as a long poll. */
 export interface Requester {
   /** Who is charged for it: the name of a token, or one of the other users in shares.ts. */
   readonly user: string;

@@ -34,7 +34,7 @@ const RESOURCES = {
   download_bytes: { limit: 4_000_000, what: "memory for downloads", next: FIND_STALL },
   /** Each streamed list holds one page. */
   lists: { limit: 32, what: "room for large lists", next: FIND_STALL },
-  /** Each one scans a whole log, and may hold megabytes. */
+  /** Each read of `/history` scans a whole change log, and may hold megabytes. */
   histories: { limit: 8, what: "room for reads of /history", next: FIND_LEAK },
   /** Readers with and without values are counted apart, so that unnamed clients cannot lock the operator out. */
   event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },

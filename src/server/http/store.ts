@@ -112,7 +112,7 @@ function rendered<View>(
   return { outcome, revision, nodeInstanceNumber, view: render(found) };
 }
 
-/** `isScanned`: a list that is too large must still yield its revision, for which a client waits. */
+/** With `isScanned`, a list that is too large for one read still yields its revision, because a client is waiting for that to change. */
 async function readPrefix<View>(
   { client, name }: StoreOptions,
   query: KeyQuery<View>,

@@ -47,7 +47,7 @@ export class LogWriter {
       this.#inFlight = 0;
       this.#lost += isWritten ? -lost : lines.length;
     }
-    // Any later, a line printed in between would wait for the next one.
+    // Clear this at once. Otherwise a line that is printed in between would not be written until the next one.
     this.#written = null;
   }
 }

@@ -1,6 +1,6 @@
 import type { Message } from "../host/log.ts";
 
-/** Stands for the hidden messages. */
+/** Printed in place of the hidden messages. */
 export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
 
 /** An admission takes less than this. */

@@ -61,7 +61,7 @@ function signIn(token: string | null): void {
     }));
 }
 
-/** If `rights` is a string, it says why there are none. */
+/** `rights` is the token's rights, or a message that says why it has none. */
 function showCluster(token: string | null, rights: Rights | string): void {
   if (token !== null) storage()?.setItem(STORAGE_KEY, token);
   const { name, read, write }: Rights = typeof rights === "string" ? { name: null, read: [], write: [] } : rights;

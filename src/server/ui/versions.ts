@@ -39,7 +39,7 @@ export class SelectedKey {
     this.#value = { tag, entry: body.find(({ key }) => key === this.key) };
   }
 
-  /** The node searches its change log for this, so a busy key may take only a twentieth of its time. */
+  /** The node scans its change log for each request, so requests for a busy key are spaced to take at most a twentieth of its time. */
   async readHistory(): Promise<void> {
     const startMs = performance.now();
     if (!this.lacksHistory || startMs < this.#historyDueMs) return;

@@ -16,7 +16,7 @@ const Tickets = defineMachine({
   },
 });
 
-/** Every command is slow, so that two of them suffice. */
+/** Treats every command as slow, so that two commands are enough to show the bug. */
 class SlowNode extends FollowingNode {
   constructor(options: NodeOptions) {
     super({ ...options, runWithin: (_, run) => (run(() => 0), SLOW_MS) });
@@ -39,7 +39,7 @@ class ReusesStaleWrites extends Execution {
 
 export const COMMAND_BUGS: readonly BugDefinition[] = [
   {
-    // A's command is slow, and B's is chosen meanwhile. A proposes the writes that it has, which ignore B's.
+    // A's command is slow, and B's is chosen meanwhile. A still proposes the writes that it computed earlier, which ignore B's.
     name: "stale-writes",
     rule: "the writes of a command are proposed only for the state on which it ran",
     ruleRef: "C11",

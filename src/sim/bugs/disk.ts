@@ -131,7 +131,7 @@ class IgnoresHungDiskHost extends Host {
   }
 }
 
-/** Proposes every update, whatever the members report. */
+/** Proposes every update, even if the members report that they have no room for it. */
 class UncheckedRoom extends Room {
   override screen(entry: Entry | null): Entry | null {
     return entry;

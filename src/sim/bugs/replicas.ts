@@ -33,7 +33,7 @@ class ForgetsVerdict extends StateChecksums {
 }
 
 class NeverResumes extends RollbackDetector {
-  /** As beside a node of 0.1. */
+  /** The check times out at protocol version 1, as it does when a peer runs release 0.1. */
   protected override get timesOut(): boolean {
     return this.node.state.version === 1;
   }

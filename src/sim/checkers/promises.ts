@@ -33,7 +33,7 @@ export class PromiseChecker implements Checker {
   }
 }
 
-/** A node has no vote while every other member has durably recorded that its storage ID was further. */
+/** Checks that a node does not vote while every other member has durably recorded later progress for its storage ID. */
 export class RollbackChecker implements Checker {
   #records = new Map<string, NodeState["peers"]>();
 

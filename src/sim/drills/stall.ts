@@ -10,7 +10,7 @@ export const STALL_RULE = "a node reports a stall while its updates are not bein
 /** Allows for slow clocks, and for timeouts that the storm has inflated. */
 const LIMIT_MS = 3 * STALL_MS;
 
-/** Heartbeats and polls pass, so every node keeps its quorum. */
+/** Drops only accepts. Heartbeats and polls pass, so every node keeps its quorum. */
 class LosesAccepts extends Bandwidth {
   override delayOf({ type, content }: Datagram): number | null {
     const flow = content.kind === "peer" ? flowOf(content.message) : undefined;

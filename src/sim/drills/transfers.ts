@@ -1,11 +1,11 @@
-// A drill of catching up while the writes never end. The liveness phase has so few that any transfer outlasts them.
+// A drill of catching up under continuous writes. The liveness phase cannot test that, because any transfer outlasts its few writes.
 import type { Step } from "../../node/state/store/steps.ts";
 import type { Drill } from "./drill.ts";
 
-/** More than a short new key weighs, with its share of an instance. */
+/** An upper bound on the weight of a short new key, including its share of an instance's overhead. */
 const KEY_WEIGHT = 200;
 const MISSED_WRITES = 6;
-/** A page has half as many keys again as a write adds, so a correct node needs a third of this. */
+/** A page holds 1.5 times as many keys as a write adds, so a correct node needs about a third of this number of pages. */
 const MAX_PAGES = 40;
 const PAGE_LIMIT_MS = 10_000;
 
@@ -15,7 +15,7 @@ export function catchUpUnderLoad(drill: Drill): void {
   const [writer, late] = [names[0]!, names.at(-1)!];
   const { sizes, state: { contents } } = drill.node(writer)!;
   const count = Math.floor(sizes.slice / KEY_WEIGHT);
-  // A smaller slice is full with the changes of any write, so no node could keep up.
+  // If a slice holds fewer than two keys, the changes of any write fill it, so no node could catch up.
   if (names.length < 3 || contents === null || count < 2) return;
   let keys = 0;
   const newKey = (): Step => ({ op: "set", key: `~${String(keys++).padStart(3, "0")}`, value: "" });

@@ -39,9 +39,9 @@ export function hostEvents(
   if (kind === "lose_majority") return { now: each("crash", "unmount", "restart"), later: [] };
   if (world.twins.has(node)) return null;
   if (kind === "stray") {
-    // Two of them could be a quorum of their own.
+    // Two nodes of the earlier cluster could form a quorum of their own.
     if (world.twins.size > 0) return null;
-    // Nodes that still bootstrap follow it, so a majority must be past that.
+    // Nodes that are still bootstrapping would follow the stray node, so a majority must have finished.
     if (!hasHealthyQuorum(world)) return null;
     return { now: [{ kind, node, instanceNumber: latest.instanceNumber + alone.length }], later: [] };
   }

@@ -92,7 +92,7 @@ export class FaultInjector {
     for (const [from, to] of lost) this.step({ kind: "cut", from, to }, this.stormMs);
   }
 
-  /** Gives the nodes that started without their volumes these back. */
+  /** Gives the volumes back to the nodes that started without them. */
   #remount(atMs: number): void {
     for (const event of remount(this.world)) this.step(event, atMs);
   }

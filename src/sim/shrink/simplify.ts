@@ -95,7 +95,7 @@ function withoutDrift(schedule: Schedule): Schedule {
   return { ...schedule, hosts: schedule.hosts.map((host) => ({ ...host, clock: { rate: 1, offsetMs: 0 } })) };
 }
 
-/** Spaces the events evenly. Only timers may need more time. */
+/** Spaces the events evenly. A timer still fires no earlier than it is due, so the replay may delay it. */
 function spaceEvenly(schedule: Schedule, stepMs: number): Schedule {
   return { ...schedule, events: schedule.events.map((event, index) => ({ ...event, atMs: index * stepMs })) };
 }

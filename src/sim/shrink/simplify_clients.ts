@@ -1,4 +1,4 @@
-// Simplifies the requests of clients. It only matters when a node receives them.
+// Simplifies the requests of clients. What matters about a request is when a node receives it, not when it was sent.
 import type { Act, Schedule, ScheduledEvent } from "./schedule.ts";
 import { shortcutFor } from "../world/world_options.ts";
 

@@ -251,8 +251,8 @@ export class LivenessPhase implements Scheduler {
     const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
       [...world.hosts.values()].every(({ program }) => program === "newest");
     this.#connected = mayStay ? connectedMajority(world) : null;
-    // A node that has restarted or moved needs the confirmation of a majority, not only a link to the proposer.
-    // So does one that follows an earlier cluster while the live one has no ID.
+    // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough. The same holds for
+    // a node that follows an earlier cluster while the live cluster has no ID yet.
     const needsMajority = ({ node }: Host) =>
       node?.voter.status === "recovering" ||
       (node?.identity.isSearching && node.state.clusterId !== undefined &&
@@ -260,7 +260,7 @@ export class LivenessPhase implements Scheduler {
     const isUnconfirmed = (name: string) =>
       needsMajority(world.hosts.get(name)!) &&
       !hasHealthyQuorum(world, (other) => !isConnected(world, name, other.name));
-    // It looks for the live cluster only among the nodes in its configuration.
+    // A node that follows the earlier cluster looks for the live one only among the nodes in its configuration.
     const isStranded = (name: string) => {
       const { node, founders } = world.hosts.get(name)!;
       return node?.state.clusterId === EARLIER_CLUSTER &&

@@ -128,7 +128,7 @@ export class SimDisk {
     this.#durable = new Save(text.slice(0, at) + flipped + text.slice(at + 1));
   }
 
-  /** Damages one copy of the newest state, unless one is damaged already. The next start makes a new file. */
+  /** Damages one copy of the newest state. Returns `false` if a copy is damaged already, which lasts until a start rewrites the file. */
   spoil(): boolean {
     if (this.#isSpoiled || this.rotten) return false;
     const place = this.#copies.findIndex((copy) => copy?.save === this.#lastSave);

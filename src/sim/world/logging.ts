@@ -22,13 +22,13 @@ export interface Logging {
   readonly except?: string;
 }
 
-/** More than a storm writes. */
+/** A history weight that no storm reaches. */
 export const AMPLE_WEIGHT = 100_000_000;
 
 /** The thresholds of a server. A schedule is saved as JSON, so none may be infinite. */
 export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT }, hasQuota: true };
 
-/** One write weighs about 320, and one key in a page 120. */
+/** Draws small thresholds. For scale, one write weighs about 320, and one key in a page 120. */
 export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
   const hasQuota = random.chance(0.8);

@@ -21,7 +21,7 @@ export class SimSegments implements SegmentFiles {
   #removed = new Map<string, File>();
   #writing: { readonly path: string; readonly text: string; readonly done: (error: null) => void } | null = null;
 
-  /** `began` is called for each write. */
+  /** `began` is called whenever a write of a segment begins. */
   constructor(private readonly began: () => void, private readonly copies = 2) {}
 
   get isWriting(): boolean {

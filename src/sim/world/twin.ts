@@ -14,7 +14,7 @@ export class Twin {
   /** The twin's own host, at another address. */
   readonly host: Host;
 
-  /** `outside` belongs to the original. `announce` reports the twin's progress. */
+  /** `outside` performs the effects of the original host. `announce` receives the twin's announcements, such as its decisions. */
   constructor(
     readonly event: Extract<WorldEvent, { kind: "clone" | "stray" }>,
     original: Host,

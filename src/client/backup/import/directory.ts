@@ -35,7 +35,7 @@ export function readDirectory(root: string, keys: Collector, onProgress?: OnProg
   visit(root, "", []);
 }
 
-/** Reading it as a file reports any error. */
+/** Returns `false` on any error. The caller then reads the path as a file, which reports the error. */
 export function isDirectory(path: string): boolean {
   return ignoreErrors(() => Deno.statSync(path).isDirectory) ?? false;
 }

@@ -35,7 +35,7 @@ export interface EnvOptions {
 interface Assignment {
   readonly line: number;
   value: string;
-  /** It is ambiguous, which does not matter if it is replaced before it is used. */
+  /** Set if the value is ambiguous. That is no error if a later line replaces the value before it is used. */
   isForgivable?: boolean;
 }
 

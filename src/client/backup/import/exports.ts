@@ -16,7 +16,7 @@ export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boole
     }
     if (entry.json("value") === undefined) keys.refuse(entry.line, `the key ${key} has no "value": ${CONSUL}`);
     const bytes = entry.bytes("value", `the value of ${key}`);
-    // Consul always writes them, and many a plain word is valid base64.
+    // Consul always writes "flags". Without them this may be other JSON, since many plain words are valid base64.
     if (isGuess && entry.json("flags") === undefined) {
       const advice = `If its value is base64, use kv import --format consul; or ${CONSUL}`;
       keys.refuse(entry.line, `${key} has no "flags". ${advice}`);
@@ -92,7 +92,7 @@ class Entry {
     return this.keys.refuse(this.line, `"${name}" is ${excerpt(value)}: use a string`);
   }
 
-  /** Errors call the field `what`. */
+  /** Decodes a base64 field. `what` describes the field in error messages. */
   bytes(name: string, what: string): Uint8Array {
     const text = this.text(name) ?? "";
     try {

@@ -63,7 +63,7 @@ export function readAs(
         const outline = new Outline();
         readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
         scanner.end();
-        // What tells an export from other JSON may come after the head.
+        // The fields that identify an export may come after the head, from which the format was guessed.
         if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
         return;
       }

@@ -18,12 +18,12 @@ export interface Credentials {
 const TOKEN = /^[ -~]+$/;
 const CERTIFICATES = /-----END CERTIFICATE-----/;
 
-/** Throws a `ConfigurationError` if they cannot be used. */
+/** Loads the token and the CA certificates. Throws a `ConfigurationError` if they cannot be used. */
 export async function credentialsOf({ token, tokenFile, caFile }: HttpAccess): Promise<Credentials> {
   if (token !== undefined && (tokenFile !== undefined || typeof token !== "string" || !TOKEN.test(token.trim()))) {
     throw new ConfigurationError("Cannot use the token: give either tokenFile, or token as one line of ASCII text.");
   }
-  // The error for a missing file would print the token.
+  // Catch a token that was given as the file name, because the error for a missing file would print it.
   if (/(^|[\\/])paxos_[0-9a-f]{64}$/.test(tokenFile ?? "")) {
     throw new ConfigurationError(
       "Cannot use the token file: its name is a token. Put that into a file, and name the file.",

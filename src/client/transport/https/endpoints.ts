@@ -28,7 +28,7 @@ export class Endpoints {
   readonly #all: readonly Endpoint[];
   readonly #credentials: Credentials;
   readonly #poster = new Poster();
-  /** It also keeps the process alive while calls wait without a connection. */
+  /** Probes the failed addresses periodically. The timer also keeps the process alive while calls wait without a connection. */
   readonly #probeTimer: ReturnType<typeof setInterval>;
   #isInUse = false;
 

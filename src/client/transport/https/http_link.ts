@@ -82,7 +82,7 @@ export class HttpLink implements Link {
     return this.#lanes.get(node)!;
   }
 
-  /** Another copy would only lengthen the lines, or compete with a large answer. */
+  /** Whether the request's queue is advancing, or its response is arriving. A retransmission would then only add to the load. */
   #isProgressing(pending: Pending): boolean {
     const { isQueued, arrivesUntilMs = 0 } = this.#deliveries.get(pending) ?? {};
     return isQueued ? this.#laneOf(pending.node).isMoving : performance.now() < arrivesUntilMs;
@@ -141,7 +141,7 @@ export class HttpLink implements Link {
     }
   }
 
-  /** Unlike a node's refusal, that of an HTTP request says nothing about earlier copies: the token may have been valid then. */
+  /** Converts an HTTP refusal to a result. It is unknown if an earlier copy may have reached a node, because the token may have been valid then. */
   #refusal(pending: Pending, { kind, reason }: Failure): ClientResult {
     const cause = kind === "unauthorized" ? "denied" : kind;
     if (this.#countCopies(pending, 0) === 0) return { result: "refused", reason, cause };

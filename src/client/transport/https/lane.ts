@@ -8,7 +8,7 @@ export class Lane {
   #answeredAtMs = 0;
   readonly #waiting: (() => void)[] = [];
 
-  /** Whether the node has just answered, so that those in line need no failover. */
+  /** Whether the node has answered just now, in which case the queued requests need no failover. */
   get isMoving(): boolean {
     return performance.now() - this.#answeredAtMs < MOVING_MS;
   }

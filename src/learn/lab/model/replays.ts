@@ -47,7 +47,7 @@ export class Replays {
     return this.#replays.has(instanceNumber);
   }
 
-  /** Returns the moments of the instance, two for each message. */
+  /** Returns two moments for each message of the instance: one while it is in flight, and one after it has arrived. */
   momentsOf(instanceNumber: number): readonly (readonly [before: Moment, after: Moment])[] {
     const { start, steps } = this.#replays.get(instanceNumber)!;
     const order = steps.toSorted((a, b) =>

@@ -43,7 +43,7 @@ function choiceOf(moment: Moment, visibility: Visibility): string {
   return `${chosen}, but no ${nodes.some(({ isDown }) => isDown) ? "running " : ""}node has learned it.`;
 }
 
-/** Names the proposers whose instance has chosen nothing so far. */
+/** Returns a sentence that names the proposers which still wait for a majority; `null` if there are none. */
 function waitingOf({ nodes, decided }: Moment, { chain }: Visibility): string | null {
   const waiting = [...nodes.values()]
     .filter(({ state, instanceNumber }) => state !== null && instanceNumber > (decided.at(-1)?.instanceNumber ?? 0))

@@ -5,7 +5,7 @@ export const MESSAGE_TYPES = ["prepare", "promise", "accept", "accepted", "nack"
 
 export type MessageType = typeof MESSAGE_TYPES[number];
 
-/** A move. `side` is the node at that end of the line. */
+/** A move in a puzzle. `side` says which of the two outer nodes, A or C, it concerns. */
 export type Move =
   /** A client submits tea to A, or coffee to C. */
   | { readonly kind: "tell"; readonly side: Side }

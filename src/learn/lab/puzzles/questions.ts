@@ -99,7 +99,7 @@ export const QUESTIONS: readonly Question[] = [
   },
 ];
 
-/** How many right answers win. */
+/** The number of right answers that wins the quiz. */
 export const RIGHT_ANSWERS = 6;
 
 /** Returns the run up to the question, with all rules on. */

@@ -53,7 +53,7 @@ const NEEDS_HTTP_WRITE =
  * `RequestError` unless the caller may do that.
  */
 export class Access {
-  /** Whether its writes have a session of the caller, and so need none of the node's own client. */
+  /** Whether the request's writes use the caller's own session, and so need no session of the node's client. */
   bringsSession = false;
   readonly #gate: Gate;
   readonly #caller: Caller;
@@ -88,7 +88,7 @@ export class Access {
     return this.authenticate().name ?? OTHERS;
   }
 
-  /** For facts about the cluster, and for leases that `viewer` filters. What `isPublic` needs no token. */
+  /** Grants access to facts about the cluster, and to leases that `viewer` filters. With `isPublic`, no token is needed. */
   cluster(isPublic = false): StoreOptions {
     const { closedBecause, store } = this.#gate;
     if (closedBecause !== null) this.#refuse(new RequestError(closedBecause, 403));
@@ -261,7 +261,7 @@ export class Access {
     return null;
   }
 
-  /** For a node that may not have learned of the grant yet. */
+  /** Reads a lease linearizably, because this node may not have learned of its grant yet. */
   async #readLease(lease: string): Promise<KeyLease | undefined> {
     const found = await this.#gate.store.client.kv.leases({ lease, timeoutMs: TIMEOUT_MS });
     if (found.outcome === "value") return found.leases[0];

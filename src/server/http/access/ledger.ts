@@ -63,7 +63,7 @@ export class Ledger {
     }
     this.#thresholds = thresholds;
     if (this.#cursor !== null || this.#hasInherited) return;
-    // Nobody knows who has used the reserves before this ledger began. Without a suspect, each restart would renew a leak's part.
+    // Who used the reserves before this ledger began is unknown, so charge the largest account. Otherwise each restart would give a leak a new share.
     for (const measure of MEASURES) {
       const [largest] = [...this.accounts.values()].sort((a, b) => b.stored[measure] - a.stored[measure]);
       if (largest) largest.fromReserve[measure] = Math.max(this.totals[measure] - thresholds[measure], 0);
@@ -89,7 +89,7 @@ export class Ledger {
     }
   }
 
-  /** `bytes` is negative for an item that goes. */
+  /** `bytes` is negative for an item that is removed. */
   #count(item: Row | StoredLease, bytes: number, isChange: boolean): void {
     if (isKeyChange(item)) {
       const [key] = item;

@@ -20,7 +20,7 @@ const NEEDS_SECRET = "run this with the cluster's configuration and secret";
 export async function relay(access: Access, request: ClientRequest, send: Send): Promise<ClientResponse | null> {
   switch (request.operation) {
     case "open":
-      // It changes nothing. The update is what gets refused and logged, with its key.
+      // Opening a session changes no key, so any token may do it. The update that follows is checked and logged, with its key.
       return await send(access.cluster(), request);
     case "propose":
       return await propose(access, request, send);

@@ -45,7 +45,7 @@ export async function shownLeasePage<T extends object | null>(
   }
 }
 
-/** Collects the leases that a viewer sees from a table that is too large for one read. Only if they are too, it returns `refusal`. */
+/** Collects the leases that a viewer may see from a table that is too large for one read. Returns `refusal` if even those are too many. */
 async function ownLeases<T extends object | null>(
   viewer: LeaseViewer,
   read: (page: { readonly limit: number; readonly after?: string }) => Promise<T>,

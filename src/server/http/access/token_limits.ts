@@ -46,7 +46,7 @@ export class TokenLimits {
     load();
   }
 
-  /** Call this periodically. It follows the store, which a transfer replaces. */
+  /** Returns the ledger, and starts a new one if a transfer has replaced the store. Call this periodically. */
   review(): Ledger | null {
     const contents = this.#tokens.length === 0 ? undefined : this.node.state.store?.contents;
     if (this.#ledger?.contents !== contents) this.close();

@@ -4,9 +4,9 @@ import { isOutOfDescriptors } from "../../../system/platform/errors.ts";
 import type { Holder, Pool, Release } from "../pool.ts";
 import type { Link } from "./exchange.ts";
 
-/** Only its first request shows whose a connection is. So this many new ones are accepted beyond the limit. */
+/** The user of a connection is unknown until its first request, so this many new connections are accepted beyond the limit. */
 const NEW_CONNECTIONS = 16;
-/** Left for those, and for the node's files and peers. */
+/** File descriptors that are kept free for new connections, and for the node's files and peers. */
 const RESERVED_FILES = NEW_CONNECTIONS + 40;
 /** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
 const [GRACE_MS, MIN_GRACE_MS] = [500, 20];

@@ -77,7 +77,7 @@ export class Exchange implements HttpRequest, Holder {
     this.onEnd?.();
   }
 
-  /** Awaits something that only the client can bring about. */
+  /** Awaits something that depends on the client, and counts the exchange as idle meanwhile. */
   async awaitClient<T>(promise: Promise<T>): Promise<T> {
     this.idleSinceMs = performance.now();
     try {

@@ -197,7 +197,7 @@ export class Http1Connection implements Carrier {
     return this.stream.write(bytes);
   }
 
-  /** Short responses, which are the most, leave in one write and without an `await`. */
+  /** Most responses are short, and are sent in one write without an `await`. */
   #send(exchange: Exchange, version: string, response: HttpResponse): Promise<unknown> {
     const { status, headers, body } = response;
     const isStream = body instanceof ReadableStream;

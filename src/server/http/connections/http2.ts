@@ -101,7 +101,7 @@ async function* partsOf(request: ServerHttp2Stream, exchange: Exchange): AsyncGe
     // A stream that is reset ends like a complete one.
     if (!request.closed) return;
   } catch {
-    // The same goes for a failed connection.
+    // A failed connection is reported as a disconnect too.
   } finally {
     await parts.return?.();
   }

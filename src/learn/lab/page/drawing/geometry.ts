@@ -104,7 +104,7 @@ function onWire(
   // Moved sideways by this much, the message still touches its wire.
   const reach = (Math.abs(along.y) * size.width + Math.abs(along.x) * size.height) / 2;
   let best: { readonly box: Box; readonly cost: number } | null = null;
-  // The middle is among the places, because a short wire has room only there.
+  // The start is offset so that the middle of the wire is a candidate, because a short wire has room only there.
   for (let far = length / 2 % 4; far < length; far += 4) {
     for (let step = -24; step <= 24; step++) {
       const aside = step * reach / 5;
@@ -130,7 +130,7 @@ export function overlap(a: Box, b: Box): boolean {
 /** Returns the closest place on the stage at which the box touches no other; `null` if the stage is full. */
 export function nearestFree(wanted: Box, taken: readonly Box[], stage: Size): Box | null {
   const [left, top] = [wanted.width / 2, wanted.height / 2];
-  // A box fits where it is wanted, at an edge of the stage, or flush with another box.
+  // The candidate coordinates are the wanted one, the edges of the stage, and those next to another box.
   const beside = (at: number, size: number, half: number) => [-1, 1].map((to) => at + to * (size / 2 + half + GAP));
   const xs = [wanted.x, left, stage.width - left, ...taken.flatMap(({ x, width }) => beside(x, width, left))];
   const ys = [wanted.y, top, stage.height - top, ...taken.flatMap(({ y, height }) => beside(y, height, top))];

@@ -272,7 +272,7 @@ export class Stage {
   }
 }
 
-/** Returns whether anything changes visibly at this moment. Otherwise it takes no time. */
+/** Returns whether anything changes visibly at this moment. The playback does not pause for other moments. */
 export function isVisible(moment: Moment, before: Moment, visibility: Visibility): boolean {
   if (moment.flight !== null) return isSeen(moment.flight, before, visibility);
   return !["timer", "saved", "drop", "hold", "release"].includes(moment.event?.act.kind ?? "timer");

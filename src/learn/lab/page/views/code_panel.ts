@@ -7,7 +7,7 @@ import { labelOf, type Visibility } from "../../model/visibility.ts";
 import { button, download, h } from "../../../../server/ui/dom.ts";
 import type { Stage } from "../drawing/stage.ts";
 
-/** How many moments back the panel looks for a line to mark. */
+/** The panel searches at most this many earlier moments for an event that has run one of its lines. */
 const REACH = 100;
 
 let loaded: Promise<Excerpts> | undefined;
