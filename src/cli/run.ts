@@ -51,7 +51,7 @@ export async function run(
     if (command !== null && (error instanceof UnknownOption || error instanceof SurplusArgument)) {
       error.message = (await import("./option_advice.ts")).withAdvice(command, error);
     }
-    return report(error, command, terminal);
+    return reportError(error, command, terminal);
   }
 }
 
@@ -63,7 +63,7 @@ function isOlder(version: string, min: string): boolean {
   return major < minMajor || (major === minMajor && minor < minMinor);
 }
 
-function report(error: unknown, command: Command | null, terminal: Terminal): number {
+function reportError(error: unknown, command: Command | null, terminal: Terminal): number {
   if (error instanceof ReportedError) {
     // In any other error, a newline comes from the input and must be escaped.
     const [reason, ...source] = isNamed(error, "UserFileError") ? error.message.split("\n") : [error.message];

@@ -38,7 +38,7 @@ export const verify: Command = command({
     const lacking = peer ? "keys" : '"cluster", "instance" or "values"';
     throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
   }
-  const bytes = measure(backup);
+  const bytes = checkedStoreBytes(backup);
   // No release writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means that the file has changed.
   const isDamaged = peer ? backup.hasLostText : hasWarned;
   const [code, verdict] = backup.isIntact
@@ -67,7 +67,7 @@ export const verify: Command = command({
 });
 
 /** Returns the size in a store. Throws a `ConfigurationError` if no store can take the items. */
-function measure(backup: Backup): number {
+function checkedStoreBytes(backup: Backup): number {
   let bytes = 0;
   let problem = backup.count > MAX_KEYS ? REFUSALS.tooManyKeys.text(backup.count, MAX_KEYS) : null;
   for (const item of backup.items()) {

@@ -26,14 +26,14 @@ export function buildPackages(folder: string): void {
 const ENTRIES = { client: "src/client/client", machine: "src/machine/machine", server: "src/embed/run_node" } as const;
 
 /** These modules select an implementation with top-level await, which CommonJS does not have. */
-const FOR_COMMONJS = {
+const COMMONJS_REPLACEMENTS = {
   "src/system/platform/platform.ts": 'export * from "./node_platform.ts";',
   "src/system/platform/server_platform.ts": 'export * from "./node_server_platform.ts";',
   "src/system/platform/paths.ts": 'export * from "node:path";',
 };
 
 /** The server takes the public classes from the client's bundle, so that `instanceof` recognizes its errors. */
-const FOR_SERVER = {
+const SERVER_REPLACEMENTS = {
   "src/client/client.ts": 'export { PaxosClient } from "./client.js";',
   "src/system/platform/errors.ts":
     'export * from "./errors.ts.original.ts"; export { ConfigurationError } from "./client.js";',
@@ -63,7 +63,10 @@ function buildClient(source: string, folder: string): void {
     const types = `${output}/${ENTRIES.client}.d.ts`;
     Deno.writeTextFileSync(types, `/// <reference lib="esnext.disposable" />\n${Deno.readTextFileSync(types)}`);
     for (const [name, path] of Object.entries(ENTRIES)) {
-      using _ = replace(source, { ...(format === "cjs" && FOR_COMMONJS), ...(name === "server" && FOR_SERVER) });
+      using _ = replaceModules(source, {
+        ...(format === "cjs" && COMMONJS_REPLACEMENTS),
+        ...(name === "server" && SERVER_REPLACEMENTS),
+      });
       const flags = [
         "--platform=browser",
         `--format=${format}`,
@@ -101,7 +104,7 @@ function requireLazyImports(path: string): void {
 }
 
 /** Replaces the text of these modules. Disposing of the result restores the originals. */
-function replace(source: string, texts: Readonly<Record<string, string>>): Disposable {
+function replaceModules(source: string, texts: Readonly<Record<string, string>>): Disposable {
   const undo = new DisposableStack();
   for (const [name, text] of Object.entries(texts)) {
     const path = `${source}/${name}`;

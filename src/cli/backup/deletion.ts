@@ -48,10 +48,14 @@ export class Deletion {
     this.#checkNeighbours(plan);
     // The reader has warned of this.
     if (isIntact === false) {
-      this.#doubt(planned(plan, "delete"), `${name} has changed since it was saved`, "Check that it lacks no keys");
+      this.#refuseIfAttended(
+        plannedKeys(plan, "delete"),
+        `${name} has changed since it was saved`,
+        "Check that it lacks no keys",
+      );
     }
     if (this.source.count === 0 && this.selection.strip !== "") {
-      this.#doubt(planned(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
+      this.#refuseIfAttended(plannedKeys(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
     }
   }
 
@@ -65,9 +69,9 @@ export class Deletion {
     }
     if (!keysOf(this.source).some((key) => key.startsWith(to))) {
       const problem = `${this.file.source} has no keys${from && ` in ${from}`}`;
-      this.#refuseAny(planned(plan, "delete"), problem, "Check the prefix that was exported");
+      this.#refuseAny(plannedKeys(plan, "delete"), problem, "Check the prefix that was exported");
     } else if (from.startsWith(to) || (this.selection.strip !== "" && to.startsWith(from))) {
-      const originals = planned(plan, "delete").filter((key) => key.startsWith(from));
+      const originals = plannedKeys(plan, "delete").filter((key) => key.startsWith(from));
       const advice = "To move keys, import a current export without --delete, and then delete the originals";
       this.#refuseAny(originals, `the originals in ${from} overlap ${to}`, advice);
     }
@@ -81,7 +85,7 @@ export class Deletion {
     const [other] = plan.counts.delete > 0 ? outside(folder) : [];
     const isEdited = other !== undefined && !outside(saved).next().done;
     // An unedited export of db may have db.host, which can only have been renamed from a key in db/.
-    if (!other || !(isEdited || planned(plan, "delete").some((key) => key.startsWith(folder)))) return;
+    if (!other || !(isEdited || plannedKeys(plan, "delete").some((key) => key.startsWith(folder)))) return;
     const problem = `${file.source} is an export of ${saved}, but has ${other.key || "the unnamed value"}`;
     function* suspects(): Generator<Item, void> {
       yield* outside(saved);
@@ -93,12 +97,12 @@ export class Deletion {
     const hasKeyIn = (prefix: string) => keysOf(file).some((key) => key.startsWith(prefix));
     const strip = `--strip-prefix ${quoted(folder)}`;
     const advice = `To copy keys, import the unedited export with ${strip} and the new --prefix`;
-    const originals = hasKeyIn(saved) ? originalsOf(suspects(), plan, folder) : planned(plan, "delete");
+    const originals = hasKeyIn(saved) ? originalsOf(suspects(), plan, folder) : plannedKeys(plan, "delete");
     this.#refuseAny(originals, `${problem}: its keys look renamed`, advice);
     // A renamed key whose value was edited too cannot be told from a new one.
     if (hasKeyIn(folder) && !isEdited) return;
-    this.#doubt(planned(plan, "delete"), problem, advice);
-    this.options.warn(`warning: ${problem}, and --delete removes ${describe(planned(plan, "delete"))}`);
+    this.#refuseIfAttended(plannedKeys(plan, "delete"), problem, advice);
+    this.options.warn(`warning: ${problem}, and --delete removes ${describe(plannedKeys(plan, "delete"))}`);
   }
 
   /** A file of one folder says nothing about the others, unless it is a backup, which shows that they did not exist. */
@@ -113,14 +117,14 @@ export class Deletion {
     const problem = `${prefix ? `the prefix ${prefix}` : "a backup of the whole store"} reaches beyond ${folder}`;
     const advice = `To change only ${folder}, use ${this.#optionsFor(folder)}`;
     if (isOneFolder && origin.instance === undefined && !origin.prefix) {
-      const others = planned(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length));
+      const others = plannedKeys(plan, "delete").filter((key) => isNeighbour(key) && key.includes("/", prefix.length));
       this.#refuseAny(others, `${problem}, the only folder in ${name}`, advice);
     }
     // Only a prefix that names a folder may lack its slash by mistake.
     const isFolder = prefix !== "" &&
-      [keysOf(source), planned(plan, "delete")].some((keys) => keys.some((key) => key.startsWith(folder)));
-    if (isFolder) this.#doubt(planned(plan, "delete").filter(isNeighbour), problem, advice);
-    const reached = describe(planned(plan, "delete", "shrink", "replace").filter(isNeighbour));
+      [keysOf(source), plannedKeys(plan, "delete")].some((keys) => keys.some((key) => key.startsWith(folder)));
+    if (isFolder) this.#refuseIfAttended(plannedKeys(plan, "delete").filter(isNeighbour), problem, advice);
+    const reached = describe(plannedKeys(plan, "delete", "shrink", "replace").filter(isNeighbour));
     if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
   }
 
@@ -133,7 +137,7 @@ export class Deletion {
   }
 
   /** Refuses the deletions only if a person runs the command, for whom a warning would come too late. Scripts rely on release 0.4, which deleted. */
-  #doubt(deleted: Iterable<string>, problem: string, advice: string): void {
+  #refuseIfAttended(deleted: Iterable<string>, problem: string, advice: string): void {
     if (this.options.isAttended) this.#refuseAny(deleted, problem, advice);
   }
 
@@ -167,7 +171,7 @@ function keysOf(source: Items): IteratorObject<string> {
   return Iterator.from<Item>(source.items()).map(({ key }) => key);
 }
 
-function planned(plan: Plan, ...actions: Action[]): IteratorObject<string> {
+function plannedKeys(plan: Plan, ...actions: Action[]): IteratorObject<string> {
   return plan.select(...actions).map(([, { key }]) => key);
 }
 

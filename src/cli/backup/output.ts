@@ -33,7 +33,7 @@ export async function writeFile<T>(
     return await produce((text) => writeText(device, device.isTerminal() ? renderForTerminal(text) : text));
   }
   const target = followLinks(path);
-  removeAbandoned(target);
+  removeAbandonedFiles(target);
   // With a fixed name, two commands at once would mix their output.
   const temporary = `${target}.${crypto.randomUUID().slice(0, 8)}.new`;
   const stop = new AbortController();
@@ -85,7 +85,7 @@ function keepAccess({ uid, gid, mode }: Deno.FileInfo, path: string): void {
 }
 
 /** Removes the temporary files that a killed command or a power cut has left beside the target. */
-function removeAbandoned(target: string): void {
+function removeAbandonedFiles(target: string): void {
   const [directory, start] = [dirname(target), basename(target)];
   try {
     for (const { name, isFile } of Deno.readDirSync(directory)) {

@@ -9,7 +9,7 @@ import { pollUntil } from "../shared/poll.ts";
 /** Bounds of the exponential backoff for resending a request. */
 const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 500];
 /** How often to check for requests to resend, in milliseconds. */
-const SWEEP_MS = 10;
+const RESEND_CHECK_INTERVAL_MS = 10;
 /** Clients switch to the next node after this long without any response. */
 const FAILOVER_MS = 500;
 /** Maximum requests per flush. More would overflow the node's receive buffer. */
@@ -77,7 +77,7 @@ export class Load {
     }));
     // Closing the socket ends the load.
     receiveAll(options.socket, (bytes) => this.#received(bytes)).catch(() => this.close());
-    this.#timer = setInterval(() => this.#sweep(), SWEEP_MS);
+    this.#timer = setInterval(() => this.#resendOverdue(), RESEND_CHECK_INTERVAL_MS);
   }
 
   get done(): number {
@@ -97,7 +97,7 @@ export class Load {
     const latenciesMs = Float64Array.from(this.#latenciesMs).sort();
     this.#running = false;
     // Drain requests in flight, so that they do not slow the next run.
-    await pollUntil(() => this.#waiting.size === 0, NODE_TIMEOUT_MS, SWEEP_MS);
+    await pollUntil(() => this.#waiting.size === 0, NODE_TIMEOUT_MS, RESEND_CHECK_INTERVAL_MS);
     // The outcome of unfinished updates is unknown, so their sessions cannot be reused.
     for (const client of this.#waiting.values()) client.session = null;
     this.#waiting.clear();
@@ -149,7 +149,7 @@ export class Load {
     }
   }
 
-  #sweep(): void {
+  #resendOverdue(): void {
     const nowMs = performance.now();
     if (this.#outbox.length > 0) return this.#flush();
     if (this.#waiting.size > 0 && nowMs - this.#lastResponseMs > FAILOVER_MS) {

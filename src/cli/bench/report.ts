@@ -61,8 +61,8 @@ export function reportLines({ clients, seconds, mode, writes, reads, bound, fair
   const widths = HEADER.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   const table = rows.map((row) => row.map((cell, i) => i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)));
   const compared = ({ opsPerSecond, p50Ms }: Measured) =>
-    `Compared with it, the cluster has ${times(writes.opsPerSecond, opsPerSecond)} the throughput and ` +
-    `${times(writes.p50Ms, p50Ms)} the median latency.`;
+    `Compared with it, the cluster has ${ratioText(writes.opsPerSecond, opsPerSecond)} the throughput and ` +
+    `${ratioText(writes.p50Ms, p50Ms)} the median latency.`;
   return [
     `${clients} client${clients === 1 ? "" : "s"}, ${mode} mode, ${seconds} s each`,
     "",
@@ -77,15 +77,15 @@ export function reportLines({ clients, seconds, mode, writes, reads, bound, fair
 
 function row(name: string, measured: Measured): string[] {
   const { opsPerSecond, p50Ms, p99Ms, maxMs, errors, cpuUsPerOp, memoryBytes } = measured;
-  const latencies = [fixed(p50Ms, 3), fixed(p99Ms, 3), fixed(maxMs, 1)];
-  const resources = [fixed(cpuUsPerOp, 1), fixed(memoryBytes && memoryBytes / 1e6, 0)];
+  const latencies = [fixedOrDash(p50Ms, 3), fixedOrDash(p99Ms, 3), fixedOrDash(maxMs, 1)];
+  const resources = [fixedOrDash(cpuUsPerOp, 1), fixedOrDash(memoryBytes && memoryBytes / 1e6, 0)];
   return [name, Math.round(opsPerSecond).toLocaleString("en"), ...latencies, String(errors), ...resources];
 }
 
-function times(own: number | null, other: number | null): string {
+function ratioText(own: number | null, other: number | null): string {
   return own === null || other === null ? "an unknown multiple of" : `${(own / other).toFixed(2)} times`;
 }
 
-function fixed(number: number | null, digits: number): string {
+function fixedOrDash(number: number | null, digits: number): string {
   return number === null ? "-" : number.toFixed(digits);
 }

@@ -56,7 +56,7 @@ export function inspectNode({ name, cluster, address, stateDir }: InspectionTarg
 }
 
 /** Returns the directory, or its nearest existing parent. */
-function nearestDirectory(path: string): string {
+function nearestExistingDirectory(path: string): string {
   for (let at = path;; at = dirname(at)) {
     try {
       if (Deno.statSync(at).isDirectory || dirname(at) === at) return at;
@@ -68,7 +68,7 @@ function nearestDirectory(path: string): string {
 
 /** Tries to write to the directory. Returns the error, or `null` on success. */
 export function probeWrite(directory: string): { readonly code: string | null; readonly reason: string } | null {
-  const path = join(nearestDirectory(directory), `.probe-${crypto.randomUUID()}`);
+  const path = join(nearestExistingDirectory(directory), `.probe-${crypto.randomUUID()}`);
   try {
     // The size of a large state file.
     Deno.writeFileSync(path, new Uint8Array(128 * 1024), { createNew: true, mode: 0o600 });

@@ -44,7 +44,7 @@ export class Candidacy {
         this.#ended = this.#command = null;
       }
       const { lease } = contender;
-      if (lease !== known && lease !== null) this.#command?.extend(this.#local(lease));
+      if (lease !== known && lease !== null) this.#command?.extend(this.#toPerformanceClock(lease));
       known = lease;
       const step = contender.next(this.#now());
       switch (step.kind) {
@@ -111,13 +111,13 @@ export class Candidacy {
   }
 
   /** Converts the lease's deadlines to `performance.now()` time. */
-  #local(lease: Lease): Lease {
+  #toPerformanceClock(lease: Lease): Lease {
     return { ...lease, stopAtMs: lease.stopAtMs + this.#startMs, killAtMs: lease.killAtMs + this.#startMs };
   }
 
   #start(lease: Lease, run: string | null): void {
     try {
-      this.#lastCommand = this.#command = this.options.start(this.#local(lease), run);
+      this.#lastCommand = this.#command = this.options.start(this.#toPerformanceClock(lease), run);
     } catch (error) {
       // Handled like a failed command, so the lease is released instead of left to expire.
       const reason = error instanceof Error ? error.message : error;

@@ -134,7 +134,7 @@ export const elect: Command = command({
       ? unnamedValueWarning
       : keyWarning({ key, ...connectionOf(given) }, contender instanceof Job);
     const candidacy = new Candidacy({
-      client: warningOfData(calls, value, log, warning),
+      client: withDataWarning(calls, value, log, warning),
       key,
       contender,
       log,
@@ -179,7 +179,7 @@ function hostName(): string {
 }
 
 /** Wraps the calls to warn once if the key seems to hold ordinary data. The takeover waits for a TTL, so the user can still stop it. */
-function warningOfData(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
+function withDataWarning(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
   let hasWarned = false;
   return {
     propose: calls.propose,

@@ -116,10 +116,10 @@ class Guard {
     const awaited = new Set([child.pid]);
     const startMs = performance.now();
     let timeoutMs = limits.timeoutMs ?? Infinity;
-    this.#follow(orders, all);
+    this.#followOrders(orders, all);
     setInterval(() => {
-      this.#enforce(all, performance.now() - startMs, timeoutMs);
-      this.#share(subreaper?.newDaemons().filter(([pid]) => pid !== killer.pid) ?? [], all);
+      this.#enforceDeadlines(all, performance.now() - startMs, timeoutMs);
+      this.#reportDaemons(subreaper?.newDaemons().filter(([pid]) => pid !== killer.pid) ?? [], all);
       subreaper?.reap(awaited);
     }, Math.min(this.#graceMs / 10, MAX_TICK_MS));
     const { code } = await child.status;
@@ -128,7 +128,7 @@ class Guard {
     if (!hasTimedOut) timeoutMs = Infinity;
     const result = this.#causes.has("lease") ? null : hasTimedOut ? TIMED_OUT : code;
     const sparesDaemons = code === 0 && limits.keepsDaemons === "on-success" && this.#causes.size === 0;
-    if (this.#causes.size === 0 && keepsDaemons && limits !== NO_LIMITS) await this.#warnOfSteps(all);
+    if (this.#causes.size === 0 && keepsDaemons && limits !== NO_LIMITS) await this.#warnOfBackgroundProcesses(all);
     if (this.#causes.size > 0 || keepsDaemons) await all.stop(hasTimedOut ? TIMEOUT_GRACE_MS : GRACE_MS);
     else await this.#cleanUp(all, origin, sparesDaemons);
     if (keepsDaemons || sparesDaemons) return result;
@@ -139,7 +139,7 @@ class Guard {
   }
 
   /** Reports adopted daemons to the orphan killer and the parent. If the guard dies, nothing else may link those daemons to the command. */
-  #share(daemons: KnownProcesses, all: Descendants): void {
+  #reportDaemons(daemons: KnownProcesses, all: Descendants): void {
     if (daemons.length === 0) return;
     all.include(daemons);
     this.parent.send(JSON.stringify(daemons));
@@ -158,7 +158,7 @@ class Guard {
     }
   }
 
-  async #follow(orders: AsyncGenerator<string, void, void>, all: Descendants): Promise<void> {
+  async #followOrders(orders: AsyncGenerator<string, void, void>, all: Descendants): Promise<void> {
     for await (const order of orders) {
       if (order === TERMINATE) this.#terminate(all, "signal");
       else this.#deadline.extend(Number(order));
@@ -166,7 +166,7 @@ class Guard {
     this.#terminate(all, "lease");
   }
 
-  #enforce(all: Descendants, ranMs: number, timeoutMs: number): void {
+  #enforceDeadlines(all: Descendants, ranMs: number, timeoutMs: number): void {
     const [leftMs, overMs] = [this.#deadline.leftMs(), ranMs - timeoutMs];
     if (overMs >= 0 && this.#causes.size === 0) {
       this.terminal.note(`the command has reached its --timeout of ${timeoutMs / 1000} s: stopping it`);
@@ -183,8 +183,8 @@ class Guard {
   }
 
   /** Warns of background processes that will be stopped. A user who keeps daemons may expect `nohup server &` to be kept too. */
-  async #warnOfSteps(steps: Descendants): Promise<void> {
-    const names = describeProcesses(await steps.list());
+  async #warnOfBackgroundProcesses(background: Descendants): Promise<void> {
+    const names = describeProcesses(await background.list());
     if (names === "") return;
     this.terminal.note(
       `warning: stopping the command's background processes: ${names}. To keep one as a daemon, start it with setsid`,
@@ -195,8 +195,8 @@ class Guard {
   async #cleanUp(all: Descendants, origin: Origin, sparesDaemons: boolean): Promise<void> {
     const { terminal } = this;
     if ((await all.list()).length === 0) return;
-    const steps = new Descendants({ ...origin, keepsDaemons: true, terminal });
-    await steps.stop().finally(() => steps[Symbol.asyncDispose]());
+    const background = new Descendants({ ...origin, keepsDaemons: true, terminal });
+    await background.stop().finally(() => background[Symbol.asyncDispose]());
     const daemons = describeProcesses(await all.list());
     if (daemons === "") return;
     const isSpared = sparesDaemons && this.#causes.size === 0;

@@ -149,14 +149,14 @@ export const propose: Command = command({
   const value = `${given.VALUE}#${crypto.randomUUID().slice(0, TAG_LENGTH)}`;
   const ask = (name: string) => {
     void socket.send(encode(value), { transport: "udp", hostname: HOSTNAME, port: ports.get(name)! }).catch(() => {});
-    timers.set("next", SILENCE_MS, () => ask(after(name)));
+    timers.set("next", SILENCE_MS, () => ask(nextNode(name)));
   };
   timers.set("timeout", PROPOSE_TIMEOUT_MS, () => resolve(null));
   const receiving = receiveAll(socket, (bytes, { port }) => {
     const [response, from] = [decode(bytes) as Response | null, NODES.find((name) => ports.get(name) === port)];
     if (from === undefined) return;
     if (response?.result === "chosen") resolve(`chosen by instance ${response.instanceNumber}, says ${from}`);
-    else timers.set("next", REFUSAL_MS, () => ask(after(from)));
+    else timers.set("next", REFUSAL_MS, () => ask(nextNode(from)));
   });
   ask(first);
   const outcome = await chosen;
@@ -169,7 +169,7 @@ export const propose: Command = command({
   return outcome === null ? EXIT.unknown : EXIT.done;
 });
 
-function after(name: string): string {
+function nextNode(name: string): string {
   return NODES[(NODES.indexOf(name) + 1) % NODES.length]!;
 }
 

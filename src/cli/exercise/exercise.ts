@@ -9,7 +9,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { answerPath, DIRECTORY, exists, findExercise, loadAnswer, loadAnswers } from "./files.ts";
 import { answerDirectory, starterOf, writeFile } from "./files.ts";
 import { writeProject } from "./project.ts";
-import { slipsOf } from "./slips.ts";
+import { describeMistakes } from "./slips.ts";
 import { gradeAsJson, printResults } from "./report.ts";
 import { judge } from "./verdict.ts";
 
@@ -88,7 +88,9 @@ const main = command({
   if (missing.length > 0) say(`Shipped parts stand in for ${missing.join(", ")}`);
   terminal.print("");
   const { missed, story, error } = printResults(judge(title, goals, answers, seed), terminal);
-  for (const slip of story === null ? [] : answers.flatMap(slipsOf)) terminal.print(escapeForTerminal(`Check ${slip}`));
+  for (const mistake of story === null ? [] : answers.flatMap(describeMistakes)) {
+    terminal.print(escapeForTerminal(`Check ${mistake}`));
+  }
   if (story !== null && given.lab) {
     const [{ lab }, { encodeStory }] = await Promise.all([import("../lab/lab.ts"), import("../../learn/lab/link.ts")]);
     await lab.run(["--run", await encodeStory(story)], terminal);

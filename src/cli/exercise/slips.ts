@@ -20,7 +20,7 @@ const TIMERS: Readonly<Record<string, PartName | "chain">> = {
 const HOOKS = [...Object.getOwnPropertyNames(BaseHooks.prototype), "timerFired", "nextEntry", "advance", "catchUp"];
 
 /** Returns a sentence for each mistake, with its file and line. */
-export function slipsOf({ exercise: { name }, path, part }: Answer): string[] {
+export function describeMistakes({ exercise: { name }, path, part }: Answer): string[] {
   if (name === "acceptor" || name === "counting") return [];
   const find = (pattern: RegExp, describe: (match: RegExpExecArray) => string | null): string[] => {
     let text: string | null = null;

@@ -41,7 +41,7 @@ export function explanationLines({ decision, members, withoutPromises, caveat }:
       : [
         `1. Node ${proposalId.node} asked the members to accept nothing below ${id}. These promised it, ${quorum}:`,
         ...promises.map((promise) => `     ${promiseLine(promise)}`),
-        `2. ${choice(promises, id, proposalId.node)}`,
+        `2. ${explainProposedValue(promises, id, proposalId.node)}`,
       ],
     `${promises === null ? 2 : 3}. ${isSeen ? seen : `A quorum accepted ${id}`}. That decided the instance.${
       isSeen ? "" : ` ${describeKnownVotes(acceptedBy, proposalId.node)}`
@@ -70,7 +70,7 @@ function promiseLine({ acceptor, acceptedId }: PromiseRecord): string {
   return `${acceptor}, which had accepted ${accepted} in this instance`;
 }
 
-function choice(promises: readonly PromiseRecord[], id: string, proposer: string): string {
+function explainProposedValue(promises: readonly PromiseRecord[], id: string, proposer: string): string {
   const forcing = forcingPromise(promises);
   if (forcing === null) {
     return `None of them had accepted anything, so nothing can have been chosen below ${id}. Node ${proposer} was free to propose.`;

@@ -30,18 +30,18 @@ export async function buildSite(path: string, published: string | null): Promise
     // The npm package has the source, but no deno.json.
     const isCheckout = root !== null && existsSync(join(root, "deno.json"));
     if (root !== null && !isCheckout && join(folder, "/").startsWith(join(root, "/"))) {
-      throw failure(folder, "it is inside the installation of paxos");
+      throw buildError(folder, "it is inside the installation of paxos");
     }
     const site = await loadSite(isCheckout, published);
     // A checkout's dist/ holds only build output, and is packaged as it is.
-    if (!isCheckout || folder !== realPath(join(root, DEFAULT_FOLDER))) site.set(MANIFEST, claim(folder, site));
+    if (!isCheckout || folder !== realPath(join(root, DEFAULT_FOLDER))) site.set(MANIFEST, nextManifest(folder, site));
     for (const [name, content] of site) {
       Deno.mkdirSync(dirname(join(folder, name)), { recursive: true });
       Deno.writeFileSync(join(folder, name), typeof content === "string" ? new TextEncoder().encode(content) : content);
     }
     return folder;
   } catch (error) {
-    throw osCode(error) === null ? error : failure(path, osReason(error));
+    throw osCode(error) === null ? error : buildError(path, osReason(error));
   }
 }
 
@@ -62,7 +62,7 @@ async function loadSite(isCheckout: boolean, published: string | null): Promise<
 }
 
 /** Returns the new manifest. Throws if the site would replace anything but the unchanged files of an earlier build. */
-function claim(folder: string, site: Site): string {
+function nextManifest(folder: string, site: Site): string {
   const hashOf = (content: Uint8Array | string) => createHash("sha256").update(content).digest("hex");
   const hashes = readManifest(folder);
   const conflicts: string[] = [];
@@ -76,7 +76,7 @@ function claim(folder: string, site: Site): string {
   }
   if (conflicts.length > 0) {
     const reason = `that would overwrite ${conflicts.join(", ")}, which may hold your own work`;
-    throw failure(folder, reason, `Move ${conflicts.length > 1 ? "them" : "it"} away, or choose`);
+    throw buildError(folder, reason, `Move ${conflicts.length > 1 ? "them" : "it"} away, or choose`);
   }
   return JSON.stringify(hashes, null, 2);
 }
@@ -92,6 +92,6 @@ function realPath(path: string): string {
   return join(realPath(dirname(path)), basename(path));
 }
 
-function failure(folder: string, reason: string, choose = "Choose"): ConfigurationError {
+function buildError(folder: string, reason: string, choose = "Choose"): ConfigurationError {
   return new ConfigurationError(`Cannot build the lab into ${folder}: ${reason}. ${choose} another folder with --out.`);
 }

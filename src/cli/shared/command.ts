@@ -148,12 +148,12 @@ export function connectionOf(given: Connection): Given<{ options: typeof CONNECT
 
 function usageOf({ name, parameters = [], options = {} }: Description): string {
   const [own, others] = [false, true].map((isTail) =>
-    parameters.filter((parameter) => parameter.startsWith("-- ") === isTail).map(bracket)
+    parameters.filter((parameter) => parameter.startsWith("-- ") === isTail).map(usageOfParameter)
   );
   return [name, ...own!, ...Object.keys(options).length > 0 ? ["[OPTIONS]"] : [], ...others!].join(" ");
 }
 
-function bracket(parameter: string): string {
+function usageOfParameter(parameter: string): string {
   if (parameter.startsWith("-- ")) return parameter.endsWith("?") ? `[${parameter.slice(0, -1)}]` : parameter;
   if (parameter.endsWith("?")) return `[${parameter.slice(0, -1)}]`;
   return parameter.endsWith("...") ? `[${parameter}]` : `<${parameter}>`;

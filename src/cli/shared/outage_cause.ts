@@ -4,9 +4,9 @@ import type { OutageCause } from "../../client/calls/outages.ts";
 import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../system/config/configuration.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 
-const ASK_MS = 1000;
+const REQUEST_TIMEOUT_MS = 1000;
 /** Matches a node's refusal of a request for another cluster. It has no error code, but every release uses this wording. */
-const OTHER_NAME = /^node \S+ belongs to cluster /;
+const OTHER_CLUSTER_REFUSAL = /^node \S+ belongs to cluster /;
 
 /**
  * Returns the cause of an outage, or `null` if none is found. Call it while no quorum answers. A running client adapts to new addresses,
@@ -23,14 +23,16 @@ export async function outageCause(
     return failure && { text: failure.text, isFinal: false };
   }
   // Read an arbitrary key, because the default key may have a large value.
-  const reads = await Promise.all(nodes.map((node) => client.get({ node, key: "-", local: true, timeoutMs: ASK_MS })));
-  const refusals = reads.flatMap((read) =>
-    read.outcome === "refused" && OTHER_NAME.test(read.reason) ? [read.reason] : []
+  const reads = await Promise.all(
+    nodes.map((node) => client.get({ node, key: "-", local: true, timeoutMs: REQUEST_TIMEOUT_MS })),
   );
-  const objectors = nodes.filter((node) => client.objectionOf(node)?.kind === "wrong_secret");
-  const objection = objectors.length > 0 ? client.objectionOf(objectors[0]!) : null;
+  const refusals = reads.flatMap((read) =>
+    read.outcome === "refused" && OTHER_CLUSTER_REFUSAL.test(read.reason) ? [read.reason] : []
+  );
+  const nodesWithOtherSecret = nodes.filter((node) => client.objectionOf(node)?.kind === "wrong_secret");
+  const authFailure = nodesWithOtherSecret.length > 0 ? client.objectionOf(nodesWithOtherSecret[0]!) : null;
   const { source, cluster, secretFile } = configuration;
-  const current = reload(configuration);
+  const current = reloadConfiguration(configuration);
   const restart = "start this command again to use it";
   // The edit of the configuration may be a mistake, so it ends the command only if a node answers under the new name.
   const names = `${JSON.stringify(current.cluster)} instead of ${JSON.stringify(cluster)}`;
@@ -39,11 +41,11 @@ export async function outageCause(
   // Require a majority of refusals: a minority may be left over from another cluster, while this one is merely down.
   if (2 * refusals.length > nodes.length) return { text: refusals[0]!, isFinal: true };
   if (renaming) return { text: `${renaming}, but no node answers under that name: check the file`, isFinal: false };
-  if (!objection) return null;
+  if (!authFailure) return null;
   // A report of a wrong secret is not authenticated, so it never ends a command by itself.
-  if (current.secretFile === secretFile) return { text: objection.text, isFinal: false };
-  const change = `${objection.text}, and "secretFile" in ${source} has changed`;
-  return (await answering(current)).some((node) => objectors.includes(node))
+  if (current.secretFile === secretFile) return { text: authFailure.text, isFinal: false };
+  const change = `${authFailure.text}, and "secretFile" in ${source} has changed`;
+  return (await answering(current)).some((node) => nodesWithOtherSecret.includes(node))
     ? { text: `${change}: ${restart}`, isFinal: true }
     : { text: `${change}, but that does not help: check the file`, isFinal: false };
 }
@@ -53,7 +55,7 @@ async function nodesAnswering({ cluster, nodes, secretFile }: ClusterConfigurati
   try {
     using client = await PaxosClient.open({ cluster, nodes: Object.fromEntries(nodes), secretFile });
     const names = client.nodes;
-    const statuses = await Promise.all(names.map((node) => client.status(node, { timeoutMs: ASK_MS })));
+    const statuses = await Promise.all(names.map((node) => client.status(node, { timeoutMs: REQUEST_TIMEOUT_MS })));
     return names.filter((_, index) => statuses[index] !== null);
   } catch {
     // The secret file may not exist.
@@ -61,7 +63,7 @@ async function nodesAnswering({ cluster, nodes, secretFile }: ClusterConfigurati
   }
 }
 
-function reload(configuration: ClusterConfiguration): ClusterConfiguration {
+function reloadConfiguration(configuration: ClusterConfiguration): ClusterConfiguration {
   if (fileOf(configuration) === undefined) return configuration;
   // The file may be half written.
   return ignoreErrors(() => loadConfiguration({ configFile: configuration.source })) ?? configuration;

@@ -4,7 +4,7 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 const encoder = new TextEncoder();
 
 /** Minimum interval between redraws. */
-const INTERVAL_MS = 100;
+const MIN_REDRAW_INTERVAL_MS = 100;
 
 const BAR_WIDTH = 20;
 
@@ -16,7 +16,7 @@ export class Progress {
 
   show(line: string): void {
     const nowMs = performance.now();
-    if (!this.isShown || nowMs - this.#shownAtMs < INTERVAL_MS) return;
+    if (!this.isShown || nowMs - this.#shownAtMs < MIN_REDRAW_INTERVAL_MS) return;
     this.#shownAtMs = nowMs;
     this.#shown = true;
     Deno.stderr.writeSync(encoder.encode(`\r${escapeForTerminal(line)}\x1b[K`));

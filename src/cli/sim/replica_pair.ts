@@ -48,13 +48,13 @@ export interface Failure {
 }
 
 /** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
-function standalone(machine: StateMachine): MachineRunner {
+function runnerWithOwnStore(machine: StateMachine): MachineRunner {
   return new MachineRunner(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
 }
 
 /** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
 export function upgraded(machine: StateMachine): MachineRunner {
-  const runner = standalone(machine);
+  const runner = runnerWithOwnStore(machine);
   if (runner.isKeyed()) return runner;
   while (runner.version < runner.identity.newest && runner.upgradeFailure === null) runner.upgrade(NO_RESTORE);
   return runner;
@@ -111,7 +111,7 @@ export class ReplicaPair {
   }
 
   #restarted(state: string, version: number): MachineRunner {
-    const runner = standalone(this.createMachine());
+    const runner = runnerWithOwnStore(this.createMachine());
     runner.restore(fromJson(state), version);
     return runner;
   }
@@ -148,11 +148,11 @@ export class ReplicaPair {
       : "once the state was saved and restored";
     const [cause] = this.#nondeterministicCalls.values();
     if (one.response !== other.response) {
-      return { what: `${one.response}, but ${other.response} ${where}`, why: this.#reason, cause };
+      return { what: `${one.response}, but ${other.response} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (one.state !== other.state) {
       const [mine, theirs] = [this.#describe(one.state), this.#describe(other.state)];
-      return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#reason, cause };
+      return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (this.isOld) return null;
     if (call.timer !== undefined && !other.isChosen) return { what: other.response, why: TIMER_RULE };
@@ -222,7 +222,7 @@ export class ReplicaPair {
     return this.#first.isKeyed(this.#first.version) ? describeItems(fromJson(state)) : state;
   }
 
-  get #reason(): string {
+  get #divergenceAdvice(): string {
     if (this.#nondeterministicCalls.size === 0) {
       if (this.#first.isKeyed()) return "All state must be in the collections: a variable outside is not replicated";
       return "The state must be plain data, and save() must return all of it";

@@ -10,7 +10,7 @@ export function editTokens(
   change: (entries: readonly TokenEntry[]) => readonly TokenEntry[],
   deliver: () => void = () => {},
 ): void {
-  using _lock = lock(path);
+  using _lock = lockForEditing(path);
   const before = absentAsNull(() => Deno.lstatSync(path)) === null ? [] : parseTokens(readTokensText(path), path);
   write(path, change(before));
   try {
@@ -28,7 +28,7 @@ function write(path: string, entries: readonly TokenEntry[]): void {
 }
 
 /** Locks the file's directory, because a lock on the file would be lost when it is replaced. Windows cannot, and uses a lock file instead. */
-function lock(path: string): Disposable {
+function lockForEditing(path: string): Disposable {
   try {
     const target = absentAsNull(() => Deno.realPathSync(path)) ?? path;
     const file = Deno.build.os === "windows"

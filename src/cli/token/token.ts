@@ -183,11 +183,15 @@ function rightsOf(given: Given<typeof WITH_RIGHTS>, terminal: Terminal): Omit<To
         throw new UsageError(`--${right} is empty: name a prefix, or use --${right}-all for every key`);
       }
       refuseGarbled({ prefix });
-      if (prefix.includes("*")) terminal.note(`the * in ${shown(prefix)} is not a wildcard: it matches only itself`);
-      else if (prefix.includes(",")) terminal.note(`${shown(prefix)} is one prefix; for several, repeat --${right}`);
-      else if (/[\p{L}\p{N}]$/u.test(prefix)) {
+      if (prefix.includes("*")) {
+        terminal.note(`the * in ${describePrefix(prefix)} is not a wildcard: it matches only itself`);
+      } else if (prefix.includes(",")) {
+        terminal.note(`${describePrefix(prefix)} is one prefix; for several, repeat --${right}`);
+      } else if (/[\p{L}\p{N}]$/u.test(prefix)) {
         terminal.note(
-          `${shown(prefix)} also covers ${shown(`${prefix}2/`)}; for one folder, use ${shown(`${prefix}/`)}`,
+          `${describePrefix(prefix)} also covers ${describePrefix(`${prefix}2/`)}; for one folder, use ${
+            describePrefix(`${prefix}/`)
+          }`,
         );
       }
     }
@@ -216,7 +220,7 @@ function withLimits(entry: TokenEntry, given: Given<typeof WITH_RIGHTS>, termina
 /** Example: `shop writes "shop/" and reads "shared/"`. */
 function describe({ name, read, write, maxBytes, maxLeases, sha256 }: TokenEntry): string {
   const rights = Object.entries({ writes: write, reads: read }).filter(([, prefixes]) => prefixes.length > 0)
-    .map(([verb, prefixes]) => `${verb} ${prefixes.map(shown).join(", ")}`);
+    .map(([verb, prefixes]) => `${verb} ${prefixes.map(describePrefix).join(", ")}`);
   const bytes = maxBytes !== undefined && formatBytes(maxBytes);
   const leases = maxLeases !== undefined && counted(maxLeases, "lease");
   const limits = [bytes, leases].filter(Boolean).join(" and ");
@@ -224,6 +228,6 @@ function describe({ name, read, write, maxBytes, maxLeases, sha256 }: TokenEntry
   return `${name} ${rights.join(" and ") || "has no keys"}${limits && `, up to ${limits}`}${count}`;
 }
 
-function shown(prefix: string): string {
+function describePrefix(prefix: string): string {
   return prefix === "" ? "every key" : escapeForTerminal(JSON.stringify(prefix));
 }

@@ -14,7 +14,8 @@ const SYSTEM_CALL = /\b(?:setsid|setpgrp)\(/;
 
 /** Guesses from a command line, and from the scripts that it names, whether the command's own process will start a session. */
 export function mayCallSetsid(command: readonly string[]): boolean {
-  const isInLine = (code: string) => SYSTEM_CALL.test(code) || runs(code, ANYWHERE, true) || runs(code, AFTER_EXEC);
+  const isInLine = (code: string) =>
+    SYSTEM_CALL.test(code) || runsSetsidInForeground(code, ANYWHERE, true) || runsSetsidInForeground(code, AFTER_EXEC);
   return command.map(withoutComments).some(isInLine) || filesOf(command).some(isInFile);
 }
 
@@ -24,14 +25,15 @@ function isInFile(file: string): boolean {
   const code = withoutComments(text);
   // Any other file may be data that only mentions the call.
   const isProgram = text.startsWith("#!") || /\.(?:py|pl|rb)$/.test(file);
-  return /^#!.*\bsetsid\b/.test(text) || (isProgram && SYSTEM_CALL.test(code)) || runs(code, AFTER_EXEC);
+  return /^#!.*\bsetsid\b/.test(text) || (isProgram && SYSTEM_CALL.test(code)) ||
+    runsSetsidInForeground(code, AFTER_EXEC);
 }
 
 function withoutComments(text: string): string {
   return text.replace(/(?<!\S)#.*|\\\n/g, "");
 }
 
-function runs(code: string, statements: RegExp, onlyLast = false): boolean {
+function runsSetsidInForeground(code: string, statements: RegExp, onlyLast = false): boolean {
   return code.includes("setsid") &&
     code.matchAll(statements).some(({ 0: statement, 1: background, index }) =>
       background === undefined && !(onlyLast && /[^;\s]/.test(code.slice(index + statement.length)))

@@ -69,7 +69,7 @@ export class JsonScanner {
   /** Reads a whole value as compact JSON. Numbers keep their spelling, which a `number` may not hold. */
   json(depth = 0, start: number = this.#dropped + this.#at): string {
     if (depth > MAX_DEPTH) throw new ConfigurationError(nestedTooDeeply(this.source));
-    this.#limit(this.#dropped + this.#at - start);
+    this.#checkLength(this.#dropped + this.#at - start);
     const [first, next] = [this.peek(), () => this.json(depth + 1, start)];
     if (first === "{") return `{${Array.from(this.members(), ([name]) => `${JSON.stringify(name)}:${next()}`)}}`;
     if (first === "[") return `[${Array.from(this.elements(), next)}]`;
@@ -102,7 +102,7 @@ export class JsonScanner {
       const quote = this.#text.indexOf('"', this.#at + from);
       if (quote === -1) {
         from = this.#text.length - this.#at;
-        if (!this.#extend()) throw new ConfigurationError(endsTooEarly(this.source));
+        if (!this.#appendChunk()) throw new ConfigurationError(endsTooEarly(this.source));
         continue;
       }
       from = quote + 1 - this.#at;
@@ -146,13 +146,13 @@ export class JsonScanner {
   }
 
   #characterAt(offset: number): string {
-    while (this.#at + offset >= this.#text.length) if (!this.#extend()) return "";
+    while (this.#at + offset >= this.#text.length) if (!this.#appendChunk()) return "";
     return this.#text[this.#at + offset]!;
   }
 
   /** Appends the next chunk, and drops what has been read. Returns `false` at the end. */
-  #extend(): boolean {
-    this.#limit(this.#text.length - this.#at);
+  #appendChunk(): boolean {
+    this.#checkLength(this.#text.length - this.#at);
     let chunk: IteratorResult<string>;
     try {
       chunk = this.chunks.next();
@@ -167,7 +167,7 @@ export class JsonScanner {
     return true;
   }
 
-  #limit(units: number): void {
+  #checkLength(units: number): void {
     if (units <= MAX_UNITS) return;
     throw new ConfigurationError(
       `${this.source}:${this.line} has a value of more than ${MAX_UNITS} characters. Check that it is the right file.`,

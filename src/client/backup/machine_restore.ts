@@ -46,14 +46,14 @@ export class MachineRestore implements AsyncDisposable {
     if (added && (this.isDryRun || this.#stored === this.#header)) await this.#refuseMerge(added);
     if (this.isDryRun) return;
     this.beforeClosing?.();
-    const sent = await this.#send([], this.#mark(this.isPartial ? "restoring" : "comparing"));
+    const sent = await this.#send([], this.#closedHeader(this.isPartial ? "restoring" : "comparing"));
     this.isClosed = sent.outcome !== "not_chosen";
     if (sent.outcome === "chosen") return added && await this.#refuseMerge(added);
     throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
   }
 
   async txn(steps: readonly KvStep[]): Promise<KvWriteOutcome> {
-    const sent = await this.#send(steps, this.#mark("restoring"));
+    const sent = await this.#send(steps, this.#closedHeader("restoring"));
     this.isPartial ||= sent.outcome !== "not_chosen";
     return sent;
   }
@@ -82,7 +82,7 @@ export class MachineRestore implements AsyncDisposable {
   }
 
   /** Returns the header of a closed machine. It is padded to the size of the real header, so that a full store can be closed and opened. */
-  #mark(phase: "comparing" | "restoring"): string {
+  #closedHeader(phase: "comparing" | "restoring"): string {
     return `${phase} ${this.#id}`.padEnd(valueBytes(this.#header) - valueBytes(""));
   }
 

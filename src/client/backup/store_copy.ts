@@ -141,7 +141,7 @@ class Copier {
     this.records.add(Object.keys(rest).length > 0 ? [key, value, rest] : [key, value]);
   }
 
-  #change(key: string, item: StoredItem | null): void {
+  #recordChange(key: string, item: StoredItem | null): void {
     const replaced = this.#pending.get(key);
     this.#pending.set(key, item);
     this.#pendingBytes += bytesOf(key, item) - (replaced === undefined ? 0 : bytesOf(key, replaced));
@@ -160,7 +160,7 @@ class Copier {
     const call = { timeoutMs, retryMs: timeoutMs, ...(node !== undefined && { node }) };
     const stop = await cursor.advanceTo(revisionAt(page.instance) - 1, call, (change) => {
       if (compareKeys(change[0], items.at(-1)!.key) > 0) return;
-      this.#change(change[0], change[1] === null ? null : itemOf(entryOf(change)));
+      this.#recordChange(change[0], change[1] === null ? null : itemOf(entryOf(change)));
     });
     switch (stop?.kind) {
       case "stalled":

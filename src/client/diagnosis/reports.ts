@@ -78,7 +78,7 @@ export function brokenLinks(reports: readonly NodeReport[]): BrokenLink[] {
     (status?.peers ?? []).flatMap(({ name: from, answers, heardMs }) => {
       const sender = statuses.get(from) ?? null;
       // An unresponsive sender may simply be down. A reply proves that both directions work.
-      const isBroken = answers === false && sender !== null && !hasAnswerOf(sender, to) &&
+      const isBroken = answers === false && sender !== null && !wasAnsweredBy(sender, to) &&
         (heardMs === null || heardMs >= REACH_MS);
       return isBroken ? [{ from, to }] : [];
     })
@@ -87,9 +87,9 @@ export function brokenLinks(reports: readonly NodeReport[]): BrokenLink[] {
 
 /** Returns the nodes whose probes the named node answered. */
 export function reachedBy(reports: readonly NodeReport[], name: string): string[] {
-  return answersOf(reports).filter((answer) => hasAnswerOf(answer, name)).map((answer) => answer.name);
+  return answersOf(reports).filter((answer) => wasAnsweredBy(answer, name)).map((answer) => answer.name);
 }
 
-function hasAnswerOf(status: StatusResult, peer: string): boolean {
+function wasAnsweredBy(status: StatusResult, peer: string): boolean {
   return status.peers.some(({ name, answers }) => name === peer && answers === true);
 }

@@ -16,7 +16,7 @@ export function summaryOf(reports: readonly NodeReport[]): string[] {
   return [
     quorum(reports),
     ...master(answers),
-    ...lags(answers),
+    ...describeLaggingNodes(answers),
     ...protocolUpgrade(reports),
     ...secretUses(reports),
     ...machine(answers),
@@ -33,22 +33,22 @@ function quorum(reports: readonly NodeReport[]): string {
     ...answers.map((answer) => votersOf(answer, answers).filter((name) => members.includes(name)).length),
   );
   if (reached === 1 && needed === 1) return "quorum: yes, the only member votes";
-  if (reached >= needed) return `quorum: yes, ${count(reached, members)} and ${needed} are needed`;
+  if (reached >= needed) return `quorum: yes, ${votingText(reached, members)} and ${needed} are needed`;
   const unasked = members.filter((name) => !reports.some((report) => report.name === name));
   if (unasked.length > 0) {
     return `quorum: unknown, ${unasked.join(" and ")} ${unasked.length === 1 ? "was" : "were"} not asked`;
   }
   const voting = answers.filter(({ name, votes }) => votes && members.includes(name)).length;
   const why = voting >= needed
-    ? `${count(voting, members)}, but none of them reaches a majority`
-    : `${count(voting, members)} and ${needed} are needed`;
+    ? `${votingText(voting, members)}, but none of them reaches a majority`
+    : `${votingText(voting, members)} and ${needed} are needed`;
   // The members that this client cannot reach may still reach each other.
   return answers.length < reports.length
     ? `quorum: no, as far as ${answers.map(({ name }) => name).join(" and ")} can see: ${why}`
     : `quorum: no, ${why}, so no value can be chosen`;
 }
 
-function count(voting: number, members: readonly string[]): string {
+function votingText(voting: number, members: readonly string[]): string {
   return `${voting} of ${members.length} members ${voting === 1 ? "votes" : "vote"}`;
 }
 
@@ -63,7 +63,7 @@ function master(answers: readonly Answer[]): string[] {
   return [waitMs > 0 ? `master: none, and none can be elected for ${seconds(waitMs)}` : "master: none yet"];
 }
 
-function lags(answers: readonly Answer[]): string[] {
+function describeLaggingNodes(answers: readonly Answer[]): string[] {
   const newest = Math.max(...answers.map(({ nodeInstanceNumber }) => nodeInstanceNumber));
   return answers.flatMap(({ name, nodeInstanceNumber, transfer }) => {
     const behind = newest - nodeInstanceNumber;

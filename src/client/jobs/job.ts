@@ -25,12 +25,12 @@ export class Job implements Contender {
   #isRunning = false;
   /** Set once the command has exited. */
   #resultWriter: ResultWriter | null = null;
-  #code: number | null = null;
+  #exitCode: number | null = null;
   #lastRead: LastRead | null = null;
   /** Due time of the run that this host claimed. */
-  #claimedMs = 0;
+  #claimedDueMs = 0;
   /** The previous run, if its host is presumed dead. */
-  #lost: JobRecord | null = null;
+  #lostRun: JobRecord | null = null;
   /** The instance of this host's last confirmed write. */
   #instance: number | null = null;
   /** Whether a read is needed to learn the outcome of the last write. */
@@ -38,16 +38,16 @@ export class Job implements Contender {
   /** A probe write checks that the holder's missed renewals are not caused by a cluster outage. */
   #probe: "needed" | "sent" | "passed" = "needed";
   /** Deadline for starting the command. */
-  #untilMs: number;
+  #startDeadlineMs: number;
   /** Set if the command may no longer start, and this host stays only to free the key of a dead holder. */
-  #isClearing = false;
+  #isFreeingKey = false;
   #reason = "";
   #wasRefused = false;
 
   constructor(readonly options: JobOptions) {
     this.#election = new Election(options.ttlMs, renewalMs(options.ttlMs));
     this.#classifier = new RunClassifier(options);
-    this.#untilMs = options.waitMs;
+    this.#startDeadlineMs = options.waitMs;
   }
 
   get lease(): Lease | null {
@@ -55,8 +55,10 @@ export class Job implements Contender {
   }
 
   next(nowMs: number): Step {
-    if (this.#resultWriter !== null) return this.#resultWriter.next(nowMs) ?? { kind: "exit", code: this.#code ?? 0 };
-    if (this.#code !== null) return { kind: "exit", code: this.#code };
+    if (this.#resultWriter !== null) {
+      return this.#resultWriter.next(nowMs) ?? { kind: "exit", code: this.#exitCode ?? 0 };
+    }
+    if (this.#exitCode !== null) return { kind: "exit", code: this.#exitCode };
     const step = this.#election.next(nowMs);
     const { lease } = this.#election;
     if (this.#isRunning) {
@@ -64,10 +66,10 @@ export class Job implements Contender {
     } else if (lease !== null && this.#election.isFresh(nowMs)) {
       this.#isRunning = true;
       this.#logStart(lease);
-      return { kind: "start", lease, run: formatTime(this.#claimedMs) };
-    } else if (lease === null && nowMs >= this.#untilMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
-      if (!this.#election.mustOutstay(this.#untilMs, nowMs)) return { kind: "exit", code: this.#giveUp(nowMs) };
-      this.#isClearing = !this.options.stretchesWait;
+      return { kind: "start", lease, run: formatTime(this.#claimedDueMs) };
+    } else if (lease === null && nowMs >= this.#startDeadlineMs && this.#reason !== "" && !this.#mayClaim(step.kind)) {
+      if (!this.#election.mustOutstay(this.#startDeadlineMs, nowMs)) return { kind: "exit", code: this.#giveUp(nowMs) };
+      this.#isFreeingKey = !this.options.stretchesWait;
     }
     if (this.#needsProbe(nowMs)) {
       this.#probe = "sent";
@@ -77,16 +79,18 @@ export class Job implements Contender {
     }
     if (step.kind === "wait") return step;
     if (step.kind === "look" || this.#needsRead) {
-      const leftMs = this.#isRunning ? lease!.stopAtMs - nowMs : Math.max(this.#untilMs - nowMs, MIN_READ_TIMEOUT_MS);
+      const leftMs = this.#isRunning
+        ? lease!.stopAtMs - nowMs
+        : Math.max(this.#startDeadlineMs - nowMs, MIN_READ_TIMEOUT_MS);
       return { kind: "read", timeoutMs: Math.min(leftMs, this.options.ttlMs) };
     }
-    if (this.#isClearing) {
+    if (this.#isFreeingKey) {
       const { record } = this.#lastRead!;
       return { ...step, kind: "write", value: record && formatRecord({ ...record, state: "failed" }) };
     }
-    if (this.#instance === null) this.#claim(nowMs);
+    if (this.#instance === null) this.#chooseRunToClaim(nowMs);
     const { name, token, ttlMs, identity } = this.options;
-    const value = formatRecord({ state: "running", ageMs: nowMs, name, run: { dueMs: this.#claimedMs, token } });
+    const value = formatRecord({ state: "running", ageMs: nowMs, name, run: { dueMs: this.#claimedDueMs, token } });
     const claim: Claim = { ttlMs, fingerprint: fingerprintOf(identity, token) };
     return { kind: "write", value, condition: step.condition, timeoutMs: step.timeoutMs, claim };
   }
@@ -94,10 +98,10 @@ export class Job implements Contender {
   onRead(found: ClaimRead, nowMs: number): void {
     if (this.#resultWriter !== null) return void this.#resultWriter.onRead(found, nowMs);
     if (found.outcome !== "value") {
-      this.#fail(`cannot read the value: ${found.reason}`);
+      this.#noteFailure(`cannot read the value: ${found.reason}`);
       this.#lastRead = null;
       // The holder could not renew during the outage either, so restart its timeout.
-      if (this.lease === null) this.#election.forget();
+      if (this.lease === null) this.#election.resetTakeoverTimer();
       return this.#election.notObserved(nowMs);
     }
     const { value, instanceNumber } = found;
@@ -118,10 +122,10 @@ export class Job implements Contender {
 
   onWrite(outcome: ProposeOutcome, sentAtMs: number, nowMs: number): void {
     if (this.#resultWriter !== null) return this.#resultWriter.onWrite(outcome, nowMs);
-    if (this.#probe === "sent") return this.#probed(outcome, nowMs);
+    if (this.#probe === "sent") return this.#onProbeOutcome(outcome, nowMs);
     if (outcome.outcome !== "unknown") this.#wasRefused = false;
-    if (outcome.outcome === "chosen" && this.#isClearing) {
-      this.#code = ELECT_EXIT.notStarted;
+    if (outcome.outcome === "chosen" && this.#isFreeingKey) {
+      this.#exitCode = ELECT_EXIT.notStarted;
       return this.options.log(clearingNotice(this.#lastRead!.record?.name ?? "the holder"), true);
     }
     if (outcome.outcome === "chosen") {
@@ -130,7 +134,7 @@ export class Job implements Contender {
       if (advice !== null) this.options.log(advice, true);
       return this.#election.tried(outcome, sentAtMs, nowMs);
     }
-    this.#fail(`cannot write the value: ${outcome.reason}`);
+    this.#noteFailure(`cannot write the value: ${outcome.reason}`);
     this.#wasRefused ||= outcome.outcome === "not_chosen" && outcome.cause === "no_room";
     this.#needsRead = true;
     this.#election.notObserved(outcome.outcome === "unknown" ? nowMs : -Infinity);
@@ -142,8 +146,8 @@ export class Job implements Contender {
       const next = retries ? ". Another host may run it again" : "";
       log(`the command was stopped, because the lease expired${this.#reason && `: ${this.#reason}`}${next}`, true);
     }
-    this.#code = code ?? ELECT_EXIT.signal + SIGTERM;
-    this.#end(this.#code !== 0 && retries, nowMs, Math.max(waitMs, ttlMs));
+    this.#exitCode = code ?? ELECT_EXIT.signal + SIGTERM;
+    this.#recordResult(this.#exitCode !== 0 && retries, nowMs, Math.max(waitMs, ttlMs));
   }
 
   onSignal(signal: number, nowMs: number): void {
@@ -153,9 +157,9 @@ export class Job implements Contender {
       this.#resultWriter = null;
       return;
     }
-    this.#code = ELECT_EXIT.signal + signal;
+    this.#exitCode = ELECT_EXIT.signal + signal;
     // The command has not started, so another host may take the job immediately.
-    if (this.lease !== null) this.#end(true, nowMs, RELEASE_MS);
+    if (this.lease !== null) this.#recordResult(true, nowMs, RELEASE_MS);
   }
 
   /** Whether to send a probe write before a takeover. A cluster may serve reads while all writes are stalled, including the holder's. */
@@ -166,23 +170,23 @@ export class Job implements Contender {
     return isSuspect && this.#probe === "needed";
   }
 
-  #probed({ outcome }: ProposeOutcome, nowMs: number): void {
+  #onProbeOutcome({ outcome }: ProposeOutcome, nowMs: number): void {
     this.#probe = outcome === "unknown" ? "needed" : "passed";
-    if (outcome === "unknown") this.#election.forget();
-    else this.#election.spare(nowMs + this.options.ttlMs / 3);
+    if (outcome === "unknown") this.#election.resetTakeoverTimer();
+    else this.#election.postponeTakeoverUntil(nowMs + this.options.ttlMs / 3);
   }
 
   /** Whether a last claim is allowed although the start deadline has passed. */
   #mayClaim(step: string): boolean {
-    return step === "try" && !this.#needsRead && !this.#isClearing;
+    return step === "try" && !this.#needsRead && !this.#isFreeingKey;
   }
 
-  #claim(nowMs: number): void {
+  #chooseRunToClaim(nowMs: number): void {
     const { status, record } = this.#lastRead!;
     const isRetry = status.kind === "busy" && status.isOurs;
     const dueMs = status.kind === "free" ? status.dueMs : isRetry ? record?.run?.dueMs : null;
-    this.#claimedMs = dueMs ?? this.#classifier.newRun(nowMs);
-    this.#lost = status.kind === "busy" ? record : null;
+    this.#claimedDueMs = dueMs ?? this.#classifier.newRun(nowMs);
+    this.#lostRun = status.kind === "busy" ? record : null;
   }
 
   #contend(found: ClaimRead & { outcome: "value" }, record: JobRecord | null, nowMs: number): void {
@@ -201,13 +205,13 @@ export class Job implements Contender {
       else log(`${record!.name} has the job${isDoubtful ? `, or a different one. ${keyAdvice}` : ""}`, false);
       // Only the holder's host warns, to avoid duplicate cron mail.
       if (record!.run !== null && record!.name === name) this.#warnIfSkipped(record!.run.dueMs);
-      this.#code = 0;
+      this.#exitCode = 0;
       return;
     }
     if (status.kind === "ahead") {
       log(futureRunNotice(record!, instanceNumber, nowMs, this.options), true);
       // With --no-retry, exit rather than risk running the job twice.
-      if (!this.options.retries) return void (this.#code = ELECT_EXIT.notStarted);
+      if (!this.options.retries) return void (this.#exitCode = ELECT_EXIT.notStarted);
     }
     if (isOtherJob && !before?.isOtherJob && (status.kind === "busy" || (status.kind === "free" && status.dueMs))) {
       log(otherJobNotice(status.kind === "busy" ? "must wait" : "counts as a retry", record!.name, this.options), true);
@@ -218,11 +222,12 @@ export class Job implements Contender {
       return this.#election.observed(instanceNumber, nowMs, true);
     }
     // Stay on standby while the holder keeps renewing, in case it dies.
-    if (status.isOurs && before?.instanceNumber !== instanceNumber) this.#untilMs = nowMs + waitMs;
-    this.#isClearing &&= nowMs >= this.#untilMs;
+    if (status.isOurs && before?.instanceNumber !== instanceNumber) this.#startDeadlineMs = nowMs + waitMs;
+    this.#isFreeingKey &&= nowMs >= this.#startDeadlineMs;
     // Time in which this host was suspended or could not read does not count against the holder.
-    if (before !== null && nowMs - before.atMs > Math.max(ttlMs, claim?.ttlMs ?? 0) / 2) this.#election.forget();
-    else if (before !== null) this.#election.excuse(nowMs - before.atMs);
+    if (before !== null && nowMs - before.atMs > Math.max(ttlMs, claim?.ttlMs ?? 0) / 2) {
+      this.#election.resetTakeoverTimer();
+    } else if (before !== null) this.#election.excuse(nowMs - before.atMs);
     this.#election.observed(instanceNumber, nowMs, false, claim);
     const [holder, isOverdue] = [record?.name ?? value!, this.#election.isOverdue];
     const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
@@ -256,8 +261,8 @@ export class Job implements Contender {
     const { log } = this.options;
     this.#reason = "";
     log(`elected: running the command, fencing token ${fence}`, false);
-    this.#warnIfSkipped(this.#claimedMs);
-    if (this.#lost !== null) log(lostRunNotice(this.#lost, this.#claimedMs), true);
+    this.#warnIfSkipped(this.#claimedDueMs);
+    if (this.#lostRun !== null) log(lostRunNotice(this.#lostRun, this.#claimedDueMs), true);
   }
 
   /** Warns if this invocation's run was merged into a later one, as happens after an outage. */
@@ -270,13 +275,13 @@ export class Job implements Contender {
     );
   }
 
-  #end(isFailed: boolean, nowMs: number, timeoutMs: number): void {
+  #recordResult(isFailed: boolean, nowMs: number, timeoutMs: number): void {
     // Another host has taken over, so there is no result to record.
     if (this.#instance === null) return;
     const { token, identity } = this.options;
-    const result = this.#isRunning && { exitCode: this.#code! };
+    const result = this.#isRunning && { exitCode: this.#exitCode! };
     const claim: Claim = { ttlMs: 0, fingerprint: fingerprintOf(identity, token), ...result };
-    const run = { dueMs: this.#claimedMs, token };
+    const run = { dueMs: this.#claimedDueMs, token };
     const untilMs = nowMs + timeoutMs;
     this.#resultWriter = new ResultWriter(
       { ...this.options, run, claim, isFailed, instanceNumber: this.#instance, untilMs },
@@ -284,7 +289,7 @@ export class Job implements Contender {
     );
   }
 
-  #fail(reason: string): void {
+  #noteFailure(reason: string): void {
     // The last request before the lease expires has no time left and times out. That must not replace an earlier refusal as the reason.
     if (!this.#wasRefused || !this.#isRunning) this.#reason = reason;
     this.options.log(reason, false);

@@ -4,7 +4,7 @@ import type { JobOptions } from "./job_options.ts";
 import { formatTime, type JobRecord } from "./record.ts";
 
 /** Returns the command that deletes the key. It is conditional, because the user may run it much later, when the key has a new holder. */
-function deletion({ deleteCommand }: Pick<JobOptions, "deleteCommand">, instanceNumber: number | null): string {
+function deletionCommand({ deleteCommand }: Pick<JobOptions, "deleteCommand">, instanceNumber: number | null): string {
   return `${deleteCommand} --expect-instance ${instanceNumber}`;
 }
 
@@ -16,7 +16,7 @@ export function silenceNotice(
   options: Pick<JobOptions, "deleteCommand">,
 ): string {
   return `${holder} has stopped renewing, but a takeover must wait for a TTL of ${Math.ceil(holderTtlMs / 1000)} s. ` +
-    `If you are sure that its command has stopped, free the key with: ${deletion(options, instanceNumber)}`;
+    `If you are sure that its command has stopped, free the key with: ${deletionCommand(options, instanceNumber)}`;
 }
 
 export function clearingNotice(holder: string): string {
@@ -57,7 +57,7 @@ export function futureRunNotice(
   nowMs: number,
   options: JobOptions,
 ): string {
-  const command = deletion(options, instance);
+  const command = deletionCommand(options, instance);
   const [there, here] = [run!.dueMs, Math.floor(options.wallMs + nowMs)].map(formatTime);
   return `a clock is wrong: on ${name} it was ${there} when the job ran, and here it is ${here}. Set the clocks. To forget that run: ${command}`;
 }

@@ -27,15 +27,15 @@ export class RunClassifier {
   /** Due time of this invocation's run. */
   readonly dueMs: number;
   /** The instance of the first value that was read; `undefined` before that. */
-  #first: number | null | undefined;
+  #firstInstance: number | null | undefined;
 
   constructor(readonly options: ClassifierOptions) {
     this.dueMs = dueTime(options.wallMs);
   }
 
   classify(value: string | null, instanceNumber: number | null, nowMs: number): RunStatus {
-    const isFresh = this.#first !== undefined && this.#first !== instanceNumber;
-    if (this.#first === undefined) this.#first = instanceNumber;
+    const isFresh = this.#firstInstance !== undefined && this.#firstInstance !== instanceNumber;
+    if (this.#firstInstance === undefined) this.#firstInstance = instanceNumber;
     if (value === null) return { kind: "free", dueMs: null };
     const record = parseRecord(value);
     if (record === null) return { kind: "busy", isOurs: false };

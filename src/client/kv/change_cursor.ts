@@ -61,12 +61,12 @@ export class ChangeCursor {
   async next(call: Omit<Call, "waits">, waitMs = 0): Promise<Batch | Stop> {
     const [after, waits] = [this.position, waitMs > 0];
     const first = await this.#ask(waits ? { ...call, waits, timeoutMs: waitMs } : call);
-    const isRefused = first.kind === "refused" || (first.kind === "stalled" && !isSilence(first));
+    const isRefused = first.kind === "refused" || (first.kind === "stalled" && !isTimeout(first));
     // Other nodes may have been silent because they know that nothing has changed.
     const found = waits && (isRefused || first.kind === "gap") ? await this.#ask(call) : first;
     if (found.kind !== "changes" && found.kind !== "stalled") return found;
     const changes = found.kind === "changes" ? found.changes : [];
-    if (changes.length === 0 && !isSilence(first) && (isRefused || this.position === after)) {
+    if (changes.length === 0 && !isTimeout(first) && (isRefused || this.position === after)) {
       await pause(isRefused && waits ? POLL_MS : RETRY_MS);
     }
     return { kind: "changes", changes };
@@ -88,7 +88,7 @@ export class ChangeCursor {
         continue;
       }
       const obstacle = found.kind === "changes" ? TOO_BUSY : found;
-      if (obstacle.kind !== "stalled" || isSilence(found) || performance.now() - movedAtMs >= retryMs) return obstacle;
+      if (obstacle.kind !== "stalled" || isTimeout(found) || performance.now() - movedAtMs >= retryMs) return obstacle;
       await pause(BUSY_MS);
     }
     return this.isReplaced() ? { kind: "replaced" } : null;
@@ -107,6 +107,6 @@ export class ChangeCursor {
 }
 
 /** Returns whether no node has answered, in which case the request has already used up its whole timeout. */
-function isSilence(found: Batch | Stop | Stall): boolean {
+function isTimeout(found: Batch | Stop | Stall): boolean {
   return found.kind === "stalled" && found.failure.outcome === "unknown";
 }

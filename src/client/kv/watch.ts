@@ -105,7 +105,7 @@ export class KvWatch {
         const hasNext = at < updates.length - 1 || this.#cursor.hasMore;
         const isLate = lagMs > MAX_LAG_MS && hasNext;
         const next = updates[at + 1]?.revision ?? this.#cursor.position + 1;
-        const change = isLate ? await this.#skip(mirror, updates.slice(at)) : changeOf(mirror, update, next);
+        const change = isLate ? await this.#skipToLatest(mirror, updates.slice(at)) : changeOf(mirror, update, next);
         const beganMs = performance.now();
         if (change !== null) yield change;
         lagMs = (hasNext && !isLate ? lagMs : 0) + performance.now() - beganMs;
@@ -115,7 +115,7 @@ export class KvWatch {
   }
 
   /** Merges these updates and all that have been chosen since. */
-  async #skip(mirror: Mirror, received: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
+  async #skipToLatest(mirror: Mirror, received: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
     const before = mirror.view()();
     // If a gap interrupts this, the mirror must still be what the caller has seen.
     const updates = received.concat(await this.#receiveUpTo(await this.#lastRevision()));

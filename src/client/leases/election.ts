@@ -6,22 +6,22 @@ import type { ProposeOutcome } from "../api/outcomes.ts";
 // write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after at least 0.975 ttl, and the command was
 // killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow host.
 
-/** Fraction of the ttl after which the holder renews. The time until `STOP` is left for retries. */
-const RENEW = 1 / 3;
+/** Fraction of the ttl after which the holder renews. The time until `STOP_FRACTION` is left for retries. */
+const RENEW_FRACTION = 1 / 3;
 /** On a slow network, renew early enough to fit this many writes, since one may queue behind another instance. */
 const RENEWAL_WRITES = 2.5;
 /** Maximum write latency, as a fraction of the ttl, at which the command starts. Slower renewals would be too late. */
-const SLOWEST_WRITE = 1 / 4;
+const SLOWEST_WRITE_FRACTION = 1 / 4;
 /** Consecutive slow writes that indicate a slow network rather than a spike. */
 const SLOW_WRITES = 3;
 /** Recommended ttl as a multiple of the write latency, allowing for writes that take twice as long. */
 const ADVISED_WRITES = 8;
 /** Fraction of the ttl without a renewal after which the command gets SIGTERM. */
-const STOP = 0.6;
+const STOP_FRACTION = 0.6;
 /** Fraction of the ttl without a renewal after which the command gets SIGKILL. */
-const KILL = 0.8;
+const KILL_FRACTION = 0.8;
 /** A contender's polling interval as a fraction of the ttl. It bounds the extra takeover delay. */
-const POLL = 0.1;
+const POLL_FRACTION = 0.1;
 const MAX_POLL_MS = 1000;
 /** Minimum timeout of a claim, which may first have to open a session. If it is too slow for a lease, the next is faster. */
 const MIN_CLAIM_MS = 5000;
@@ -36,12 +36,12 @@ export const RELEASE_MS = 5000;
 
 /** The length of a lease, in milliseconds from before its write was sent. */
 export function leaseMs(ttlMs: number): { readonly stopMs: number; readonly killMs: number } {
-  return { stopMs: STOP * ttlMs, killMs: KILL * ttlMs };
+  return { stopMs: STOP_FRACTION * ttlMs, killMs: KILL_FRACTION * ttlMs };
 }
 
 /** Contenders up to release 0.4 ignore the holder's ttl, so `paxos elect` renews often enough for their default. */
 export function renewalMs(ttlMs: number): number {
-  return RENEW * Math.min(ttlMs, TTL_MS.usual);
+  return RENEW_FRACTION * Math.min(ttlMs, TTL_MS.usual);
 }
 
 /** What a holder reports if its key changes under a valid lease. */
@@ -80,7 +80,7 @@ export type ElectionStep =
   | { readonly kind: "try"; readonly condition: Condition; readonly timeoutMs: number };
 
 /** A write that a contender has read. */
-interface Sighting {
+interface ObservedWrite {
   readonly instanceNumber: number | null;
   /** When it was first read. */
   readonly sinceMs: number;
@@ -101,7 +101,7 @@ interface Sighting {
 export class Election {
   #lease: Lease | null = null;
   /** The last observed write, and when the lease may be claimed if no other follows. */
-  #seen: Sighting | null = null;
+  #seen: ObservedWrite | null = null;
   /** How long reads have shown that write, not counting outages, in which the holder could not renew. */
   #silentMs = 0;
   #readAtMs = 0;
@@ -111,7 +111,7 @@ export class Election {
   #hasAdvised = false;
 
   /** `ttlMs`: a contender takes the lease after this long without a change. `renewMs`: the holder writes this often. */
-  constructor(readonly ttlMs: number, readonly renewMs: number = RENEW * ttlMs) {}
+  constructor(readonly ttlMs: number, readonly renewMs: number = RENEW_FRACTION * ttlMs) {}
 
   /** The lease, if `next` has confirmed that it is still valid; otherwise `null`. */
   get lease(): Lease | null {
@@ -120,7 +120,8 @@ export class Election {
 
   /** Whether the lease is new enough to start the command. */
   isFresh(nowMs: number): boolean {
-    return this.#lease !== null && nowMs <= this.#lease.stopAtMs - (STOP - SLOWEST_WRITE) * this.ttlMs;
+    return this.#lease !== null &&
+      nowMs <= this.#lease.stopAtMs - (STOP_FRACTION - SLOWEST_WRITE_FRACTION) * this.ttlMs;
   }
 
   next(nowMs: number): ElectionStep {
@@ -129,9 +130,9 @@ export class Election {
     if (nowMs < this.#nextAtMs) {
       return { kind: "wait", untilMs: Math.min(this.#nextAtMs, lease?.stopAtMs ?? Infinity) };
     }
-    if (lease !== null) return attempt(lease.instanceNumber, lease.stopAtMs - nowMs);
+    if (lease !== null) return conditionalWriteStep(lease.instanceNumber, lease.stopAtMs - nowMs);
     if (this.#seen !== null && nowMs >= this.#seen.takeAtMs) {
-      return attempt(this.#seen.instanceNumber, Math.max(this.ttlMs, MIN_CLAIM_MS));
+      return conditionalWriteStep(this.#seen.instanceNumber, Math.max(this.ttlMs, MIN_CLAIM_MS));
     }
     return { kind: "look" };
   }
@@ -145,22 +146,24 @@ export class Election {
   ): void {
     if (isFree) this.#seen = { instanceNumber, sinceMs: nowMs, ttlMs: 0, takeAtMs: nowMs };
     else if (this.#seen === null || this.#seen.instanceNumber !== instanceNumber) {
-      this.#seen = this.#sight(instanceNumber, nowMs, holder);
+      this.#seen = this.#observeNewWrite(instanceNumber, nowMs, holder);
       this.#silentMs = 0;
     } else this.#silentMs += Math.min(nowMs - this.#readAtMs, this.#pollMs + MAX_POLL_MS);
     this.#readAtMs = nowMs;
     this.#nextAtMs = Math.min(nowMs + this.#pollMs, Math.max(nowMs, this.#seen.takeAtMs));
   }
 
-  #sight(instanceNumber: number | null, nowMs: number, holder: HolderTtl | undefined): Sighting {
+  #observeNewWrite(instanceNumber: number | null, nowMs: number, holder: HolderTtl | undefined): ObservedWrite {
     const before = this.#seen;
     const gapsMs = before?.gapsMs === undefined ? [] : [...before.gapsMs.slice(-2), nowMs - before.sinceMs];
     const isGuess = holder === undefined || holder.isAssumed === true;
     let ttlMs = Math.max(this.ttlMs, holder?.ttlMs ?? 0);
     // Older releases reveal their ttl by the pace of their renewals. A gap beyond our own ttl was an outage.
     const paceMs = Math.min(...gapsMs);
-    if (isGuess && paceMs > RENEW * ttlMs + this.#pollMs && paceMs < ttlMs) ttlMs = (paceMs + this.#pollMs) / RENEW;
-    const suspectMs = STOP * (isGuess || holder.isLibrary ? ttlMs : Math.min(holder.ttlMs, TTL_MS.usual));
+    if (isGuess && paceMs > RENEW_FRACTION * ttlMs + this.#pollMs && paceMs < ttlMs) {
+      ttlMs = (paceMs + this.#pollMs) / RENEW_FRACTION;
+    }
+    const suspectMs = STOP_FRACTION * (isGuess || holder.isLibrary ? ttlMs : Math.min(holder.ttlMs, TTL_MS.usual));
     const [takeAtMs, isLibrary] = [nowMs + ttlMs, holder?.isLibrary];
     return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs, suspectMs, isLibrary, ...(before && { gapsMs }) };
   }
@@ -200,7 +203,7 @@ export class Election {
 
   /** Postpones takeover after a long gap between reads, since a slow cluster may have delayed the holder too. */
   excuse(gapMs: number): void {
-    this.spare(this.takeAtMs + gapMs - 2 * this.#pollMs);
+    this.postponeTakeoverUntil(this.takeAtMs + gapMs - 2 * this.#pollMs);
   }
 
   /** When the lease may be taken if the value does not change; `Infinity` if the value is unknown. */
@@ -209,19 +212,19 @@ export class Election {
   }
 
   /** Postpones takeover until at least this time. */
-  spare(untilMs: number): void {
+  postponeTakeoverUntil(untilMs: number): void {
     if (this.#seen !== null) this.#seen = { ...this.#seen, takeAtMs: Math.max(this.#seen.takeAtMs, untilMs) };
   }
 
   /** Resets the takeover timer. */
-  forget(): void {
+  resetTakeoverTimer(): void {
     this.#seen = null;
   }
 
   /** Records a write's latency. After several slow writes in a row, returns a ttl recommendation, once. */
   adviceOn(tookMs: number): string | null {
     if (this.#hasAdvised) return null;
-    if (tookMs <= SLOWEST_WRITE * this.ttlMs) this.#slowMs = [];
+    if (tookMs <= SLOWEST_WRITE_FRACTION * this.ttlMs) this.#slowMs = [];
     else this.#slowMs.push(tookMs);
     if (this.#slowMs.length < SLOW_WRITES) return null;
     this.#hasAdvised = true;
@@ -273,11 +276,11 @@ export class Election {
   }
 
   get #pollMs(): number {
-    return Math.min(POLL * this.ttlMs, MAX_POLL_MS);
+    return Math.min(POLL_FRACTION * this.ttlMs, MAX_POLL_MS);
   }
 }
 
-function attempt(instanceNumber: number | null, timeoutMs: number): ElectionStep {
+function conditionalWriteStep(instanceNumber: number | null, timeoutMs: number): ElectionStep {
   const condition = instanceNumber === null ? { expect: null } : { expectInstance: instanceNumber };
   return { kind: "try", condition, timeoutMs };
 }

@@ -12,7 +12,7 @@ export { ELECTION_FLAGS };
 const MAX_FALLBACKS = 3;
 const MAX_LAST_READS = 1000;
 
-const UNPUBLISHED =
+const UNPUBLISHED_TTL_WARNING =
   "cannot publish this holder's TTL, because the cluster has no transactions or no room: a contender with a shorter one could overlap with it. Use the same TTL on all hosts, and check `paxos status` and `paxos lease list`";
 
 /** Why a write falls back from a transaction to a plain write. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
@@ -64,7 +64,7 @@ export class HolderWrites implements ValueCalls {
     const { key = "" } = options;
     const { value, instanceNumber } = found;
     const last = lastReads.get(key) ?? null;
-    if (this.#is(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
+    if (this.#isVersionAt(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
     const row = await kv?.get(key, { keysOnly: true, ...left() });
     // Going on without an answer could cut the holder's ttl short.
     if (row?.outcome === "unknown" || (row?.outcome === "refused" && (row.cause === "busy" || row.denied))) return row;
@@ -86,7 +86,7 @@ export class HolderWrites implements ValueCalls {
     if (value === null || typeof options.expect === "string") return await this.client.propose(value, options);
     const left = countDown(options);
     const { clusterId } = this;
-    const marked = await this.#mark(value, claim, options, left);
+    const marked = await this.#writeClaim(value, claim, options, left);
     const isPlain = typeof marked === "string";
     if (isPlain && clusterId !== undefined && clusterId !== this.clusterId) return OTHER_CLUSTER;
     let outcome: Written = isPlain ? await this.client.propose(value, { ...options, ...left() }) : marked;
@@ -94,13 +94,13 @@ export class HolderWrites implements ValueCalls {
     this.#last = { ...outcome, clusterId: this.clusterId };
     if (marked === "rejected" && claim !== undefined) {
       // The key may have been released between the two attempts. The work must not start before its ttl is published.
-      const again = await this.#mark(value, claim, { ...options, expectInstance: outcome.instanceNumber }, left);
+      const again = await this.#writeClaim(value, claim, { ...options, expectInstance: outcome.instanceNumber }, left);
       if (typeof again !== "string" && again.outcome !== "not_chosen") outcome = again;
       if (outcome.outcome !== "chosen") return outcome;
       this.#last = { ...outcome, clusterId: this.clusterId };
     }
     const exceedsAssumed = (claim?.ttlMs ?? 0) > (claimOf(value, {})?.ttlMs ?? 0);
-    if (this.#isPublished && !outcome.isPublished && exceedsAssumed) this.warn?.(UNPUBLISHED);
+    if (this.#isPublished && !outcome.isPublished && exceedsAssumed) this.warn?.(UNPUBLISHED_TTL_WARNING);
     this.#isPublished = outcome.isPublished ?? false;
     // Revisions came with transactions, so this also notices an upgrade.
     this.#hasTransactions = outcome.revision !== undefined;
@@ -109,7 +109,7 @@ export class HolderWrites implements ValueCalls {
   }
 
   /** Writes the key and its claim in one transaction. Nothing was written if this returns a `Fallback`. */
-  async #mark(
+  async #writeClaim(
     value: string,
     claim: Claim | undefined,
     { key = "", expectInstance }: ProposeOptions,
@@ -118,7 +118,7 @@ export class HolderWrites implements ValueCalls {
     const { client: { kv }, clusterId } = this;
     if (kv === undefined || !this.#hasTransactions) return "unsupported";
     if (this.#fallbacks >= MAX_FALLBACKS) return "rejected";
-    const isOwn = this.#is(this.#last, expectInstance);
+    const isOwn = this.#isVersionAt(this.#last, expectInstance);
     let ifRevision = expectInstance === undefined ? 0 : isOwn ? this.#last!.revision : undefined;
     if (ifRevision === undefined) {
       const found = await kv.get(key, { keysOnly: true, ...left() });
@@ -143,7 +143,7 @@ export class HolderWrites implements ValueCalls {
     return outcome.unsupported ? "unsupported" : outcome.cause === "no_room" ? "no_room" : "rejected";
   }
 
-  #is(version: Version | null, instanceNumber: number | null | undefined): boolean {
+  #isVersionAt(version: Version | null, instanceNumber: number | null | undefined): boolean {
     return version !== null && version.instanceNumber === instanceNumber && version.clusterId === this.clusterId;
   }
 }

@@ -142,7 +142,7 @@ export class Term {
       const step = election.next(nowMs);
       const lease = this.#deadline.leftMs() > 0 ? election.lease : null;
       if (this.#isHeld && lease === null) return this.#expire();
-      if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#hold(lease.fence));
+      if (!this.#isHeld && lease !== null && election.isFresh(nowMs)) grant(this.#beginHolding(lease.fence));
       if (step.kind === "look") await this.#poll();
       else if (step.kind === "try") await (this.#writing = this.#write(step.condition, step.timeoutMs));
       else if (this.#timeoutMs === 0 && election.lease === null) this.#timeOut();
@@ -204,7 +204,7 @@ export class Term {
     }
   }
 
-  #hold(fence: number): HeldLease {
+  #beginHolding(fence: number): HeldLease {
     this.#isHeld = true;
     this.#stopTimer();
     this.#watching?.abort();

@@ -19,7 +19,7 @@ export class RollCall {
     waitedMs: () => number,
   ): Promise<T | string> {
     let present = new Set<string>();
-    const stopTimer = this.timers.start(timeoutMs / 2, () => present = this.#call(nodes, timeoutMs / 2));
+    const stopTimer = this.timers.start(timeoutMs / 2, () => present = this.#askWhoIsUp(nodes, timeoutMs / 2));
     const found = await read.finally(stopTimer);
     if (found !== null) return found;
     const silent = nodes.filter((node) => !present.has(node));
@@ -27,7 +27,7 @@ export class RollCall {
     return `no quorum has answered in time${silent.length === 0 ? "" : `; ${noAnswer(silent, waitedMs())}`}`;
   }
 
-  #call(nodes: readonly string[], timeoutMs: number): Set<string> {
+  #askWhoIsUp(nodes: readonly string[], timeoutMs: number): Set<string> {
     const nowMs = performance.now();
     if (nowMs >= this.#round.untilMs) {
       this.#round = { untilMs: nowMs + timeoutMs, present: new Set(), asked: new Set() };

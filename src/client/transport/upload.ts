@@ -49,7 +49,9 @@ export class Upload {
       }
       // The silence of the earlier nodes may have been an outage of the client's own link.
       const probeMs = 2 * this.exchange.timing.retryDelayMs(node, "nothing");
-      await Promise.all(this.copies.filter(({ isStalled }) => isStalled).map((copy) => this.#review(copy, probeMs)));
+      await Promise.all(
+        this.copies.filter(({ isStalled }) => isStalled).map((copy) => this.#checkProgress(copy, probeMs)),
+      );
     }
     // The write's session means nothing to a cluster that has replaced the first one meanwhile.
     const { id } = this.exchange.options.tracker;
@@ -66,7 +68,7 @@ export class Upload {
   async isUnderWay(): Promise<boolean> {
     const local = this.exchange.options.local?.name;
     const active = this.copies.find((copy) => !copy.isStalled && (copy.node === local || isInFlightOverTcp(copy)));
-    if (active !== undefined) return await this.#review(active, PROBE_MS);
+    if (active !== undefined) return await this.#checkProgress(active, PROBE_MS);
     // These probes only serve to explain a timeout.
     for (const copy of this.copies) {
       if (!this.#probes.some(({ node }) => node === copy.node)) this.#probe(copy, PROBE_MS);
@@ -99,7 +101,7 @@ export class Upload {
   }
 
   /** Probes the copy's node, and returns whether the copy is still making progress. The other copies go on waiting for it if so. */
-  async #review(copy: Pending, probeMs: number): Promise<boolean> {
+  async #checkProgress(copy: Pending, probeMs: number): Promise<boolean> {
     const dueMs = this.#dueMs.get(copy) ?? performance.now() + slowWriteMs(this.#queuedBytes);
     if (!copy.isConnecting) this.#dueMs.set(copy, dueMs);
     const waitMs = Math.min(probeMs, dueMs - performance.now(), this.#leftMs - RESERVE * this.timeoutMs);

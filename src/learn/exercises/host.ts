@@ -25,7 +25,7 @@ export class Host {
   node: ExerciseChain | null = null;
   #loop: BaseEffectLoop<State> | null = null;
   #disk: State;
-  #actions = 0;
+  #actionsForInput = 0;
   /** How often the node has called its host in the whole run. */
   work: number = 0;
 
@@ -41,7 +41,7 @@ export class Host {
   }
 
   start(Node: NodeClass): void {
-    const [act, { surroundings }] = [() => this.#act(), this];
+    const [act, { surroundings }] = [() => this.#countAction(), this];
     const env = { now: () => (act(), this.env.now()), random: () => (act(), this.env.random()) };
     const node = new Node({ name: this.name, env, settings: SETTINGS, voters: this.plan.nodes });
     const out = new class extends BaseOutbox {
@@ -78,7 +78,7 @@ export class Host {
   }
 
   get isMaster(): boolean {
-    this.#actions = 0;
+    this.#actionsForInput = 0;
     return Boolean(this.node?.isMaster);
   }
 
@@ -88,13 +88,13 @@ export class Host {
 
   /** Runs one input of the node. */
   handle(input: () => void): void {
-    this.#actions = 0;
+    this.#actionsForInput = 0;
     input();
   }
 
-  #act(): void {
+  #countAction(): void {
     this.work++;
-    if (++this.#actions <= MAX_ACTIONS) return;
+    if (++this.#actionsForInput <= MAX_ACTIONS) return;
     throw new MalformedAnswer(
       `${this.name} used this.out, this.env or offerSoon ${MAX_ACTIONS} times for one input, so it is in a loop. ` +
         "Time stands still while your code runs: wait with this.out.setTimer",

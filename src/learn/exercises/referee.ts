@@ -84,7 +84,7 @@ export class Referee {
   #promised(name: string, promise: Message & { type: "promise" }): string | null {
     const id = formatProposalId(promise.proposalId);
     this.#promisers.set(id, (this.#promisers.get(id) ?? new Set<string>()).add(name));
-    this.#raise(name, promise.proposalId);
+    this.#raiseHighestId(name, promise.proposalId);
     const vote = this.#votes.get(`${promise.instanceNumber} ${name}`);
     const truth = { acceptedId: vote?.id ?? null, acceptedValue: vote?.value ?? null };
     const isTrue = sameProposalId(promise.acceptedId, truth.acceptedId) &&
@@ -128,7 +128,7 @@ export class Referee {
     const id = formatProposalId(vote.proposalId);
     if (proposal === undefined) return `${name} accepted ${id}, under which nothing was proposed.`;
     this.#votes.set(`${vote.instanceNumber} ${name}`, proposal);
-    const highest = this.#raise(name, vote.proposalId);
+    const highest = this.#raiseHighestId(name, vote.proposalId);
     if (sameProposalId(highest, vote.proposalId)) return null;
     return `${name} accepted ${id} after it had promised or accepted the higher ${formatProposalId(highest)}.`;
   }
@@ -142,7 +142,7 @@ export class Referee {
     this.violate(text, event, { hasTwoValues: true });
   }
 
-  #raise(name: string, id: ProposalId): ProposalId {
+  #raiseHighestId(name: string, id: ProposalId): ProposalId {
     if (compareProposalIds(id, this.#highest.get(name) ?? null) > 0) this.#highest.set(name, id);
     return this.#highest.get(name)!;
   }

@@ -47,12 +47,12 @@ export class Simulation implements Run {
       const env = { now: () => CLOCK_OFFSETS_MS[index]! + this.nowMs * rate, random: () => random.unit() };
       return [name, new Host(name, env, this.#hostEnvironment(name, rate), plan)];
     }));
-    for (const name of plan.nodes) this.#after(0, () => this.#start(name, { kind: "note", label: "start" }));
+    for (const name of plan.nodes) this.#scheduleAfter(0, () => this.#start(name, { kind: "note", label: "start" }));
     for (const step of plan.steps) {
       if ("nth" in step) this.#messageFaults.set(`${step.from} ${step.to} ${step.type} ${step.nth}`, step);
-      else if (step.kind === "request") this.#after(step.atMs, () => this.#request(step));
-      else if (step.after === undefined) this.#after(step.atMs, () => this.#beginOutage(step));
-      else this.#after(step.atMs, () => this.#awaitingMessage.add(step));
+      else if (step.kind === "request") this.#scheduleAfter(step.atMs, () => this.#request(step));
+      else if (step.after === undefined) this.#scheduleAfter(step.atMs, () => this.#beginOutage(step));
+      else this.#scheduleAfter(step.atMs, () => this.#awaitingMessage.add(step));
     }
   }
 
@@ -92,11 +92,11 @@ export class Simulation implements Run {
     return this;
   }
 
-  #after(delayMs: number, action: () => void): void {
+  #scheduleAfter(delayMs: number, action: () => void): void {
     this.#queue.add(this.nowMs + delayMs, action);
   }
 
-  get #event(): RunEvent {
+  get #currentEvent(): RunEvent {
     return this.events.at(-1)!;
   }
 
@@ -141,14 +141,14 @@ export class Simulation implements Run {
     this.#dispatch(name, occurrence, (host) => host.start(this.candidate.Node));
   }
 
-  #find(name: string): string | undefined {
+  #resolveNodeName(name: string): string | undefined {
     return name === MASTER ? this.plan.nodes.find((one) => this.#hosts.get(one)!.isMaster) : name;
   }
 
   #request(step: RequestStep): void {
-    const [name, { value }] = [this.#find(step.node), step];
+    const [name, { value }] = [this.#resolveNodeName(step.node), step];
     if (name === undefined || this.#hosts.get(name)!.node === null || this.#remainingMs(name, "pause") > 0) {
-      return this.#after(CLIENT_RETRY_MS, () => this.#request(step));
+      return this.#scheduleAfter(CLIENT_RETRY_MS, () => this.#request(step));
     }
     const from = String(this.requests.length);
     this.requests.push({ value, node: name, atMs: this.nowMs, tookMs: null, isAbandoned: false });
@@ -157,7 +157,7 @@ export class Simulation implements Run {
   }
 
   #beginOutage({ kind, node, forMs }: OutageStep): void {
-    const name = this.#find(node);
+    const name = this.#resolveNodeName(node);
     if (name === undefined || this.#hosts.get(name)!.node === null) return;
     if (this.#remainingMs(name, kind, "isolate", "pause") > 0) return;
     if (kind !== "crash") {
@@ -165,11 +165,11 @@ export class Simulation implements Run {
       if (kind === "stall") return;
       const mark = (label: string) => this.#dispatch(name, { kind: "note", label }, () => {});
       mark(MARKS[kind][0]);
-      return this.#after(forMs, () => mark(MARKS[kind][1]));
+      return this.#scheduleAfter(forMs, () => mark(MARKS[kind][1]));
     }
     this.#dispatch(name, { kind: "crash", label: "crash" }, (host) => host.crash(this.plan.seed % 2 === 1));
     for (const request of this.requests) request.isAbandoned ||= request.node === name && request.tookMs === null;
-    this.#after(forMs, () => this.#start(name, { kind: "restart", label: "restart" }));
+    this.#scheduleAfter(forMs, () => this.#start(name, { kind: "restart", label: "restart" }));
   }
 
   /** Returns how much longer the node suffers an outage of one of these kinds. */
@@ -180,7 +180,7 @@ export class Simulation implements Run {
 
   /** Schedules an input of a node. Outages of these kinds hold it back. */
   #input(name: string, delayMs: number, kinds: OutageStep["kind"][], action: () => void): void {
-    this.#after(delayMs, () => {
+    this.#scheduleAfter(delayMs, () => {
       const heldMs = this.#remainingMs(name, ...kinds);
       if (heldMs > 0) this.#input(name, heldMs, kinds, action);
       else action();
@@ -194,9 +194,9 @@ export class Simulation implements Run {
     const timers = new Map<string, () => void>();
     return {
       observe: (node, message) => {
-        if (this.#event.sent.at(-1) === message) return;
-        this.#event.sent.push(message);
-        this.#referee.sent(node, message, this.#event);
+        if (this.#currentEvent.sent.at(-1) === message) return;
+        this.#currentEvent.sent.push(message);
+        this.#referee.sent(node, message, this.#currentEvent);
       },
       send: (to, message) => this.#send(name, to, message as Message),
       respond: (client, given) => {
@@ -204,7 +204,7 @@ export class Simulation implements Run {
         if (response.result !== "chosen") return void (request.isAbandoned = true);
         request.tookMs = this.nowMs - request.atMs;
         this.#answeredInstances = Math.max(this.#answeredInstances, response.instanceNumber + 1);
-        this.#event.notes.push("answers its client");
+        this.#currentEvent.notes.push("answers its client");
       },
       setTimer: (timer, delayMs, fire) => {
         timers.set(timer, fire);
@@ -215,7 +215,7 @@ export class Simulation implements Run {
         });
       },
       cancelTimer: (timer) => void timers.delete(timer),
-      announce: (effect) => void this.#event.notes.push(describeEffect(effect)),
+      announce: (effect) => void this.#currentEvent.notes.push(describeEffect(effect)),
       stopped() {},
     };
   }
@@ -224,12 +224,12 @@ export class Simulation implements Run {
     const link = `${from} ${to} ${sent.type}`;
     const nth = this.#sentCounts.get(link) ?? 0;
     this.#sentCounts.set(link, nth + 1);
-    const origin = { from, sentBy: this.#event.index, sentMs: this.nowMs };
+    const origin = { from, sentBy: this.#currentEvent.index, sentMs: this.nowMs };
     this.sendings.push({ atMs: this.nowMs, type: sent.type, sentBy: origin.sentBy });
     for (const step of this.#awaitingMessage) {
       if (step.after?.type !== sent.type) continue;
       this.#awaitingMessage.delete(step);
-      this.#after(step.after.delayMs, () => this.#beginOutage(step));
+      this.#scheduleAfter(step.after.delayMs, () => this.#beginOutage(step));
     }
     const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ??
       this.#messageFaults.get(`${link} all`) ?? {};
@@ -254,7 +254,7 @@ export class Simulation implements Run {
    * A paused node is asked too: it could resume at any moment, and serve a read before its timers fire.
    */
   #checkMasters(): void {
-    const [event, last] = [this.#event, this.masters.at(-1)];
+    const [event, last] = [this.#currentEvent, this.masters.at(-1)];
     const masters = this.plan.nodes.filter((name) => this.#hosts.get(name)!.isMaster);
     const node = masters.find((name) => name !== last?.node) ?? masters[0] ?? null;
     if (node !== (last?.node ?? null)) {

@@ -28,7 +28,7 @@ function line(method: string, text: string, isRunBy: CodeLine["isRunBy"]): CodeL
 }
 
 /** Returns a test for a node that answers this input with this message. */
-function answers(input: string, output: string): CodeLine["isRunBy"] {
+function repliesWith(input: string, output: string): CodeLine["isRunBy"] {
   return (step) => step.input === input && step.sent.includes(output);
 }
 
@@ -36,10 +36,10 @@ const isProposing = ({ input, sent }: Step) => input === "promise" && sent.inclu
 
 /** If an event has run several lines of a lesson, the first one here is marked. */
 export const CODE_LINES: readonly CodeLine[] = [
-  line("receivePrepare", "return this.refuse", answers("prepare", "nack")),
-  line("receivePrepare", 'return { type: "promise"', answers("prepare", "promise")),
-  line("receiveAccept", "this.promisedId) < 0) return this.refuse", answers("accept", "nack")),
-  line("receiveAccept", "this.acceptedValue = value", answers("accept", "accepted")),
+  line("receivePrepare", "return this.refuse", repliesWith("prepare", "nack")),
+  line("receivePrepare", 'return { type: "promise"', repliesWith("prepare", "promise")),
+  line("receiveAccept", "this.promisedId) < 0) return this.refuse", repliesWith("accept", "nack")),
+  line("receiveAccept", "this.acceptedValue = value", repliesWith("accept", "accepted")),
   line(
     "receiveAccepted",
     "this.chosenId = proposalId",
@@ -59,7 +59,7 @@ export const CODE_LINES: readonly CodeLine[] = [
     'return { type: "prepare"',
     ({ sent, then, now }) => sent.includes("prepare") && then.promised !== now.promised,
   ),
-  line("broadcast", "this.out.send", answers("call", "prepare")),
+  line("broadcast", "this.out.send", repliesWith("call", "prepare")),
   line("restore", "= state", ({ input }) => input === "restart"),
   line(
     "save",
@@ -68,11 +68,11 @@ export const CODE_LINES: readonly CodeLine[] = [
   ),
   line("proposalRefused", 'setTimer("backoff"', ({ then, now }) => now.retry === "backoff" && then.retry !== "backoff"),
   line("#sendAgain", "this.out.send", ({ input, sent }) => input === "timer retransmit" && sent.length > 0),
-  line("timerFired", 'name === "takeover"', answers("timer takeover", "prepare")),
-  line("timerFired", "if (this.isDecisionNeeded)", answers("timer backoff", "prepare")),
+  line("timerFired", 'name === "takeover"', repliesWith("timer takeover", "prepare")),
+  line("timerFired", "if (this.isDecisionNeeded)", repliesWith("timer backoff", "prepare")),
   line("catchUp", "this.state.restore", ({ input, hasAdvanced }) => input === "snapshot" && hasAdvanced),
   line("peerIsBehind", "this.sendSnapshot", ({ sent }) => sent.includes("snapshot")),
-  line("peerIsAhead", "this.#ask(name)", answers("ahead", "sync")),
+  line("peerIsAhead", "this.#ask(name)", repliesWith("ahead", "sync")),
   line(
     "continueFrom",
     "this.promises.set",
@@ -80,8 +80,8 @@ export const CODE_LINES: readonly CodeLine[] = [
       strategies.includes("SingleRoundTrip") && hasAdvanced && then.tally?.asksFor === "votes",
   ),
   line("advance", "this.instanceNumber = instanceNumber", ({ hasAdvanced }) => hasAdvanced),
-  line("offer", "this.decisionWanted()", answers("call", "prepare")),
-  line("offer", "this.broadcastAcceptIfAny", answers("call", "accept")),
+  line("offer", "this.decisionWanted()", repliesWith("call", "prepare")),
+  line("offer", "this.broadcastAcceptIfAny", repliesWith("call", "accept")),
   line(
     "isMaster",
     "return",

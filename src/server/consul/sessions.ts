@@ -46,19 +46,19 @@ interface Settings {
 type Action = (access: Access, argument: string, request: HttpRequest, query: URLSearchParams) => Promise<HttpResponse>;
 
 export const SESSION_ROUTES: ReadonlyMap<string, Route> = new Map([
-  action("PUT", "create", create),
-  action("PUT", "renew", (access, id) => renew(access, idOf(id))),
-  action("PUT", "destroy", async (access, id) => {
+  sessionRoute("PUT", "create", create),
+  sessionRoute("PUT", "renew", (access, id) => renew(access, idOf(id))),
+  sessionRoute("PUT", "destroy", async (access, id) => {
     await commit(access, [{ op: "revoke", lease: idOf(id) }]);
     return booleanResponse(true);
   }),
-  action("GET", "list", show(() => ({}))),
-  action("GET", "info", show((id) => ({ lease: idOf(id) }))),
-  action("GET", "node", show((name) => ({ node: decodeKey(name) ?? name }))),
+  sessionRoute("GET", "list", listingAction(() => ({}))),
+  sessionRoute("GET", "info", listingAction((id) => ({ lease: idOf(id) }))),
+  sessionRoute("GET", "node", listingAction((name) => ({ node: decodeKey(name) ?? name }))),
   ["/v1/session/", () => text(404, "use create, renew/ID, destroy/ID, info/ID, node/NAME or list")],
 ]);
 
-function action(method: string, name: string, answer: Action): [string, Route] {
+function sessionRoute(method: string, name: string, answer: Action): [string, Route] {
   const path = `/v1/session/${name}/`;
   return [
     path,
@@ -73,7 +73,7 @@ function idOf(argument: string): string {
   return validate<string>("the session ID", leaseId, argument);
 }
 
-function show(filterOf: (argument: string) => Omit<Filter, "viewer">): Action {
+function listingAction(filterOf: (argument: string) => Omit<Filter, "viewer">): Action {
   return (access, argument, request, query) => {
     const filter = filterOf(argument);
     return readAs(access.cluster(), query, waitOf(request, query), (wait, local) => list(access, filter, wait, local));

@@ -25,7 +25,7 @@ export async function streamList<Page>(
   const options = access.cluster();
   const { lists } = options.shares;
   let abort = () => {};
-  const holder = { idleSinceMs: Infinity, giveWay: () => abort() };
+  const holder = { idleSinceMs: Infinity, evict: () => abort() };
   const releaseShare = lists.take(access.user, holder);
   if (releaseShare === null) {
     throw new RequestError(`this node is sending ${lists.limit} large lists, which is the limit: try again later`, 500);

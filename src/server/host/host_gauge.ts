@@ -46,7 +46,9 @@ const VOLATILE: Readonly<Record<number, string>> = {
 
 /** Returns the type of the file system that holds a file, if it is one of those. */
 export function volatileFileSystemOf(path: string): string | undefined {
-  return platform.os === "linux" ? VOLATILE[ask("statfs", () => statfsSync(path).type >>> 0) ?? 0] : undefined;
+  return platform.os === "linux"
+    ? VOLATILE[queryIfPermitted("statfs", () => statfsSync(path).type >>> 0) ?? 0]
+    : undefined;
 }
 
 /** Measures the disk and the memory of a node, and makes its files fit a disk that is nearly full. */
@@ -56,7 +58,7 @@ export class HostGauge {
   /** The free space as the file system reports it. */
   #freeBytes = 0;
   #blockBytes: number | undefined;
-  #memoryBytes: number | null = ask("systemMemoryInfo", memoryLimit) || null;
+  #memoryBytes: number | null = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
   #youngBytes = MIN_YOUNG_BYTES;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
   /** V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers run. */
@@ -78,7 +80,7 @@ export class HostGauge {
 
   /** Must be called periodically. */
   check(): void {
-    this.#memoryBytes = ask("systemMemoryInfo", memoryLimit) || null;
+    this.#memoryBytes = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
     const disk = this.#measureDisk();
     if (disk !== null) this.#files.growReserve(this.#freeBytes, disk.ownBytes);
   }
@@ -117,7 +119,7 @@ export class HostGauge {
 
   #measureDisk(): DiskSpace | null {
     const { store, sizes, state } = this;
-    const found = ask("statfs", () => statfsSync(dirname(store.path)));
+    const found = queryIfPermitted("statfs", () => statfsSync(dirname(store.path)));
     // Some virtual file systems report no size.
     if (!found?.blocks) return this.#disk = null;
     this.#blockBytes ??= blockBytesOf(dirname(store.path)) ?? found.bsize;
@@ -161,6 +163,6 @@ function blockBytesOf(directory: string): number | null {
 }
 
 /** Calls `read` to query the operating system, if the process's permissions allow that without a prompt. */
-function ask<T>(kind: "statfs" | "systemMemoryInfo", read: () => T): T | null {
+function queryIfPermitted<T>(kind: "statfs" | "systemMemoryInfo", read: () => T): T | null {
   return ignoreErrors(() => serverPlatform.mayAsk(kind) ? read() : null);
 }

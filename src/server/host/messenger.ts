@@ -36,7 +36,7 @@ export class Messenger {
   /** The inputs that wait to be delivered together. */
   #burst: Input[] = [];
   #requestDatagrams = 0;
-  #received: (inputs: readonly Input[]) => void = () => {};
+  #onInputs: (inputs: readonly Input[]) => void = () => {};
 
   constructor(readonly options: InboundOptions) {
     this.transport = new Transport(options, this.traffic);
@@ -46,7 +46,7 @@ export class Messenger {
 
   /** Delivers valid messages until `close`, batching those that arrive together. */
   run(received: (inputs: readonly Input[]) => void): Promise<void> {
-    this.#received = received;
+    this.#onInputs = received;
     // Waiting one event loop turn lets queued datagrams share a save. That adds latency, so a lone datagram is delivered at once.
     const deliverSoon = async () => {
       const { received } = this.traffic;
@@ -81,7 +81,7 @@ export class Messenger {
     this.#requestDatagrams = 0;
     const inputs = this.#burst;
     this.#burst = [];
-    this.#received(inputs);
+    this.#onInputs(inputs);
   };
 
   /** Sends a message to a peer, best effort. */

@@ -176,7 +176,7 @@ export class Server {
   #announce(event: Announcement): void {
     const { owner: { name }, store: { path }, drops, log } = this.#parts;
     if (event.kind === "dropped") return drops.count(event.reason);
-    if (event.kind === "trouble" && event.isContradicted) return this.#keepState(event.text);
+    if (event.kind === "trouble" && event.isContradicted) return this.#keepCopyOfState(event.text);
     log.event(event);
     if (event.kind !== "retired") return;
     if (!event.isReplaced) {
@@ -191,7 +191,7 @@ export class Server {
   }
 
   /** Keeps a copy of the present state. The node goes on even if that fails, because a faulty peer must not cost the cluster its quorum. */
-  #keepState(reason: string): void {
+  #keepCopyOfState(reason: string): void {
     const { owner: { name }, store, log } = this.#parts;
     const warn = (text: string) => log.event({ kind: "trouble", text });
     warn(reason);

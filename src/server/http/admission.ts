@@ -14,7 +14,7 @@ const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
 
 /** Users with more than `MAX_UNPACED_CONNECTIONS` connections are paced. Together, they get `RESPONSES_PER_TURN` responses per tick of a timer. */
-const [CROWD, RESPONSES_PER_TURN] = [256, 16];
+const [MAX_UNPACED_CONNECTIONS, RESPONSES_PER_TURN] = [256, 16];
 const pacers = new Map<string, ReadPacer>();
 
 type Answer = () => HttpResponse | Promise<HttpResponse>;
@@ -28,9 +28,9 @@ export function admitAsRead(request: HttpRequest): void {
 /** Charges a request to its user: its connection, its place among the requests, and the memory of large bodies, which take turns. */
 export async function admit(shares: Shares, exchange: Exchange, answer: Answer): Promise<HttpResponse> {
   const { user, method } = exchange;
-  if (!exchange.carrier.link.assign(user)) return busy("has too many connections");
+  if (!exchange.carrier.link.assign(user)) return busyResponse("has too many connections");
   const release = shares.requests.take(user);
-  if (release === null) return busy(`has ${shares.requests.limit} requests in progress`);
+  if (release === null) return busyResponse(`has ${shares.requests.limit} requests in progress`);
   try {
     const uploadBytes = method === "GET" ? 0 : expectedBytes(exchange);
     const response = await (uploadBytes > FREE_BYTES ? upload(shares, exchange, uploadBytes, answer) : answer());
@@ -41,10 +41,10 @@ export async function admit(shares: Shares, exchange: Exchange, answer: Answer):
       (method === "GET" || reads.has(exchange) || response.headers.has("x-consul-index"));
     if (!mayWait) return response;
     exchange.onEnd = await shares.download_bytes.wait(user, exchange, bytes);
-    return exchange.onEnd === null ? busy("is sending too many large values") : response;
+    return exchange.onEnd === null ? busyResponse("is sending too many large values") : response;
   } finally {
     release();
-    if (shares.connections.usedBy(user) > CROWD) await pace(user);
+    if (shares.connections.usedBy(user) > MAX_UNPACED_CONNECTIONS) await pace(user);
   }
 }
 
@@ -55,7 +55,7 @@ async function upload(shares: Shares, exchange: Exchange, bytes: number, answer:
   try {
     // After a long wait the client may have retried elsewhere, and this copy could overwrite a later write.
     const isFresh = !signal.aborted && performance.now() < untilMs;
-    return release !== null && isFresh ? await answer() : busy("is receiving too many large values");
+    return release !== null && isFresh ? await answer() : busyResponse("is receiving too many large values");
   } finally {
     release?.();
   }
@@ -68,8 +68,8 @@ async function upload(shares: Shares, exchange: Exchange, bytes: number, answer:
  */
 function pace(user: string): Promise<void> | null {
   if (!pacers.has(user)) pacers.set(user, new ReadPacer((next) => setTimeout(next)));
-  const crowds = [...pacers].filter(([name, { isBusy }]) => isBusy || name === user).length;
-  return pacers.get(user)!.admit(crowds * TURN_BYTES / RESPONSES_PER_TURN);
+  const pacedUsers = [...pacers].filter(([name, { isBusy }]) => isBusy || name === user).length;
+  return pacers.get(user)!.admit(pacedUsers * TURN_BYTES / RESPONSES_PER_TURN);
 }
 
 /** Most bodies of unknown length are small. At the full limit, two of them would hold up all others. */
@@ -78,6 +78,6 @@ function expectedBytes({ headers, body }: HttpRequest): number {
   return Math.min(parseInt(headers.get("content-length") ?? `${MAX_COMMAND_BYTES}`), MAX_UPDATE_BYTES);
 }
 
-function busy(why: string): HttpResponse {
+function busyResponse(why: string): HttpResponse {
   return text(503, `this node ${why}: try again later, or ask another node`, { ...TRY_AGAIN, connection: "close" });
 }

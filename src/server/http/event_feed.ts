@@ -78,7 +78,7 @@ export class EventFeed implements NodeLog {
         reader = { stream, missed: 0, hasValues, release: register?.(() => this.#end(reader)) };
         this.#readers.add(reader);
         stream.enqueue(this.#format("state", { ...this.extraFields(), ...state, save_ms: null }, hasValues));
-        if (!this.#hasQuorum) stream.enqueue(toMessage(logLine(this.name, "cluster", QUORUM_LOST)));
+        if (!this.#hasQuorum) stream.enqueue(toServerSentEvent(logLine(this.name, "cluster", QUORUM_LOST)));
         this.#schedulePing();
       },
       cancel: () => this.#unsubscribe(reader),
@@ -96,7 +96,7 @@ export class EventFeed implements NodeLog {
   }
 
   #format(event: string, fields: Readonly<Record<string, unknown>>, hasValues: boolean): string {
-    return toMessage(logLine(this.name, event, hasValues ? fields : withoutValues(event, fields)));
+    return toServerSentEvent(logLine(this.name, event, hasValues ? fields : withoutValues(event, fields)));
   }
 
   #publish(event: string, fields: Readonly<Record<string, unknown>>): void {
@@ -114,7 +114,7 @@ export class EventFeed implements NodeLog {
         reader.missed++;
         continue;
       }
-      if (missed > 0) stream.enqueue(toMessage(logLine(this.name, "missed", { count: missed })));
+      if (missed > 0) stream.enqueue(toServerSentEvent(logLine(this.name, "missed", { count: missed })));
       reader.missed = 0;
       stream.enqueue(textFor(reader));
     }
@@ -136,6 +136,6 @@ export class EventFeed implements NodeLog {
 }
 
 /** Formats a line of JSON as a server-sent event. */
-function toMessage(line: string): string {
+function toServerSentEvent(line: string): string {
   return `data: ${line}\n\n`;
 }

@@ -33,7 +33,7 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
     case "receiving":
       return transferToJson(event);
     case "lease":
-      return { change: event.change, master_uid: event.holder, for_ms: round(event.forMs) };
+      return { change: event.change, master_uid: event.holder, for_ms: roundToMicroseconds(event.forMs) };
     case "notice":
     case "trouble":
     case "retired":
@@ -41,7 +41,7 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
     case "dropped":
       return { counts: Object.fromEntries(event.counts) };
     case "saved":
-      return { ...stateFields(event.state), save_ms: round(event.saveMs) };
+      return { ...stateFields(event.state), save_ms: roundToMicroseconds(event.saveMs) };
     case "stopped":
       return {};
   }
@@ -89,6 +89,6 @@ export function stateFields({ instanceNumber, snapshot, acceptor }: NodeState): 
 }
 
 /** Rounds to microseconds. */
-function round(ms: number): number {
+function roundToMicroseconds(ms: number): number {
   return Math.round(ms * 1000) / 1000;
 }

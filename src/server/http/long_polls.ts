@@ -118,9 +118,9 @@ export class LongPolls {
     }
   }
 
-  /** Counts a poll; `null` if there is no room. Calls `end` at shutdown, and after `onGiveWay` if another user needs its place. */
-  admit(user: string, end: () => void, onGiveWay: () => void): Release | null {
-    const release = this.pool.take(user, { idleSinceMs: Infinity, giveWay: () => (onGiveWay(), end()) });
+  /** Counts a poll; `null` if there is no room. Calls `end` at shutdown, and after `onEvicted` if another user needs its place. */
+  admit(user: string, end: () => void, onEvicted: () => void): Release | null {
+    const release = this.pool.take(user, { idleSinceMs: Infinity, evict: () => (onEvicted(), end()) });
     if (release === null) return null;
     this.#pending.add(end);
     return () => (this.#pending.delete(end), release());

@@ -173,7 +173,7 @@ function openMetrics({ name, type, help, samples }: Family): string[] {
     `# TYPE ${name} ${type}`,
     ...unit === undefined ? [] : [`# UNIT ${name} ${unit}`],
     `# HELP ${name} ${help}.`,
-    ...samples.map((sample) => line(name + SUFFIX[type], sample)),
+    ...samples.map((sample) => sampleLine(name + SUFFIX[type], sample)),
   ];
 }
 
@@ -182,11 +182,11 @@ function classic({ name, type, help, samples }: Family): string[] {
   return [
     `# HELP ${full} ${help}.`,
     `# TYPE ${full} ${type === "info" ? "gauge" : type}`,
-    ...samples.map((sample) => line(full, sample)),
+    ...samples.map((sample) => sampleLine(full, sample)),
   ];
 }
 
-function line(name: string, [labels, value, suffix = ""]: Sample): string {
+function sampleLine(name: string, [labels, value, suffix = ""]: Sample): string {
   const pairs = Object.entries(labels).map(([label, value]) => `${label}="${escapeLabel(value)}"`);
   return `${name}${suffix}${pairs.length === 0 ? "" : `{${pairs.join(",")}}`} ${value}`;
 }

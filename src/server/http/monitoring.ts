@@ -66,11 +66,11 @@ export class Monitoring {
     const hasValues = access.may("read", EVERY_KEY);
     // The stream ends when the token loses this right.
     if (hasValues) access.read(EVERY_KEY);
-    const holder = { idleSinceMs: Infinity, giveWay: () => {} };
+    const holder = { idleSinceMs: Infinity, evict: () => {} };
     const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);
     if (release === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
     const register = (end: () => void) => {
-      const stopWatching = access.onRevoked(holder.giveWay = end);
+      const stopWatching = access.onRevoked(holder.evict = end);
       return () => (stopWatching(), release());
     };
     const stream = feed.open(stateFields(stateOf(observed)), { hasValues, register });

@@ -3,11 +3,11 @@ export const STALL_MS = 10_000;
 /** Waiting claims are refused if no other has ended for this long. */
 export const MAX_WAIT_MS = 5000;
 
-/** The holder of a claim. The pool calls `giveWay` when it takes the claim away. */
+/** The holder of a claim. The pool calls `evict` when it takes the claim away. */
 export interface Holder {
   /** Since when it has waited for its client, on the pool's clock; `Infinity` while it does not. */
   readonly idleSinceMs: number;
-  giveWay(): void;
+  evict(): void;
 }
 
 /** Ends a claim. Further calls do nothing. */
@@ -43,7 +43,7 @@ export class Pool {
   /** No holder can have stalled before this time, so a flood of refused claims need not search for one. */
   #noStallBeforeMs = -Infinity;
   #waitTimer: ReturnType<typeof setTimeout> | undefined;
-  #isEnding = false;
+  #isEvicting = false;
 
   constructor(private readonly options: PoolOptions) {
     this.limit = options.limit;
@@ -90,7 +90,7 @@ export class Pool {
       if (claim !== null) account.claims.delete(claim);
       account.used -= amount;
       this.#used -= amount;
-      if (this.#waitTimer !== undefined && !this.#isEnding) this.#admitWaiting(false);
+      if (this.#waitTimer !== undefined && !this.#isEvicting) this.#admitWaiting(false);
     };
     const claim = holder && { amount, holder, release };
     if (claim !== null) account.claims.add(claim);
@@ -125,10 +125,10 @@ export class Pool {
   #end({ holder, release }: Claim): void {
     this.report();
     // The freed room is for the claim that has caused the eviction, so `release` must not admit waiting ones.
-    this.#isEnding = true;
+    this.#isEvicting = true;
     release();
-    this.#isEnding = false;
-    holder.giveWay();
+    this.#isEvicting = false;
+    holder.evict();
   }
 
   /** The smallest users go first. `isLastTry`: those that still do not fit are refused. */

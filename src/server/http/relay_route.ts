@@ -66,7 +66,7 @@ async function forward(
   const member = target === name ? { name, address: "" } : node.state.members.find(target);
   // Clients go on asking a removed member. To them it is a node that is down, not a fault of this one.
   const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
-    member ? client.relay(member, request, timeoutMs, signal) : silence(timeoutMs, signal);
+    member ? client.relay(member, request, timeoutMs, signal) : waitForTimeout(timeoutMs, signal);
   if (!isLongPoll(request) || !("timeoutMs" in request)) {
     // Behind a load balancer, the client's retry may reach a node that is not cut off.
     const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
@@ -90,7 +90,7 @@ async function forward(
   return response ?? (hasGivenWay ? busy : null);
 }
 
-function silence(timeoutMs: number, signal: AbortSignal): Promise<null> {
+function waitForTimeout(timeoutMs: number, signal: AbortSignal): Promise<null> {
   const { promise, resolve } = Promise.withResolvers<null>();
   const timer = setTimeout(resolve, timeoutMs, null);
   signal.addEventListener("abort", () => resolve(null));

@@ -43,7 +43,7 @@ export class JobList {
       // One large value ends a page early.
       let next = await read(prefix, 250);
       for (let pages = 1; pages < 4 && next !== null; pages++) next = await read(prefix, 250, next);
-      for (const { key, readMs } of this.#under(prefix)) {
+      for (const { key, readMs } of this.#jobsWithPrefix(prefix)) {
         if (readMs < startMs && next !== null) await read(key, 1);
         if (this.#jobs.get(key)!.readMs < startMs) this.#jobs.delete(key);
       }
@@ -54,13 +54,13 @@ export class JobList {
     });
   }
 
-  #under(prefix: string): Observed[] {
+  #jobsWithPrefix(prefix: string): Observed[] {
     const keys = [...this.#jobs.keys()].filter((key) => key.startsWith(prefix));
     return keys.sort().slice(0, MAX_JOBS).map((key) => this.#jobs.get(key)!);
   }
 
   #show(prefix: string, next: string | null): void {
-    const rows = this.#under(prefix).map((job) => [
+    const rows = this.#jobsWithPrefix(prefix).map((job) => [
       this.linkTo(job.key),
       job.kind,
       visible(job.holder.slice(0, 200)),

@@ -23,7 +23,7 @@ function showScreen(account: Child[], ...content: Child[]): void {
 }
 
 /** Where the browser blocks storage, a token lasts until the page is reloaded. */
-function storage(): Storage | null {
+function storageIfAllowed(): Storage | null {
   try {
     return globalThis.sessionStorage;
   } catch {
@@ -32,7 +32,7 @@ function storage(): Storage | null {
 }
 
 function askForToken(wasRefused: boolean): void {
-  storage()?.removeItem(STORAGE_KEY);
+  storageIfAllowed()?.removeItem(STORAGE_KEY);
   const input = h("input", { type: "password", required: true, pattern: "[ -~]+", "aria-label": "Token" });
   const onsubmit = (event: Event) => {
     event.preventDefault();
@@ -63,7 +63,7 @@ function signIn(token: string | null): void {
 
 /** `rights` is the token's rights, or a message that says why it has none. */
 function showCluster(token: string | null, rights: Rights | string): void {
-  if (token !== null) storage()?.setItem(STORAGE_KEY, token);
+  if (token !== null) storageIfAllowed()?.setItem(STORAGE_KEY, token);
   const { name, read, write }: Rights = typeof rights === "string" ? { name: null, read: [], write: [] } : rights;
   const roots = [...new Set([...write, ...read])];
   const overview = new Overview("overview");
@@ -102,4 +102,4 @@ function whileVisible(token: string | null, events: readonly string[], follow: (
   restart();
 }
 
-signIn(storage()?.getItem(STORAGE_KEY) ?? null);
+signIn(storageIfAllowed()?.getItem(STORAGE_KEY) ?? null);

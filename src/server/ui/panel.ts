@@ -13,7 +13,7 @@ export class Panel {
 
   show(...children: Child[]): void {
     this.#problem.textContent = "";
-    patch(this.#content, h("div", {}, ...children));
+    patchDom(this.#content, h("div", {}, ...children));
   }
 
   /** Repeats `refresh` with pauses until the signal aborts. After a failure, the old content is shown as stale. */
@@ -35,13 +35,13 @@ export class Panel {
 }
 
 /** Keeps the elements whose attributes are unchanged, and so their focus, selection, scroll position and listeners. */
-function patch(shown: Node, wanted: Node): void {
+function patchDom(shown: Node, wanted: Node): void {
   const children = Array.from(wanted.childNodes);
   for (const [index, child] of children.entries()) {
     const old = shown.childNodes[index];
     if (old instanceof Element && child instanceof Element) old.ariaCurrent = child.ariaCurrent;
     if (old === undefined) shown.appendChild(child);
-    else if (old.cloneNode().isEqualNode(child.cloneNode())) patch(old, child);
+    else if (old.cloneNode().isEqualNode(child.cloneNode())) patchDom(old, child);
     else old.replaceWith(child);
   }
   while (shown.childNodes.length > children.length) shown.lastChild!.remove();

@@ -13,7 +13,7 @@ import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 export const WITH_LOG: Subject = { ...PLAIN, faults: ["log"] };
 
 /** The node finds a wrong digest or a missing segment when it restarts, and cannot start. */
-function planted(hostClass: typeof Host): Omit<BugDefinition, "name" | "rule"> {
+function bugInHost(hostClass: typeof Host): Omit<BugDefinition, "name" | "rule"> {
   return { ruleRef: "S11", ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
 }
 
@@ -111,43 +111,43 @@ export const CHANGE_LOG_BUGS: readonly BugDefinition[] = [
   {
     name: "tail-cut-early",
     rule: "changes leave the state file only when their segment is durable",
-    ...planted(hostWithSweep(CutsTailEarly)),
+    ...bugInHost(hostWithSweep(CutsTailEarly)),
   },
   {
     name: "tail-cleared",
     rule: "changes that arrive while a segment is written stay in the state file",
-    ...planted(hostWithSweep(ClearsTail)),
+    ...bugInHost(hostWithSweep(ClearsTail)),
   },
   {
     name: "no-tombstones",
     rule: "the change log records deletions",
-    ...planted(hostWithSweep(OmitsTombstones)),
+    ...bugInHost(hostWithSweep(OmitsTombstones)),
   },
   {
     name: "segment-dropped-early",
     rule: "a segment is dropped only when later pages have covered every key",
-    ...planted(hostWithSweep(DropsSegmentsEarly)),
+    ...bugInHost(hostWithSweep(DropsSegmentsEarly)),
   },
   {
     name: "restart-shortens-history",
     rule: "a segment stays while the history has its changes",
-    ...planted(hostWithSweep(DropsHistory)),
+    ...bugInHost(hostWithSweep(DropsHistory)),
     ruleRef: "C10",
     kinds: ["liveness"],
   },
   {
     name: "delete-before-save",
     rule: "a segment is deleted only after a durable save has dropped it",
-    ...planted(hostWith(DeletesBeforeSave)),
+    ...bugInHost(hostWith(DeletesBeforeSave)),
   },
   {
     name: "segment-unsynced",
     rule: "a saved state names only durable segments",
-    ...planted(SkipsSegmentSyncHost),
+    ...bugInHost(SkipsSegmentSyncHost),
   },
   {
     name: "one-copy-per-segment",
     rule: "a segment has two copies, so one damaged copy loses nothing",
-    ...planted(SingleSegmentCopyHost),
+    ...bugInHost(SingleSegmentCopyHost),
   },
 ];

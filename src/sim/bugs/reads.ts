@@ -76,11 +76,11 @@ class LeaselessLocalReads extends Reads {
 class AnyStorageIdReads extends Reads {
   protected override isCurrent(poll: Poll | null): boolean {
     return super.isCurrent(
-      poll && { ...poll, answers: new Map([...poll.answers].map((answer) => this.#trusted(answer))) },
+      poll && { ...poll, answers: new Map([...poll.answers].map((answer) => this.#withRecordedStorageId(answer))) },
     );
   }
 
-  #trusted([name, position]: readonly [string, Position]): readonly [string, Position] {
+  #withRecordedStorageId([name, position]: readonly [string, Position]): readonly [string, Position] {
     const storageId = this.node.state.members.find(name)?.memory ?? position.voter;
     return [name, this.trusts(position) ? { ...position, voter: storageId } : position];
   }

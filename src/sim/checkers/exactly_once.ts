@@ -6,7 +6,7 @@ import type { Checker, Witness } from "./checker.ts";
  * No write is applied in two instances. Writes are identified by their values, which the default workload keeps unique.
  */
 export class ExactlyOnceChecker implements Checker {
-  #instances = new Map<string, number>();
+  #instanceOfWrite = new Map<string, number>();
 
   /** With `repeats`, values need not be unique, and writes are identified by session and sequence number. */
   constructor(readonly repeats = false) {}
@@ -18,8 +18,8 @@ export class ExactlyOnceChecker implements Checker {
     for (const { update: { value, session, timer }, applied, isNew } of results) {
       if (!applied || !isNew || value === null) continue;
       const write = timer ?? (this.repeats ? String(session) : value);
-      const before = this.#instances.get(write) ?? instanceNumber;
-      this.#instances.set(write, before);
+      const before = this.#instanceOfWrite.get(write) ?? instanceNumber;
+      this.#instanceOfWrite.set(write, before);
       if (before === instanceNumber) continue;
       const written = JSON.stringify(value);
       const message = `${written} was written once, but instances ${before} and ${instanceNumber} both apply it`;

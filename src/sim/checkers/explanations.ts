@@ -8,7 +8,7 @@ import type { Checker, Running } from "./checker.ts";
 export class ExplanationChecker implements Checker {
   #votes = new Set<string>();
   /** The instance at which each node was last checked. */
-  #compared = new Map<string, number>();
+  #lastCheckedInstance = new Map<string, number>();
 
   sent(name: string, message: PeerMessage): null {
     if (message.type === "accepted") this.#votes.add(voteOf(name, message.instanceNumber, message.proposalId));
@@ -24,8 +24,8 @@ export class ExplanationChecker implements Checker {
   /** Checks each node's record of its latest decision. */
   moment(hosts: Iterable<Running>): Violation | null {
     for (const { name, node } of hosts) {
-      if (node === null || node.instanceNumber === this.#compared.get(name)) continue;
-      this.#compared.set(name, node.instanceNumber);
+      if (node === null || node.instanceNumber === this.#lastCheckedInstance.get(name)) continue;
+      this.#lastCheckedInstance.set(name, node.instanceNumber);
       const decision = node.decisions.recall(node.instanceNumber - 1);
       if (decision === null) continue;
       const { instanceNumber, proposalId, acceptedBy } = decision;

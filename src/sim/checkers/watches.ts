@@ -24,7 +24,9 @@ export class WatchChecker implements Checker {
     const request = this.#requests.get(response.requestId);
     if (request === undefined || response.result !== "changes") return null;
     const [{ key, prefix, after }, { node, changes, through }] = [request, response];
-    const expected = this.#between(after, through)?.filter(([name]) => prefix ? name.startsWith(key) : name === key);
+    const expected = this.#changesBetween(after, through)?.filter(([name]) =>
+      prefix ? name.startsWith(key) : name === key
+    );
     if (expected === undefined) return null;
     const [has, wants] = [changes, expected].map((list) => list.map((change) => JSON.stringify(change)).join(" "));
     if (has === wants && through >= after) return null;
@@ -37,7 +39,7 @@ export class WatchChecker implements Checker {
   }
 
   /** Returns `null` if a decision is unknown. */
-  #between(after: number, through: number): KeyChange[] | null {
+  #changesBetween(after: number, through: number): KeyChange[] | null {
     const { chain, chain: { state } } = this;
     const changes: KeyChange[] = [];
     for (let at = Math.max(instanceOf(after + 1), 0); at <= instanceOf(through);) {

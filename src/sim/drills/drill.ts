@@ -16,7 +16,7 @@ const RETRY_MS = 100;
 /** The extra delay on the links of the slow node. */
 const SLOW_LINK_MS = 15;
 
-type Unnamed<Request = ClientRequest> = Request extends unknown ? Omit<Request, "requestId"> : never;
+type RequestWithoutId<Request = ClientRequest> = Request extends unknown ? Omit<Request, "requestId"> : never;
 
 /** The liveness phase, as a drill uses it. */
 export interface Driver {
@@ -117,20 +117,20 @@ export class Drill {
   }
 
   /** Sends a request, and returns a function that looks for its response. */
-  send(node: string, request: Unnamed): () => ClientResponse | undefined {
+  send(node: string, request: RequestWithoutId): () => ClientResponse | undefined {
     const requestId = `+drill${++this.#requests}`;
     this.step({ kind: "request", node, request: { ...request, requestId } as ClientRequest });
     return () => this.#responses.get(requestId);
   }
 
   /** Returns a request for a transaction in a new session. */
-  transaction(node: string, steps: readonly Step[]): Unnamed {
+  transaction(node: string, steps: readonly Step[]): RequestWithoutId {
     const session: Update["session"] = [this.node(node)?.instanceNumber ?? 0, `drill${this.#requests + 1}`, 1];
     return { operation: "propose", update: { value: null, steps, session }, timeoutMs: TIMEOUT_MS };
   }
 
   /** Asks a node until it gives a final outcome, and follows redirects. Returns `null` on timeout. */
-  decide(first: string, requestFor: (node: string) => Unnamed): ProposedResult | null {
+  decide(first: string, requestFor: (node: string) => RequestWithoutId): ProposedResult | null {
     const endMs = this.world.nowMs + TIMEOUT_MS;
     for (let node = first; this.world.nowMs < endMs;) {
       const responseOf = this.send(node, requestFor(node));

@@ -4,7 +4,7 @@ import type { World } from "../world/world.ts";
 import { drawPermanentPartition, linksExcept } from "./connections.ts";
 import type { Fault } from "./fault_profile.ts";
 import { hostEvents } from "./hosts.ts";
-import { mayLoseDisk, mayRollBack, newestMembers, removable } from "./losses.ts";
+import { mayLoseDisk, mayRollBack, newestMembers, storageIdIfRemovable } from "./losses.ts";
 import { operate, remount } from "./operator.ts";
 import { findMaster } from "./targeted_faults.ts";
 
@@ -128,7 +128,7 @@ export class FaultInjector {
 
   /** Asks every member to remove `member`, which later joins again. */
   #remove(member: string, atMs: number, healAtMs: number): void {
-    const storageId = removable(member, this.world, this.#leaving);
+    const storageId = storageIdIfRemovable(member, this.world, this.#leaving);
     if (storageId === null) return;
     this.#leaving.add(storageId);
     for (const { name } of newestMembers(this.world)) this.step({ kind: "remove", node: name, member }, atMs);

@@ -163,7 +163,7 @@ export function mayRollBack(name: string, world: World, leaving: ReadonlySet<str
  * Returns the member's storage ID if removing it is safe, otherwise `null`. All members must be admitted, and one
  * initial member must remain, because nodes discover the cluster through its address.
  */
-export function removable(name: string, world: World, leaving: ReadonlySet<string>): string | null {
+export function storageIdIfRemovable(name: string, world: World, leaving: ReadonlySet<string>): string | null {
   if (chainOf(world) === undefined) return null;
   const { hosts } = world;
   const lists = activeMemberLists(world);

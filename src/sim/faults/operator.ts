@@ -5,7 +5,7 @@ import type { WorldEvent } from "../world/events.ts";
 import type { NodeClass } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 import type { Fault, Plan, Span } from "./fault_profile.ts";
-import { mayLoseDisk, newestMembers, removable } from "./losses.ts";
+import { mayLoseDisk, newestMembers, storageIdIfRemovable } from "./losses.ts";
 
 /** Draws skips of the instance number, starts without volumes, and removals of the wrong member. */
 export function drawOperations(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span): Plan["faults"] {
@@ -43,7 +43,7 @@ export function operate(
   }
   // A mistake is survivable only in a cluster that is otherwise whole.
   const members = newestMembers(world);
-  const storageId = removable(name, world, leaving);
+  const storageId = storageIdIfRemovable(name, world, leaving);
   if (storageId === null || other === undefined || members.some(({ memory }) => leaving.has(memory!))) return [];
   if (kind === "unmount") {
     const rest = members.filter((member) => member.name !== name).map(({ name }) => name);

@@ -99,7 +99,7 @@ export class LocalStates {
     const { learned } = outcome;
     const hasDetails = learned.length > 0 || violation !== null || crashed.length > 0;
     if (hasDetails) this.#details.set(local * MAX_MOVES + move, { learned, violation, crashed });
-    return this.#put(local, move, hasDetails ? -(number + 1) : number + 1);
+    return this.#cacheTransition(local, move, hasDetails ? -(number + 1) : number + 1);
   }
 
   /** Returns the states after a crash during the move and a restart, by the number of finished saves. */
@@ -115,7 +115,7 @@ export class LocalStates {
     ).filter(([, next]) => next !== before);
   }
 
-  #put(local: number, move: number, value: number): number {
+  #cacheTransition(local: number, move: number, value: number): number {
     let row = this.#rows[local]!;
     if (move >= row.length) {
       const longer = new Int32Array(Math.max(this.moves.all.length, move + 1) + 16);
@@ -153,7 +153,7 @@ export class LocalStates {
     const history = { ...earlier, ownVotes: ownVotes(name, state.disk, earlier.ownVotes, this.#messages(all)) };
     const number = this.#locals.of(`${this.#stateNumber(node, state)} ${JSON.stringify(history)} ${all}`);
     if (number === this.all.length) {
-      this.all.push(this.#describe(node, state, all, history));
+      this.all.push(this.#createLocalState(node, state, all, history));
       this.#rows.push(new Int32Array(0));
     }
     const violation: Violation | null = error === null
@@ -163,7 +163,7 @@ export class LocalStates {
     return { number, violation: unlessTolerated(violation, this.model.bug) };
   }
 
-  #describe(node: number, state: HostState, sent: readonly number[], history: HostHistory): LocalState {
+  #createLocalState(node: number, state: HostState, sent: readonly number[], history: HostHistory): LocalState {
     const { nodes, bounds: { reach } } = this.model;
     const facts = factsOf(nodes[node]!, state, this.#messages(sent), history);
     const factsNumber = this.#facts.of(JSON.stringify(facts));

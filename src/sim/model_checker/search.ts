@@ -84,14 +84,14 @@ export class Search {
     const stateId = this.#next++;
     this.#states.read(stateId, this.#from);
     this.#to.set(this.#from);
-    const mayCrash = this.#crashes() < this.model.bounds.crashes;
+    const mayCrash = this.#countCrashes() < this.model.bounds.crashes;
     for (let node = 0; node < this.#from.length; node++) this.#moveNode(stateId, node, mayCrash);
     if (this.model.bounds.ticks > 0) this.#tick(stateId);
   }
 
   /** Advances all clocks together. */
   #tick(stateId: number): void {
-    for (let node = 0; node < this.#from.length; node++) this.#to[node] = this.#ticked(this.#from[node]!, node);
+    for (let node = 0; node < this.#from.length; node++) this.#to[node] = this.#afterTick(this.#from[node]!, node);
     this.#states.intern(this.#to);
     if (!this.#states.added) return;
     this.#parents.append([stateId]);
@@ -99,7 +99,7 @@ export class Search {
     if (violation !== null) this.#recordViolation(violation, stateId, this.#tickStep());
   }
 
-  #ticked(local: number, node: number): number {
+  #afterTick(local: number, node: number): number {
     return Math.abs(this.locals.after(local, this.locals.moves.ofNodes[node]!.tick)) - 1;
   }
 
@@ -107,7 +107,7 @@ export class Search {
     return { move: this.locals.moves.all[this.locals.moves.ofNodes[0]!.tick]!, crashedAfterSaves: null };
   }
 
-  #crashes(): number {
+  #countCrashes(): number {
     let crashes = 0;
     for (let node = 0; node < this.#from.length; node++) crashes += this.locals.all[this.#from[node]!]!.facts.crashes;
     return crashes;
@@ -202,7 +202,7 @@ export class Search {
     return stateIds.map((at) => {
       this.#states.read(this.#parents.at(at, 0), from);
       this.#states.read(at, to);
-      if (this.model.bounds.ticks > 0 && from.every((local, node) => this.#ticked(local, node) === to[node])) {
+      if (this.model.bounds.ticks > 0 && from.every((local, node) => this.#afterTick(local, node) === to[node])) {
         return this.#tickStep();
       }
       const node = from.findIndex((local, index) => local !== to[index]);

@@ -56,7 +56,9 @@ export function* describeEvents(schedule: Schedule, subject: Subject): Generator
     const before = snapshot(run.world);
     const happened = run.step(event) ?? event;
     const { act, atMs } = happened;
-    const text = [describeAct(act) + sentAtSuffix(happened, touched), ...changes(before, run.world, act)].join("; ");
+    const text = [describeAct(act) + sentAtSuffix(happened, touched), ...describeChanges(before, run.world, act)].join(
+      "; ",
+    );
     const down = new Set([...run.world.hosts.values()].filter(({ up }) => !up).map(({ name }) => name));
     yield { id: event.id, atMs, act, text, isViolation: run.world.violation !== null, down };
     for (const name of namesOf(act)) touched.set(name, event.id);
@@ -86,10 +88,10 @@ interface Snapshot {
 function snapshot({ hosts, clients }: World): Snapshot {
   const states = new Map<string, NodeState>();
   for (const { name, node } of hosts.values()) if (node !== null) states.set(name, wholeStateOf(node));
-  return { states, answers: clients.map(({ history }) => answered(history).length) };
+  return { states, answers: clients.map(({ history }) => answeredOperations(history).length) };
 }
 
-function changes(before: Snapshot, world: World, act: Act): string[] {
+function describeChanges(before: Snapshot, world: World, act: Act): string[] {
   const lines: string[] = [];
   for (const host of world.hosts.values()) {
     const [then, now] = [before.states.get(host.name), host.node ? wholeStateOf(host.node) : undefined];
@@ -97,7 +99,7 @@ function changes(before: Snapshot, world: World, act: Act): string[] {
     else if (then !== undefined && now !== undefined) lines.push(...describeChange(host.name, then, now));
   }
   for (const { number, history } of world.clients) {
-    const { outcome } = answered(history)[before.answers[number]!] ?? {};
+    const { outcome } = answeredOperations(history)[before.answers[number]!] ?? {};
     if (outcome === undefined) continue;
     const response = outcome.type === "ok"
       ? `the value ${describeValue(outcome.value)}`
@@ -107,7 +109,7 @@ function changes(before: Snapshot, world: World, act: Act): string[] {
   return lines;
 }
 
-function answered(history: History): History {
+function answeredOperations(history: History): History {
   return history.filter(({ outcome }) => outcome.type !== "unknown");
 }
 

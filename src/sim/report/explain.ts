@@ -94,8 +94,8 @@ class Reader {
   /** Adds an event. Returns the decision if it completes a quorum. */
   read(json: Json): Decision | null {
     const delivery = deliveryOf(json);
-    if (delivery !== null) this.#delivered(delivery.from, delivery.to, delivery.message);
-    for (const [node, state] of Object.entries(Object(json.nodes))) this.#changed(node, state, delivery);
+    if (delivery !== null) this.#onDelivery(delivery.from, delivery.to, delivery.message);
+    for (const [node, state] of Object.entries(Object(json.nodes))) this.#onStateChange(node, state, delivery);
     // A node that has reached the instance knows its members.
     if (this.reached < this.instanceNumber) return null;
     for (const ballot of this.#ballots.values()) if (this.#isQuorum(ballot.acceptedBy)) return this.#decision(ballot);
@@ -119,7 +119,7 @@ class Reader {
     };
   }
 
-  #delivered(from: string, to: string, message: PeerMessage): void {
+  #onDelivery(from: string, to: string, message: PeerMessage): void {
     if (!("proposalId" in message) || message.instanceNumber !== this.instanceNumber) return;
     const ballot = this.#ballot(message.proposalId);
     switch (message.type) {
@@ -138,7 +138,7 @@ class Reader {
   }
 
   /** A node sends no datagrams to itself. Its own promise and vote are visible in its state. */
-  #changed(name: string, json: unknown, delivery: ReturnType<typeof deliveryOf>): void {
+  #onStateChange(name: string, json: unknown, delivery: ReturnType<typeof deliveryOf>): void {
     const before = this.#states.get(name);
     if (isState(json) !== null) return void this.#states.delete(name);
     const state = json as State;

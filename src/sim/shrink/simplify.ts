@@ -26,9 +26,10 @@ export const REDUCTIONS: readonly ((schedule: Schedule) => readonly Variant[])[]
   (schedule) => clustersWithin(schedule).map((names) => (current) => onlyNodes(current, names)),
   (schedule) =>
     distinct(schedule.events.map(({ act }) => labelOf(act))).map((label) => (current) =>
-      without(current, (act) => labelOf(act) === label)
+      withoutEvents(current, (act) => labelOf(act) === label)
     ),
-  (schedule) => schedule.hosts.map(({ name }) => (current) => without(current, (act) => namesOf(act).includes(name))),
+  (schedule) =>
+    schedule.hosts.map(({ name }) => (current) => withoutEvents(current, (act) => namesOf(act).includes(name))),
   () => [withoutDuplicates],
 ];
 
@@ -50,7 +51,7 @@ function takeShortcut(shortcut: Shortcut): Variant {
 function takeShortcuts(schedule: Schedule, wanted: readonly Shortcut[]): Schedule | null {
   const taken = wanted.filter((shortcut) => !schedule.shortcuts.includes(shortcut));
   if (taken.length === 0) return null;
-  const rest = without(schedule, (act) => taken.includes(shortcutOf(act)!));
+  const rest = withoutEvents(schedule, (act) => taken.includes(shortcutOf(act)!));
   return { ...(rest ?? schedule), shortcuts: [...schedule.shortcuts, ...taken] };
 }
 
@@ -82,7 +83,7 @@ function onlyNodes(schedule: Schedule, names: readonly string[]): Schedule | nul
   const { hosts } = schedule;
   if (names.length >= hosts.length || !names.every((name) => hosts.some((host) => host.name === name))) return null;
   const gone = hosts.map(({ name }) => name).filter((name) => !names.includes(name));
-  const rest = without(schedule, (act) => namesOf(act).some((name) => gone.includes(name)));
+  const rest = withoutEvents(schedule, (act) => namesOf(act).some((name) => gone.includes(name)));
   return { ...(rest ?? schedule), hosts: hosts.filter(({ name }) => names.includes(name)) };
 }
 
@@ -177,7 +178,7 @@ function namesOf(act: Act): readonly string[] {
   return "node" in act ? [act.node] : [];
 }
 
-function without(schedule: Schedule, dropped: (act: Act) => boolean): Schedule | null {
+function withoutEvents(schedule: Schedule, dropped: (act: Act) => boolean): Schedule | null {
   const events = schedule.events.filter(({ act }) => !dropped(act));
   return events.length === schedule.events.length ? null : { ...schedule, events };
 }

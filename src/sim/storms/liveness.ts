@@ -151,7 +151,7 @@ export class LivenessPhase implements Scheduler {
         return `${limitMs / 1000} s`;
       }
       const item = this.#queue.take()!;
-      if (item.kind !== "due") this.#step(this.#redirected(item), next);
+      if (item.kind !== "due") this.#step(this.#rerouteRetry(item), next);
       else if (world.timers(item.node).get(item.name)?.ticket === item.ticket) {
         this.#step({ kind: "timer", node: item.node, name: item.name }, next);
       }
@@ -167,7 +167,7 @@ export class LivenessPhase implements Scheduler {
   }
 
   /** Sends a retry to another node if its target is down. */
-  #redirected(event: WorldEvent): WorldEvent {
+  #rerouteRetry(event: WorldEvent): WorldEvent {
     if (event.kind !== "retry" || this.world.hosts.get(event.node)!.up) return event;
     return { ...event, node: this.#healthyHosts().find(({ node }) => node?.voter.hasVote)?.name ?? event.node };
   }

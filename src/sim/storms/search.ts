@@ -77,7 +77,7 @@ export class Search {
       if (!seen.has(state)) seen.set(state, { score, event: storm.world.events });
     });
     const result = storm.run();
-    this.#keep(storm.genes, seen);
+    this.#addToCorpus(storm.genes, seen);
     return result;
   }
 
@@ -94,7 +94,7 @@ export class Search {
   }
 
   /** Adds the storm to the corpus, truncated at its highest-scoring new state. */
-  #keep(genes: Genes, seen: ReadonlyMap<number, Seen>): void {
+  #addToCorpus(genes: Genes, seen: ReadonlyMap<number, Seen>): void {
     let best: Seen | undefined;
     for (const [state, candidate] of seen) {
       if (this.#seen.has(state)) continue;

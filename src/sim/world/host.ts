@@ -193,7 +193,7 @@ export class Host {
     this.node = new nodeClass({
       ...this.options,
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
-      ...(runWithin && { runWithin: (limitMs, run) => this.#took(runWithin(limitMs, run)) }),
+      ...(runWithin && { runWithin: (limitMs, run) => this.#holdMessagesIfSlow(runWithin(limitMs, run)) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
       ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
@@ -214,7 +214,7 @@ export class Host {
     this.#loop.push({ kind: "start" });
   }
 
-  #took(ms: number | null): number | null {
+  #holdMessagesIfSlow(ms: number | null): number | null {
     if (ms !== 0) this.#held ??= [];
     return ms;
   }

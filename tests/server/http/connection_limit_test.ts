@@ -24,7 +24,7 @@ function setUp(files: number) {
     const links: Admitted[] = [];
     while (links.length < 10_000) {
       const link = Object.assign(accept()!, { idleSinceMs: Infinity });
-      if (!link.assign(user)) return link.giveWay(), links;
+      if (!link.assign(user)) return link.evict(), links;
       links.push(link);
     }
     throw new Error("there is no limit");
@@ -54,7 +54,7 @@ Deno.test("the connection limit follows the files that the rest of the node open
   [world.nowMs, world.files] = [1000, world.files + 10];
   assertEquals(world.fill("a").length, 10);
   [world.nowMs, world.files] = [2000, world.files - 30];
-  for (const link of links.slice(0, 35)) link.giveWay();
+  for (const link of links.slice(0, 35)) link.evict();
   assertEquals([world.fill("a").length, world.open.size], [5, 80]);
 });
 
@@ -82,8 +82,8 @@ Deno.test("a connection is charged to the user of its latest request, until it i
   const link = accept()!;
   for (const user of ["a", "b", "b"]) link.assign(user);
   assertEquals([pool.usedBy("a"), pool.usedBy("b")], [0, 1]);
-  link.giveWay();
-  link.giveWay();
+  link.evict();
+  link.evict();
   assertEquals(pool.used, 0);
 });
 
@@ -97,6 +97,6 @@ Deno.test("a backlog of silent connections passes ever faster, and the grace ret
   };
   assert(timeOf(500) < 2000);
   world.nowMs += 5000;
-  for (const link of [...world.open].slice(100)) link.giveWay();
+  for (const link of [...world.open].slice(100)) link.evict();
   assertEquals(timeOf(17), 500);
 });

@@ -204,7 +204,7 @@ for (const transport of TRANSPORTS) {
     await until("the download waits for its client", () => download!.idleSinceMs < Infinity);
     let hasEnded = false;
     download!.onEnd = () => hasEnded = true;
-    download!.giveWay();
+    download!.evict();
     await client.receive(() => framesOf(client.received, 1).at(-1)?.type === RST_STREAM);
     await until("the exchange has ended", () => hasEnded);
     await ping(client);

@@ -17,7 +17,7 @@ class Claim {
     return this;
   }
 
-  giveWay(): void {
+  evict(): void {
     assert(this.state === "held" || this.state === "waiting", `a claim that is ${this.state} was ended`);
     this.state = "ended";
   }

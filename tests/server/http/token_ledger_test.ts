@@ -1,4 +1,4 @@
-import { type Amounts, Ledger, nothing } from "../../../src/server/http/access/ledger.ts";
+import { type Amounts, Ledger, zeroAmounts } from "../../../src/server/http/access/ledger.ts";
 import { TokenLimits } from "../../../src/server/http/access/token_limits.ts";
 import { Random } from "../../../src/machine/random.ts";
 import { noteWithOwner } from "../../../src/system/security/lease_owner.ts";
@@ -119,7 +119,7 @@ Deno.test("a token's usage is counted again when the store is replaced or its pr
   tokens.replace({ t: { write: [""] } });
   await hasKeys(3);
   tokens.replace({ t: {} });
-  assertEquals(limits.usage(), [{ name: "t", read: [], write: [], ...nothing() }]);
+  assertEquals(limits.usage(), [{ name: "t", read: [], write: [], ...zeroAmounts() }]);
   tokens.replace({});
   assertEquals([limits.usage(), first.observer, second.observer], [[], null, null]);
 });

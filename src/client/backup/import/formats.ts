@@ -40,7 +40,7 @@ export function readAs(
   if (isProperties) input = { ...input, chunks: latin1AsUtf8(input, options) };
   const rest = decodeChunks(input, (encoding) => isUtf16 = encoding === "utf-16le", options.onProgress);
   using _ = { [Symbol.dispose]: () => void rest.return() };
-  const head = extend(rest, HEAD_UNITS, source);
+  const head = joinChunks(rest, HEAD_UNITS, source);
   if (head.length <= HEAD_UNITS && head.trim() === "") throw new ConfigurationError(isEmpty(source));
   const isGuess = typeof expected !== "string";
   const format = isGuess ? expected(head, source) : expected;
@@ -64,11 +64,11 @@ export function readAs(
         readNestedJson(scanner, keys, (name, first) => outline.add(name, first));
         scanner.end();
         // The fields that identify an export may come after the head, from which the format was guessed.
-        if (isGuess && outline.format !== "json") throw ambiguous(source, outline.format ?? "paxos");
+        if (isGuess && outline.format !== "json") throw ambiguousFormatError(source, outline.format ?? "paxos");
         return;
       }
       const limit = format === "yaml" ? MAX_YAML_UNITS : MAX_ENV_UNITS;
-      const text = extend(chunks(), limit, source);
+      const text = joinChunks(chunks(), limit, source);
       if (text.length > limit) keys.refuse(0, `a .${format} file may have ${limit} characters: split it`);
       ({ yaml: readYaml, env: readEnvFile, properties: readProperties })[format](text, keys, env);
     });
@@ -99,7 +99,7 @@ export const anyFormat: Recognizer = (head, source) => {
   }
   if (/\.ya?ml$/i.test(source) && (first !== "{" || /^\s*{\s*[^\s"/}]/.test(head))) return "yaml";
   if (first === "{") {
-    if (format === null) throw ambiguous(source, "paxos");
+    if (format === null) throw ambiguousFormatError(source, "paxos");
     return format;
   }
   if (PROPERTIES_NAME.test(source)) return "properties";
@@ -109,7 +109,7 @@ export const anyFormat: Recognizer = (head, source) => {
   return first === "[" ? "consul" : /\.jsonc?$/i.test(source) ? "json" : "env";
 };
 
-function ambiguous(source: string, format: Format): ConfigurationError {
+function ambiguousFormatError(source: string, format: Format): ConfigurationError {
   return new ConfigurationError(
     `${source} may be an export of ${format}, or other JSON with the same names. Add --format ${format} or --format json.`,
   );
@@ -118,7 +118,7 @@ function ambiguous(source: string, format: Format): ConfigurationError {
 /** Java's resource bundles also fall back to ISO-8859-1, the original encoding of .properties files. */
 function* latin1AsUtf8({ source, chunks }: Input, { warn }: ReadOptions): Generator<Uint8Array, void> {
   using rest = Iterator.from(chunks);
-  const text = extend(rest.map((chunk) => Buffer.from(chunk).toString("latin1")), MAX_ENV_UNITS, source);
+  const text = joinChunks(rest.map((chunk) => Buffer.from(chunk).toString("latin1")), MAX_ENV_UNITS, source);
   const isLatin1 = !isUtf8(Buffer.from(text, "latin1")) && !NOT_LATIN1.test(text);
   if (isLatin1) warn(`warning: ${source}: it is not UTF-8, and is read as ISO-8859-1`);
   yield Buffer.from(text, isLatin1 ? "utf8" : "latin1");
@@ -126,7 +126,7 @@ function* latin1AsUtf8({ source, chunks }: Input, { warn }: ReadOptions): Genera
 }
 
 /** Joins chunks until the text is longer than `units`. */
-function extend(chunks: Iterator<string>, units: number, source: string): string {
+function joinChunks(chunks: Iterator<string>, units: number, source: string): string {
   let text = "";
   try {
     for (let next; text.length <= units && !(next = chunks.next()).done;) text += next.value;

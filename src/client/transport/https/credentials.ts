@@ -32,14 +32,14 @@ export async function credentialsOf({ token, tokenFile, caFile }: HttpAccess): P
   return {
     token: tokenFile === undefined
       ? () => token?.trim()
-      : await reloading(tokenFile, "the token file", TOKEN, "only the token"),
+      : await reloadingSource(tokenFile, "the token file", TOKEN, "only the token"),
     ca: caFile === undefined
       ? () => undefined
-      : await reloading(caFile, "the CA file", CERTIFICATES, "PEM certificates"),
+      : await reloadingSource(caFile, "the CA file", CERTIFICATES, "PEM certificates"),
   };
 }
 
-async function reloading(given: string, what: string, pattern: RegExp, content: string): Promise<Source> {
+async function reloadingSource(given: string, what: string, pattern: RegExp, content: string): Promise<Source> {
   const value = variableAt(given)?.trim();
   if (value !== undefined) {
     if (pattern.test(value)) return () => value;

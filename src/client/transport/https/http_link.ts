@@ -85,7 +85,7 @@ export class HttpLink implements Link {
   /** Whether the request's queue is advancing, or its response is arriving. A retransmission would then only add to the load. */
   #isProgressing(pending: Pending): boolean {
     const { isQueued, arrivesUntilMs = 0 } = this.#deliveries.get(pending) ?? {};
-    return isQueued ? this.#laneOf(pending.node).isMoving : performance.now() < arrivesUntilMs;
+    return isQueued ? this.#laneOf(pending.node).hasJustAnswered : performance.now() < arrivesUntilMs;
   }
 
   async #post(pending: Pending, delivery: Delivery): Promise<void> {

@@ -1,6 +1,6 @@
 /** More connections would cost more in handshakes than they gain. */
 const MAX_ACTIVE = 32;
-const MOVING_MS = 250;
+const RECENT_ANSWER_MS = 250;
 
 /** Limits the open requests for one node. Each node has its own lane, so that a silent one cannot block the failover. */
 export class Lane {
@@ -9,8 +9,8 @@ export class Lane {
   readonly #waiting: (() => void)[] = [];
 
   /** Whether the node has answered just now, in which case the queued requests need no failover. */
-  get isMoving(): boolean {
-    return performance.now() - this.#answeredAtMs < MOVING_MS;
+  get hasJustAnswered(): boolean {
+    return performance.now() - this.#answeredAtMs < RECENT_ANSWER_MS;
   }
 
   async run<T>(request: () => Promise<T>): Promise<T> {

@@ -25,7 +25,7 @@ function leaseStorm(random: Random, untilMs: number): Plan {
 }
 
 /** The master is cut off, so it cannot hear of its successor. Meanwhile the others may forget its lease, or never learn of it. */
-function usurpation(random: Random): Plan {
+function masterCutOff(random: Random): Plan {
   const cutMs = ELECTED_MS + random.below(LEASE_MS);
   const steps = [isolate(MASTER, cutMs, 3 * LEASE_MS)];
   const node = random.pick(NODES);
@@ -55,7 +55,7 @@ function cutsAfterAccept(master: string, others: readonly string[], fromMs: numb
 }
 
 /** A node returns after more than a lease, just as the master is cut off. */
-function comebacks(others: readonly string[]): Step[][] {
+function returnsDuringCutOff(others: readonly string[]): Step[][] {
   const [awayMs, backMs] = [1.5 * LEASE_MS, ELECTED_MS + 1.5 * LEASE_MS];
   const cut = isolate(MASTER, backMs, 2 * LEASE_MS);
   return [
@@ -67,7 +67,7 @@ function comebacks(others: readonly string[]): Step[][] {
 }
 
 /** The worst moments to lose a slow master, while the others have fast clocks. */
-function* narrowUsurpations(): Iterable<Plan> {
+function* worstCaseCutOffs(): Iterable<Plan> {
   const write = request(0, MASTER, ELECTED_MS + 500);
   for (const slow of NODES) {
     const others = NODES.filter((name) => name !== slow);
@@ -79,7 +79,7 @@ function* narrowUsurpations(): Iterable<Plan> {
       ...cutsAfterAccept(MASTER, others, ELECTED_MS),
       ...cutsAfterAccept(slow, others, 0),
       ...cutsAfterAccept(MASTER, others, write.atMs).map((steps) => [...steps, write]),
-      ...comebacks(others),
+      ...returnsDuringCutOff(others),
     ];
     for (const steps of variants) {
       const more = { latencyMs: 1, clockRates, isStorm: true };
@@ -128,7 +128,7 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
   };
 }
 
-function masterless(run: Run): Problem | null {
+function missingMasterProblem(run: Run): Problem | null {
   if (masterOf(run) !== null) return null;
   const sinceMs = run.masters.at(-1)?.event.atMs ?? 0;
   const text = `No node was master from ${describeTime(sinceMs)} to ${describeTime(run.nowMs)}.`;
@@ -147,9 +147,9 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     rule: "never two masters, under clock drift, partitions, pauses and restarts",
     hint:
       "The master must stop before anybody else can start. When did each begin to count, on which clock, and what has it missed or forgotten?",
-    plans: narrowUsurpations,
+    plans: worstCaseCutOffs,
     *storms(seed) {
-      yield* seeded(150, usurpation, seed);
+      yield* seeded(150, masterCutOff, seed);
       yield* seeded(150, (random) => leaseStorm(random, 2 * STORM_SPAN_MS), seed);
     },
     explain: explainOverlap,
@@ -162,7 +162,7 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     isOver: (run) => run.nowMs > 2 * STORM_SPAN_MS && masterOf(run) !== null && run.lagging.length === 0,
     problem(run) {
       const behind = unlearned(run);
-      return masterless(run) ??
+      return missingMasterProblem(run) ??
         (behind && { ...behind, hint: "Does the chain still get every decision and every snapshot?" });
     },
   },
@@ -177,7 +177,7 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
       }),
     isOver: (run) => failoverMs(run) < Infinity,
     problem: (run) =>
-      failoverMs(run) <= FAILOVER_MS ? null : masterless(run) ?? {
+      failoverMs(run) <= FAILOVER_MS ? null : missingMasterProblem(run) ?? {
         text: failoverMs(run) === Infinity
           ? `No node was master ${describeTime(ELECTED_MS)} after the start.`
           : `The next master came ${describeTime(failoverMs(run))} after the crash.`,
@@ -210,10 +210,10 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     hint: "While its lease is fresh, the master proposes what super.nextEntry() returns.",
     plans: () => [planOf(ELECTED_MS + 5000, requests(20, [MASTER], ELECTED_MS, 200))],
     problem(run) {
-      const problem = masterless(run) ?? late(run, 20);
+      const problem = missingMasterProblem(run) ?? late(run, 20);
       return problem && { fromMs: run.requests.find(({ tookMs }) => (tookMs ?? Infinity) > 20)?.atMs ?? 0, ...problem };
     },
-    cost: { of: (run) => masterless(run) ? Infinity : slowest(run), describe: describeTime },
+    cost: { of: (run) => missingMasterProblem(run) ? Infinity : slowest(run), describe: describeTime },
   },
   {
     name: "quiet when idle",
@@ -222,10 +222,11 @@ export const LEASE_GOALS: readonly Goal[] = forParts(WITH_LEASE, [
     plans: () => [planOf(ELECTED_MS + MINUTE_MS, [])],
     problem(run) {
       const sent = sentSince(run, ELECTED_MS);
-      return masterless(run) ?? (sent.length <= 600 ? null : needless(`An idle minute had ${tally(sent)}.`, sent, 0));
+      return missingMasterProblem(run) ??
+        (sent.length <= 600 ? null : needless(`An idle minute had ${tally(sent)}.`, sent, 0));
     },
     cost: {
-      of: (run) => masterless(run) ? Infinity : sentSince(run, ELECTED_MS).length,
+      of: (run) => missingMasterProblem(run) ? Infinity : sentSince(run, ELECTED_MS).length,
       describe: (count) => `${count} a minute`,
     },
   },

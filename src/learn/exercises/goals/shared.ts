@@ -88,15 +88,15 @@ export function messagesPerDecision(limit: number, hint: string): GoalDefinition
 
 /** Whether all steps of a storm are past, all clients answered and all nodes up to date. */
 function isSettled(run: Run): boolean {
-  return run.nowMs > 2 * STORM_SPAN_MS + 200 && waiting(run) === undefined && run.lagging.length === 0;
+  return run.nowMs > 2 * STORM_SPAN_MS + 200 && firstUnanswered(run) === undefined && run.lagging.length === 0;
 }
 
-function waiting(run: Run): Request | undefined {
+function firstUnanswered(run: Run): Request | undefined {
   return run.requests.find(({ tookMs, isAbandoned }) => tookMs === null && !isAbandoned);
 }
 
 export function unanswered(run: Run): Problem | null {
-  const request = waiting(run);
+  const request = firstUnanswered(run);
   if (request === undefined) return null;
   const { node, value, atMs } = request;
   const last = run.sendings.findLast(({ type }) => type !== "sync");

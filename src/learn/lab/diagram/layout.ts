@@ -42,7 +42,7 @@ const MAX_ANGLE = 0.5;
 /** The size of the symbol of an event. */
 const SYMBOL = 15;
 /** Where a label may sit on its arrow, the best place first. */
-const ALONG = [0.5, 0.6, 0.4, 0.7, 0.3, 0.78, 0.22, 0.86];
+const LABEL_POSITIONS_ON_ARROW = [0.5, 0.6, 0.4, 0.7, 0.3, 0.78, 0.22, 0.86];
 
 /** Places all events. A row moves down until its labels fit, so no two labels overlap and later events never move a row. */
 export function layOut({ lanes, events }: Chart, width: number, measure: Measure): Layout {
@@ -189,7 +189,7 @@ class Sheet {
     // Two lines have the arrow between them.
     const lift = isFlat && label.lines.length === 1 ? LINE_HEIGHT / 2 + 1 : 0;
     const height = label.height + (isFlat && lift === 0 ? 3 : 0);
-    return ALONG.map((part) => ({
+    return LABEL_POSITIONS_ON_ARROW.map((part) => ({
       ...label,
       angle,
       height,

@@ -60,13 +60,13 @@ function offIn(run: Run): string {
   return [...run.last.nodes.values()].find(({ isDown }) => isDown)?.name ?? "";
 }
 
-function shared(run: Run, names: readonly string[]): string[] {
+function nodesHoldingTea(run: Run, names: readonly string[]): string[] {
   return names.filter((name) => holds(name, "tea")(run.last));
 }
 
 /** An option that highlights which of the two nodes has accepted tea. */
 function pair(run: Run, first: string, second: string): Option {
-  const ring = shared(run, [first, second]);
+  const ring = nodesHoldingTea(run, [first, second]);
   const who = ring.length === 2 ? `${first} and ${second} have both` : `${ring[0]} has`;
   return { label: `${first} and ${second}`, reply: `${who} said tea.`, ring };
 }

@@ -16,7 +16,7 @@ export const LEASE = "lease";
 
 const NO_TOPIC: Topic = { drink: null, topic: null };
 
-function about(drink: string | null): Topic {
+function topicOfValue(drink: string | null): Topic {
   return { drink, topic: drink };
 }
 
@@ -56,7 +56,7 @@ export class Flights {
 
   /** Returns what the message is about. A promise is about the same as its prepare. */
   #topicOf(from: string, message: PeerMessage): Topic {
-    if (message.type === "snapshot") return about(valueOf(message));
+    if (message.type === "snapshot") return topicOfValue(valueOf(message));
     if (message.type === "sync" && message.decidedId) {
       return this.#topics.get(keyOf(message.instanceNumber - 1, message.decidedId)) ?? NO_TOPIC;
     }

@@ -80,12 +80,12 @@ export class LiveCluster {
   gone(node: string): void {
     const view = this.#nodes.get(node);
     if (view === undefined || view.isDown) return;
-    this.#nodes.set(node, { ...absent(node, "no answer"), reached: view.reached });
+    this.#nodes.set(node, { ...viewOfAbsentNode(node, "no answer"), reached: view.reached });
     this.#say(`${node} no longer answers`);
   }
 
   #state({ node, nodes = [], master = null, promised_id, accepted_id, accepted = null, ...rest }: NodeEvent): void {
-    for (const name of nodes) if (!this.#nodes.has(name)) this.#nodes.set(name, absent(name, "not watched"));
+    for (const name of nodes) if (!this.#nodes.has(name)) this.#nodes.set(name, viewOfAbsentNode(name, "not watched"));
     const [promisedId, acceptedId] = [idOf(promised_id), idOf(accepted_id)];
     const acceptor = { promisedId, acceptedId, acceptedValue: accepted };
     const instanceNumber = rest.node_instance_number ?? 0;
@@ -100,7 +100,7 @@ export class LiveCluster {
       this.#say(`${node} is back, and ${isCurrent ? "has caught up" : "is behind"}`);
     }
     this.#nodes.set(node, {
-      ...absent(node, ""),
+      ...viewOfAbsentNode(node, ""),
       trouble: null,
       isDown: false,
       drink: drinkIn(state),
@@ -147,7 +147,7 @@ function idOf(id: readonly [number, string] | null | undefined): ProposalId | nu
   return id ? { number: id[0], node: id[1] } : null;
 }
 
-function absent(name: string, trouble: string): NodeView {
+function viewOfAbsentNode(name: string, trouble: string): NodeView {
   return {
     name,
     trouble,

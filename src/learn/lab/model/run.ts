@@ -30,13 +30,13 @@ class Votes {
     for (const { name, drink, instanceNumber, disk } of nodes.values()) {
       // What is not saved yet may be forgotten, and nobody has heard of it.
       if (drink !== null && drink.id !== null && disk.writing === null) {
-        this.#add(name, instanceNumber, drink.id, drink.value);
+        this.#addVote(name, instanceNumber, drink.id, drink.value);
       }
     }
     // A node that accepts and learns in one step reveals its vote only in its outgoing messages.
     for (const { id, from, message, drink } of flights) {
       if (id <= this.#lastFlight || message?.type !== "accepted" || drink === null) continue;
-      this.#add(from, message.instanceNumber, formatProposalId(message.proposalId), drink);
+      this.#addVote(from, message.instanceNumber, formatProposalId(message.proposalId), drink);
     }
     this.#lastFlight = Math.max(this.#lastFlight, flights.at(-1)?.id ?? -1);
     const quorumSize = Math.floor(nodes.size / 2) + 1;
@@ -52,7 +52,7 @@ class Votes {
     if (JSON.stringify(shown) !== JSON.stringify(this.majorities)) this.majorities = shown;
   }
 
-  #add(name: string, instanceNumber: number, id: string, drink: string): void {
+  #addVote(name: string, instanceNumber: number, id: string, drink: string): void {
     const key = `${instanceNumber} ${id}`;
     const members: readonly string[] = this.#votes.get(key)?.members ?? [];
     if (!members.includes(name)) this.#votes.set(key, { instanceNumber, id, drink, members: [...members, name] });

@@ -7,7 +7,7 @@ import { inInstance, type Visibility } from "./visibility.ts";
 /** Returns one or two sentences, such as "Tea is chosen, and all have learned it." */
 export function verdictOf(moment: Moment, visibility: Visibility = {}): string {
   return faultOf(moment, visibility) ??
-    [choiceOf(moment, visibility), waitingOf(moment, visibility)].filter((part) => part !== null).join(" ");
+    [choiceOf(moment, visibility), describeWaiting(moment, visibility)].filter((part) => part !== null).join(" ");
 }
 
 /** Says what has gone wrong, if anything. It blames no acceptor, because accepting a second value is legal. */
@@ -36,7 +36,7 @@ function choiceOf(moment: Moment, visibility: Visibility): string {
     const [master] = masters(moment);
     return master === undefined ? "Nothing is chosen yet." : `Only ${master} is master.`;
   }
-  const chosen = `${inInstance(capital(latest.drink!), latest.instanceNumber, visibility)} is chosen`;
+  const chosen = `${inInstance(capitalize(latest.drink!), latest.instanceNumber, visibility)} is chosen`;
   const names = nodes.filter(({ reached }) => (reached ?? 0) > latest.instanceNumber).map(({ name }) => name);
   if (names.length === nodes.length) return `${chosen}, and all have learned it.`;
   if (names.length > 0) return `${chosen}, and ${listOf(names)} ${names.length > 1 ? "have" : "has"} learned it.`;
@@ -44,7 +44,7 @@ function choiceOf(moment: Moment, visibility: Visibility): string {
 }
 
 /** Returns a sentence that names the proposers which still wait for a majority; `null` if there are none. */
-function waitingOf({ nodes, decided }: Moment, { chain }: Visibility): string | null {
+function describeWaiting({ nodes, decided }: Moment, { chain }: Visibility): string | null {
   const waiting = [...nodes.values()]
     .filter(({ state, instanceNumber }) => state !== null && instanceNumber > (decided.at(-1)?.instanceNumber ?? 0))
     .filter(({ tally }) => tally !== null && 2 * tally.yes.length <= nodes.size);
@@ -53,7 +53,7 @@ function waitingOf({ nodes, decided }: Moment, { chain }: Visibility): string | 
   return `${who} for a majority${chain ? ` in @${waiting[0]!.instanceNumber}` : ""}.`;
 }
 
-function capital(text: string): string {
+function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 

@@ -26,7 +26,7 @@ async function viewFor(hash: string): Promise<View> {
   if (hash === "#play") return new PlayView();
   if (hash === "#hold") return new QuizView();
   const [, kind, text = ""] = /^#(play|run|moves|puzzle)=(.*)$/.exec(hash) ?? [];
-  if (kind !== undefined) return await shared(kind, text);
+  if (kind !== undefined) return await viewForSharedLink(kind, text);
   const [, place, name] = /^#(lesson|puzzle)-([\w-]+)$/.exec(hash) ?? [];
   const number = PUZZLE_NAMES.indexOf(name!) + 1;
   const lesson = LESSONS.find(({ id }) => id === name) ?? LESSONS[Number(name) - 1];
@@ -38,7 +38,7 @@ async function viewFor(hash: string): Promise<View> {
 }
 
 /** Returns the view for a shared link. */
-async function shared(kind: string, text: string): Promise<View> {
+async function viewForSharedLink(kind: string, text: string): Promise<View> {
   try {
     if (kind === "play") return new PlayView(await decodeRun(text));
     if (kind === "run") {

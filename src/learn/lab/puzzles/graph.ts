@@ -120,12 +120,12 @@ export class Graph {
     const local = getOrInsert(this.#locals, key, () => ({ number: this.#locals.size, past, state, next: new Map() }));
     const messages = state.sent.flatMap(({ to, message }) => {
       const code = deliveryCode(name, to, message);
-      return code === null ? [] : [[code, this.#letter(message)] as const];
+      return code === null ? [] : [[code, this.#internMessage(message)] as const];
     });
     return { local, messages };
   }
 
-  #letter(message: PeerMessage): InternedMessage {
+  #internMessage(message: PeerMessage): InternedMessage {
     return getOrInsert(this.#messages, JSON.stringify(message), () => ({ number: this.#messages.size, message }));
   }
 }

@@ -15,7 +15,7 @@ export const MEASURES = ["bytes", "keys", "leases", "leaseBytes"] as const;
 export type Measure = typeof MEASURES[number];
 export type Amounts = Record<Measure, number>;
 
-export function nothing(): Amounts {
+export function zeroAmounts(): Amounts {
   return { bytes: 0, keys: 0, leases: 0, leaseBytes: 0 };
 }
 
@@ -30,8 +30,8 @@ export interface Account {
 export class Ledger {
   readonly accounts: ReadonlyMap<string, Account>;
   /** Those of the whole store. */
-  readonly totals: Amounts = nothing();
-  #thresholds: Readonly<Amounts> = nothing();
+  readonly totals: Amounts = zeroAmounts();
+  #thresholds: Readonly<Amounts> = zeroAmounts();
   readonly #byPrefix = new Map<string, Account[]>();
   readonly #prefixLengths: readonly number[];
   /** The first key that is not counted yet; `null` once all are. */
@@ -40,7 +40,7 @@ export class Ledger {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(readonly contents: Contents, tokens: readonly NamedToken[], private now = () => performance.now()) {
-    this.accounts = new Map(tokens.map(({ name }) => [name, { stored: nothing(), fromReserve: nothing() }]));
+    this.accounts = new Map(tokens.map(({ name }) => [name, { stored: zeroAmounts(), fromReserve: zeroAmounts() }]));
     for (const { name, write } of tokens) {
       const outermost = write.filter((one) => !write.some((other) => other !== one && one.startsWith(other)));
       for (const prefix of new Set(outermost)) {

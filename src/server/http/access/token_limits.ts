@@ -10,7 +10,7 @@ import { RESERVED_KEYS, usesLease } from "../../../node/state/store/transactions
 import type { NodeView, RecentRefusals } from "../node_view.ts";
 import type { Release } from "../pool.ts";
 import { RequestError } from "../requests.ts";
-import { type Amounts, Ledger, type Measure, MEASURES, nothing } from "./ledger.ts";
+import { type Amounts, Ledger, type Measure, MEASURES, zeroAmounts } from "./ledger.ts";
 
 /** The part of a reserve that one of several tokens may take. Each node may admit as much at the same moment. */
 const RESERVE_SHARE = 1 / 4;
@@ -57,7 +57,7 @@ export class TokenLimits {
 
   usage(): TokenUsage[] {
     const ledger = this.review();
-    return this.#tokens.map((token) => ({ ...token, ...ledger?.accounts.get(token.name)?.stored ?? nothing() }));
+    return this.#tokens.map((token) => ({ ...token, ...ledger?.accounts.get(token.name)?.stored ?? zeroAmounts() }));
   }
 
   /** Throws `NotSent`, or returns what to call when the write has an outcome. Only growth is refused. */
@@ -70,7 +70,7 @@ export class TokenLimits {
     const ledger = this.#ledger?.contents === store.contents ? this.#ledger : this.review();
     const account = ledger?.accounts.get(name);
     if (account === undefined) return null;
-    if (!this.#inFlight.has(name)) this.#inFlight.set(name, nothing());
+    if (!this.#inFlight.has(name)) this.#inFlight.set(name, zeroAmounts());
     const [growth, inFlight] = [growthOf(steps, store), this.#inFlight.get(name)!];
     const exceeds = (measure: Measure, limit: number) =>
       growth[measure] > 0 && account.stored[measure] + inFlight[measure] + growth[measure] > limit;
@@ -118,7 +118,7 @@ export class TokenLimits {
   }
 
   #refuse(code: string, token: string, text: string, next: string): never {
-    const storedNow = () => this.#ledger?.accounts.get(token)?.stored ?? nothing();
+    const storedNow = () => this.#ledger?.accounts.get(token)?.stored ?? zeroAmounts();
     const [tokens, before, { quota }] = [this.#tokens, { ...storedNow() }, this.node.state];
     const isOver = () =>
       this.#tokens !== tokens || this.node.state.quota !== quota ||
@@ -130,7 +130,7 @@ export class TokenLimits {
 
 /** Assumes that all steps succeed. It counts the keys of a deleted prefix only until they make up for the rest. */
 function growthOf(steps: readonly Step[], store: Store): Amounts {
-  const growth = nothing();
+  const growth = zeroAmounts();
   const written = new Map<string, Step>();
   const ended = new Set<string>();
   for (const step of steps) {

@@ -11,11 +11,11 @@ const RESERVED_FILES = NEW_CONNECTIONS + 40;
 /** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
 const [GRACE_MS, MIN_GRACE_MS] = [500, 20];
 /** How many more connections one measurement can allow. */
-const STEP = 64;
+const MAX_GROWTH_PER_MEASUREMENT = 64;
 const MEASURE_INTERVAL_MS = 1000;
 
-/** A connection that counts towards the limit until `giveWay` closes it. */
-export type Admitted = Link & Pick<Holder, "giveWay">;
+/** A connection that counts towards the limit until `evict` closes it. */
+export type Admitted = Link & Pick<Holder, "evict">;
 
 /** Admits as many connections as the open-file limit allows, and shares them among their users. */
 export class ConnectionLimit {
@@ -38,9 +38,9 @@ export class ConnectionLimit {
     if (size < NEW_CONNECTIONS) return true;
     // A measurement ages, because the rest of the node opens and closes files too.
     if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.pool.limit && !this.#isExact)) {
-      const spare = this.freeFiles(RESERVED_FILES + STEP) - RESERVED_FILES;
+      const spare = this.freeFiles(RESERVED_FILES + MAX_GROWTH_PER_MEASUREMENT) - RESERVED_FILES;
       this.pool.limit = Math.max(size + spare, NEW_CONNECTIONS);
-      [this.#isExact, this.#measuredAtMs] = [spare < STEP, nowMs];
+      [this.#isExact, this.#measuredAtMs] = [spare < MAX_GROWTH_PER_MEASUREMENT, nowMs];
     }
     if (size < this.pool.limit || this.#new.size < NEW_CONNECTIONS) return true;
     const [oldest, acceptedAtMs] = this.#new.entries().next().value!;
@@ -48,7 +48,7 @@ export class ConnectionLimit {
     if (nowMs < acceptedAtMs + this.#graceMs) return false;
     [this.#graceMs, this.#evictedAtMs] = [Math.max(0.9 * this.#graceMs, MIN_GRACE_MS), nowMs];
     this.pool.report(this.#new.size);
-    oldest.giveWay();
+    oldest.evict();
     return true;
   }
 
@@ -68,7 +68,7 @@ export class ConnectionLimit {
         else this.#new.delete(link);
         return release !== null;
       },
-      giveWay: () => {
+      evict: () => {
         isOpen = false;
         release?.();
         this.#new.delete(link);

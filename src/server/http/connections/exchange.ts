@@ -63,7 +63,7 @@ export class Exchange implements HttpRequest, Holder {
     return this.#abort !== null && !this.#isOver;
   }
 
-  giveWay(): void {
+  evict(): void {
     this.carrier.reset();
   }
 

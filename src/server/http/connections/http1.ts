@@ -25,16 +25,16 @@ export class Http1Connection implements Carrier {
   /** The bytes that are left of the body or of its current chunk. */
   #leftBytes = 0;
   #chunks: "none" | "first" | "more" = "none";
-  #isLast = false;
+  #isLastRequest = false;
 
   constructor(private readonly stream: ByteStream, readonly link: Link, private readonly handler: Handler) {
     this.#input = stream.input[Symbol.asyncIterator]();
-    link.drain = () => this.#exchange === null ? this.reset() : this.#isLast = true;
+    link.drain = () => this.#exchange === null ? this.reset() : this.#isLastRequest = true;
   }
 
   /** Serves requests until the connection should be closed. If the client speaks HTTP/2, it returns the whole input instead. */
   async run(): Promise<AsyncIterator<Uint8Array> | null> {
-    while (!this.#isLast) {
+    while (!this.#isLastRequest) {
       let head: RequestHead;
       try {
         if (this.#unread.length === 0 && !await this.#awaitInput()) break;
@@ -58,7 +58,7 @@ export class Http1Connection implements Carrier {
   }
 
   reset(): void {
-    this.#isLast = true;
+    this.#isLastRequest = true;
     this.#exchange?.disconnected();
     this.stream.close();
   }
@@ -72,7 +72,7 @@ export class Http1Connection implements Carrier {
   #begin({ method, url, version, headers, length, keepsAlive }: RequestHead): Exchange {
     const exchange = this.#exchange = new Exchange(method, url, headers, this);
     this.link.idleSinceMs = Infinity;
-    this.#isLast ||= !keepsAlive;
+    this.#isLastRequest ||= !keepsAlive;
     if (length === 0) return exchange;
     [this.#leftBytes, this.#chunks] = [length ?? 0, length === null ? "first" : "none"];
     exchange.body = { [Symbol.asyncIterator]: () => ({ next: () => this.#nextPart(exchange) }) };
@@ -157,7 +157,7 @@ export class Http1Connection implements Carrier {
       if (this.#leftBytes === 0 && this.#chunks !== "none") await this.#beginChunk();
       if (this.#leftBytes > 0 && this.#unread.length === 0) await this.#requireInput();
     } catch (error) {
-      [this.#isLast, exchange.body] = [true, null];
+      [this.#isLastRequest, exchange.body] = [true, null];
       throw error;
     }
     if (this.#leftBytes === 0) {
@@ -202,14 +202,18 @@ export class Http1Connection implements Carrier {
     const { status, headers, body } = response;
     const isStream = body instanceof ReadableStream;
     const isChunked = isStream && version === "1.1";
-    this.#isLast ||= headers.get("connection") === "close" || (isStream && !isChunked);
+    this.#isLastRequest ||= headers.get("connection") === "close" || (isStream && !isChunked);
     let head = statusLine(version, status);
     for (const [name, value] of headers) if (name !== "connection") head += `${name}: ${value}\r\n`;
     if (isChunked) head += "transfer-encoding: chunked\r\n";
     else if (!isStream && status !== 304) {
       head += `content-length: ${typeof body === "string" ? utf8Bytes(body) : body?.length ?? 0}\r\n`;
     }
-    const connection = this.#isLast ? "connection: close\r\n" : version === "1.0" ? "connection: keep-alive\r\n" : "";
+    const connection = this.#isLastRequest
+      ? "connection: close\r\n"
+      : version === "1.0"
+      ? "connection: keep-alive\r\n"
+      : "";
     head += `date: ${currentDate()}\r\n${connection}\r\n`;
     if (body === null || exchange.method === "HEAD") return response.discard(), this.#write(encodeText(head));
     if (typeof body === "string") return this.#write(encodeText(head + body));

@@ -63,7 +63,7 @@ export async function serveHttp2(
     countUploads(Number(isLarge));
     open.add(exchange);
     link.idleSinceMs = Infinity;
-    answer(request, exchange, handler, () => sent).catch(() => exchange.giveWay()).finally(() => {
+    answer(request, exchange, handler, () => sent).catch(() => exchange.evict()).finally(() => {
       exchange.end();
       open.delete(exchange);
       countUploads(-isLarge);

@@ -55,7 +55,7 @@ export class HttpListener {
     await this.#accepting;
     for (const link of this.#connections.keys()) link.drain();
     await within(DRAIN_TIMEOUT_MS, Promise.all(this.#connections.values()));
-    for (const link of this.#connections.keys()) link.giveWay();
+    for (const link of this.#connections.keys()) link.evict();
   }
 
   async #accept(): Promise<void> {
@@ -82,7 +82,7 @@ export class HttpListener {
     let secure: SecureStream | null = null;
     const link = this.limit.admit(raw.address, () => (secure ?? raw).close());
     const serve = async (): Promise<void> => {
-      if (this.certificate && !this.certificate.isFixed) secure = await terminateTls(raw, this.#context());
+      if (this.certificate && !this.certificate.isFixed) secure = await terminateTls(raw, this.#secureContext());
       const input = await new Http1Connection(secure ?? raw, link, this.handler).run();
       if (input !== null) await serveHttp2(secure ?? raw, input, link, this.handler);
       // Without the closing alert of TLS, clients report a truncated response.
@@ -90,7 +90,7 @@ export class HttpListener {
       else if (this.certificate) await accepted.closeWrite();
     };
     const close = (): void => {
-      link.giveWay();
+      link.evict();
       this.#connections.delete(link);
       // Gives the read buffer back to the budget that all connections share.
       raw.input[Symbol.asyncIterator]().return?.();
@@ -99,7 +99,7 @@ export class HttpListener {
     this.#connections.set(link, serve().then(close, close));
   }
 
-  #context(): ReturnType<typeof secureContext> {
+  #secureContext(): ReturnType<typeof secureContext> {
     const { cert, key } = this.certificate!;
     if (this.#current?.cert !== cert) this.#current = { cert, context: secureContext(cert, key) };
     return this.#current.context;

@@ -7,7 +7,7 @@ import { button, h } from "../../../../server/ui/dom.ts";
 import type { Stage } from "./stage.ts";
 
 /** A long run is charted only this many moments before and after the visible one, so that drawing stays fast. */
-const REACH = 300;
+const MAX_CHARTED_DISTANCE = 300;
 
 /** The space-time diagram of the run on a stage. It follows the stage, and a click on an event rewinds it. */
 export class Timeline {
@@ -50,7 +50,7 @@ export class Timeline {
     // The window moves in strides, so that the rows stay where they are while the user steps through them.
     const all = withoutIdle(history.slice(0, end + 1), visibility);
     const middle = Math.round(all.findLastIndex((moment) => moment.index <= index) / 100) * 100;
-    const moments = all.slice(Math.max(middle - REACH, 0), middle + REACH + 1);
+    const moments = all.slice(Math.max(middle - MAX_CHARTED_DISTANCE, 0), middle + MAX_CHARTED_DISTANCE + 1);
     const sent = history.slice((this.countsFrom ?? index) + 1, index + 1)
       .flatMap(({ flight, isLost }) => flight !== null && isCharted(flight, visibility) ? [{ flight, isLost }] : []);
     const since = sent.length > 0 ? this.countsFrom! : -1;

@@ -8,7 +8,7 @@ import { button, download, h } from "../../../../server/ui/dom.ts";
 import type { Stage } from "../drawing/stage.ts";
 
 /** The panel searches at most this many earlier moments for an event that has run one of its lines. */
-const REACH = 100;
+const MAX_LOOKBACK_MOMENTS = 100;
 
 let loaded: Promise<Excerpts> | undefined;
 /** A student who reads the code wants it in the next lesson too. */
@@ -27,7 +27,7 @@ export function codePanel(lesson: string, stage: Stage, startOf: () => Start): H
     if (!panel.open || visible?.history === undefined) return;
     const start = startOf();
     const strategies = strategiesOf(start) ?? [];
-    const recent = visible.history.slice(Math.max(visible.index - REACH, 0), visible.index + 1);
+    const recent = visible.history.slice(Math.max(visible.index - MAX_LOOKBACK_MOMENTS, 0), visible.index + 1);
     const lineAt = (moment: Moment) => lineRunAt(moment, excerpts, strategies);
     const moment = stage.element.hidden ? undefined : recent.findLast((moment) => {
       const line = lineAt(moment);

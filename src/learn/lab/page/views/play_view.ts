@@ -48,8 +48,8 @@ export class PlayView extends StageView {
   #notice: string | null;
   #captionKey = "";
   #drink = h("input", { "aria-label": "A drink", value: DRINKS[0]!, maxlength: 12, size: 8 });
-  #submit = button("Tell A", () => this.#order(), { class: "main", type: "submit" });
-  #pause = button("Pause", () => this.#toggle());
+  #submit = button("Tell A", () => this.#submitValue(), { class: "main", type: "submit" });
+  #pause = button("Pause", () => this.#togglePlayback());
   #slider = h("input", {
     type: "range",
     min: 0,
@@ -193,7 +193,7 @@ export class PlayView extends StageView {
     this.render();
   }
 
-  #toggle(): void {
+  #togglePlayback(): void {
     if (!this.playback.isPlaying) return this.play();
     this.playback.stop();
     this.render();
@@ -214,7 +214,7 @@ export class PlayView extends StageView {
     this.render();
   }
 
-  #order(): void {
+  #submitValue(): void {
     const name = this.#selection.kind === "node" ? this.#selection.name : "A";
     const drink = this.#drink.value.trim() || DRINKS[0]!;
     this.#act((run) => void submit(run, name, drink, true));

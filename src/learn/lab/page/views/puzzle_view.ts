@@ -109,11 +109,11 @@ export class PuzzleView extends StageView {
         ...this.#status(),
       ],
       this.#acts,
-      ...this.#foot(),
+      ...this.#footerButtons(),
     );
   }
 
-  #foot(): Child[] {
+  #footerButtons(): Child[] {
     const { distances } = this.#board;
     return [
       this.#board.moves.length > 0 && button("Undo", () => this.#undo(), { class: "quiet" }),

@@ -27,11 +27,11 @@ export class QuizView extends StageView {
     const answers = shuffle([right, wrong]);
     const task = h("p", { class: "reply" }, "Somebody attacks these nodes. Decide what each node does.");
     const choices = answers.map((label) => ({ label, act: () => void this.#answer(question, label === right) }));
-    this.caption.say([task, h("p", {}, text)], choices, this.#count());
+    this.caption.say([task, h("p", {}, text)], choices, this.#scoreElement());
     this.caption.reveal();
   }
 
-  #count(): HTMLElement {
+  #scoreElement(): HTMLElement {
     return h("span", { class: "count" }, `${this.#rights} of ${RIGHT_ANSWERS} right answers`);
   }
 
@@ -48,7 +48,7 @@ export class QuizView extends StageView {
     if (this.#rights === RIGHT_ANSWERS) return this.#win();
     const outcome = h("p", { class: "question" }, isRight ? "The attack fails." : verdictOf(run.last));
     const next = { label: "Next attack", act: () => this.#ask(), isMain: true };
-    this.caption.say([verdict, outcome], [next], this.#count());
+    this.caption.say([verdict, outcome], [next], this.#scoreElement());
     this.caption.reveal();
   }
 
