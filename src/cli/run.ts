@@ -6,10 +6,8 @@ import { asTyped } from "./shared/self.ts";
 import { flushNotes, systemTerminal, type Terminal } from "./shared/terminal.ts";
 import { SurplusArgument, UnknownOption } from "./shared/arguments.ts";
 
-/** Minimum supported Deno version. */
 export const MIN_DENO = "2.9.0";
 
-/** Runs this process's command line, and exits. */
 export async function main(): Promise<never> {
   if (Deno.pid === 1) (await import("./shared/signals.ts")).exitOnUnhandledSignals();
   // Only these need many connections. The commands of `elect` and `watch` keep the limit that their user has set.

@@ -38,7 +38,6 @@ export interface Load extends Wording {
   readonly success?: string;
 }
 
-/** The output and the options of one command. */
 export class LoadCommand implements ReadOptions, Disposable {
   readonly #progress = new TaskProgress();
   readonly #timeoutMs: number;

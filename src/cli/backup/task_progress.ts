@@ -4,7 +4,6 @@ import type { OnProgress } from "../../client/backup/item.ts";
 /** Most stores are small, and a bar would only flicker. */
 const DELAY_MS = 300;
 
-/** A progress bar for the tasks of one command. */
 export class TaskProgress extends Progress {
   readonly #fromMs = performance.now() + DELAY_MS;
 

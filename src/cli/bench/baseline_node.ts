@@ -26,7 +26,6 @@ const RESEND_MS = 50;
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 type Accept = Extract<PeerMessage, { type: "accept" }>;
-/** A request with the port of its client. */
 type PendingRequest = readonly [request: ProposeRequest, port: number];
 
 /** A baseline node. It is the leader if `followers` is not empty. */

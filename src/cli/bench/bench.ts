@@ -38,7 +38,6 @@ interface Subject extends Target {
   readonly mode: "plain" | "master";
 }
 
-/** The --master and --secret flags. */
 interface ClusterFlags {
   readonly master: boolean;
   readonly secret: boolean;

@@ -6,9 +6,7 @@ import { PLAIN } from "../../system/security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../node/wire/datagram.ts";
 import { pollUntil } from "../shared/poll.ts";
 
-/** Bounds of the exponential backoff for resending a request. */
 const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 500];
-/** How often to check for requests to resend, in milliseconds. */
 const RESEND_CHECK_INTERVAL_MS = 10;
 /** Clients switch to the next node after this long without any response. */
 const FAILOVER_MS = 500;
@@ -104,7 +102,6 @@ export class Load {
     return { elapsedMs, latenciesMs, errors: this.#errors };
   }
 
-  /** Stops the load and closes the socket. */
   close(): void {
     clearInterval(this.#timer);
     this.#running = false;

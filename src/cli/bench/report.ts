@@ -1,6 +1,5 @@
 // The output of `paxos bench`.
 
-/** The results for one kind of operation. */
 export interface Measured {
   /** The number of successful operations. */
   readonly ops: number;

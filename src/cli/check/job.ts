@@ -9,9 +9,7 @@ import { BUGS } from "../../sim/bugs/index.ts";
 export interface CheckJob {
   readonly plan: string;
   readonly nodes: number;
-  /** The name of the planted bug. */
   readonly bug: string | null;
-  /** The search stops after this many states. */
   readonly maxStates: number;
 }
 

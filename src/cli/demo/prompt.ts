@@ -16,7 +16,6 @@ export interface Prompt {
   readonly consoles: Consoles;
   readonly lines: AsyncIterable<string>;
   readonly print: (line: string) => void;
-  /** Prints the input prompt. */
   readonly prompt: () => void;
 }
 

@@ -16,7 +16,6 @@ export interface NodeProbe extends Inspection {
   readonly address: Deno.NetAddr;
   /** The outcome of a local read that followed the unanswered status request. */
   readonly read: GetOutcome;
-  /** Whether the node answers unauthenticated requests. */
   readonly answersUnauthenticated: boolean;
 }
 
@@ -135,7 +134,6 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
   }
 }
 
-/** Returns the command that starts the node, with the necessary options. */
 function serveCommand({ name, hasLease }: NodeProbe, { reports, options }: Evidence): string {
   // A lease in the state file may be from before the master was switched off.
   const answers = answersOf(reports);

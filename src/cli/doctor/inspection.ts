@@ -55,7 +55,6 @@ export function inspectNode({ name, cluster, address, stateDir }: InspectionTarg
   return { port, isLocked, process, isNew, loading, ...state };
 }
 
-/** Returns the directory, or its nearest existing parent. */
 function nearestExistingDirectory(path: string): string {
   for (let at = path;; at = dirname(at)) {
     try {

@@ -122,7 +122,6 @@ function refuseDeferredCode(functions: readonly unknown[], path: string): void {
   throw new UserFileError(`${place === null ? path : formatPlace(place, path)}: ${reason}`, {});
 }
 
-/** Loads the answers that the folder has. */
 export async function loadAnswers(directory: string | undefined, among = EXERCISES): Promise<Answer[]> {
   const answers: Answer[] = [];
   for (const exercise of among) {

@@ -72,7 +72,6 @@ export function gradeSafely(
   );
 }
 
-/** Returns the CPU time of this process, in milliseconds. */
 function processCpuMs(): number {
   const { user, system } = cpuUsage();
   return (user + system) / 1000;

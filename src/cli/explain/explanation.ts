@@ -14,7 +14,6 @@ export function forcingPromise(promises: readonly PromiseRecord[]): PromiseRecor
 
 export interface Explanation {
   readonly decision: Decision;
-  /** The membership at that instance. */
   readonly members: readonly string[];
   /** A sentence that says why the promises are unknown. */
   readonly withoutPromises: string;

@@ -62,7 +62,6 @@ export function writeJson(outcome: KvWriteOutcome): string {
   });
 }
 
-/** Says how many keys a write has deleted. */
 export function deletedText({ deletedCount, node }: Chosen): string {
   if (deletedCount !== undefined) return `deleted ${counted(deletedCount, "key")}`;
   return `node ${node} cannot tell how many keys were deleted: it runs an earlier release, or has just caught up`;

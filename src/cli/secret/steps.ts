@@ -6,7 +6,6 @@ import { newSecret, NONE, type Secrets } from "../../system/security/secret.ts";
 import { answersOf, type NodeReport } from "../../client/diagnosis/reports.ts";
 import { describeStaleKeyClient, staleKeyClientsOf } from "../../client/diagnosis/secret_uses.ts";
 
-/** The steps, with their help. */
 export const STEPS = {
   add: "first step: add a new secret, used only to decrypt for now",
   promote: "second step: encrypt with the secret that has FINGERPRINT (default: the second one in the file)",

@@ -66,7 +66,6 @@ const DESCRIPTION = {
   },
 } as const satisfies Description;
 
-/** `paxos serve`: runs a node. */
 export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
   // A node that has failed must exit even if nobody reads its errors, so that its supervisor restarts it.
   terminal.unblockNotes?.();

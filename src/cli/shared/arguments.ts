@@ -76,7 +76,6 @@ export class SurplusArgument extends UsageError {
 export type ParameterName<P extends string> = P extends
   `-- ${infer Name}...?` | `-- ${infer Name}...` | `${infer Name}...` | `${infer Name}?` ? Name
   : P;
-/** The type of a parameter: a string, an optional string, or a list. */
 export type ParameterValue<P extends string> = P extends `${string}...` | `${string}...?` ? readonly string[]
   : P extends `${string}?` ? string | undefined
   : string;

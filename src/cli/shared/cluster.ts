@@ -33,7 +33,6 @@ const NOTICE_DELAY_MS = 500;
 /** A cluster that does not answer by then is left to the request itself. */
 const QUOTA_WAIT_MS = 2000;
 
-/** What a command gets besides its client. */
 export interface ClientContext {
   readonly configuration: ClusterConfiguration;
   /** Waits for an outcome. If that takes longer than a second, prints the reason once. */

@@ -68,7 +68,6 @@ export function beforeDashes(args: readonly string[]): readonly string[] {
   return args.includes("--") ? args.slice(0, args.indexOf("--")) : args;
 }
 
-/** Loads all subcommands, with the word that selects each. */
 export function loadSubcommands({ subcommands = {} }: Command): Promise<[word: string, command: Command][]> {
   return Promise.all(Object.entries(subcommands).map(async ([word, load]) => [word, await load()]));
 }
@@ -86,7 +85,6 @@ export interface CommandRegistry {
   loadAll(): Promise<readonly ListedCommand[]>;
 }
 
-/** Creates a command. `run` receives the parsed arguments. */
 export function command<const D extends Description>(
   description: D,
   run: (given: Given<D>, terminal: Terminal) => Promise<number> | number,

@@ -13,7 +13,6 @@ import { selfCommand } from "./self.ts";
 export interface LocalOptions {
   /** The number of nodes. Their names are A, B, C and so on. */
   readonly count: number;
-  /** More arguments for `paxos serve`. */
   readonly serveArgs?: readonly string[];
   /** Whether each node serves HTTP at its own port, as `serve --http` does. */
   readonly http?: boolean;
@@ -33,7 +32,6 @@ const START_MS = 20_000;
 
 /** Starts, kills and restarts nodes. `await using` stops them and removes the directory. */
 export class LocalCluster implements AsyncDisposable {
-  /** A unique cluster name. */
   readonly cluster: string = `local-${crypto.randomUUID().slice(0, 8)}`;
   /** The directory of the configuration and the state. */
   readonly directory: string = Deno.makeTempDirSync({ prefix: "paxos-" });

@@ -50,7 +50,6 @@ export async function outageCause(
     : { text: `${change}, but that does not help: check the file`, isFinal: false };
 }
 
-/** Returns the nodes that answer a client with this configuration. */
 async function nodesAnswering({ cluster, nodes, secretFile }: ClusterConfiguration): Promise<string[]> {
   try {
     using client = await PaxosClient.open({ cluster, nodes: Object.fromEntries(nodes), secretFile });

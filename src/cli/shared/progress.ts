@@ -3,7 +3,6 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 
 const encoder = new TextEncoder();
 
-/** Minimum interval between redraws. */
 const MIN_REDRAW_INTERVAL_MS = 100;
 
 const BAR_WIDTH = 20;

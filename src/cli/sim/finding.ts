@@ -61,7 +61,6 @@ function controlOf({ control }: Bug, { nodes, faults = [] }: Subject): Subject {
   return { ...control, ...(nodes !== undefined && { nodes }), faults };
 }
 
-/** Returns the command that reproduces the seed's storm. */
 export function replayCommand(seed: number, { bug, nodeFile, master, nodes, faults }: SimJob): string {
   return [
     `paxos sim --seed ${seed}`,

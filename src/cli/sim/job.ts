@@ -18,15 +18,12 @@ import { endsInTime } from "./time_limit.ts";
 
 /** The options of the storms, as plain data for a worker. */
 export interface SimJob {
-  /** The name of the planted bug. */
   readonly bug: string | null;
   /** The file that exports the user's node class or state machine. */
   readonly nodeFile: string | null;
-  /** Whether the nodes have a master. */
   readonly master: boolean;
   /** The number of nodes; `null` means that each seed decides. */
   readonly nodes: number | null;
-  /** Optional faults enabled with --faults. */
   readonly faults: readonly ExtraFault[];
 }
 

@@ -1,6 +1,5 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
 
-/** Outcome counts for one command name. */
 export interface Tally {
   chosen: number;
   refused: number;

@@ -61,7 +61,6 @@ export class JsonScanner {
     this.#at++;
   }
 
-  /** Reads a whole value. */
   value(): unknown {
     return this.peek() === '"' ? this.#scalar() : JSON.parse(this.json());
   }

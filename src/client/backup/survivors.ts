@@ -58,7 +58,6 @@ function damageOf(found: Found, search: Search): string | null {
   return typeof now === "object" && (now.first !== log?.first || now.generation !== log.generation) ? null : damage;
 }
 
-/** Reads the segments of a survivor, and reports the progress. */
 export function* segmentsOf(found: Found, task: string, { onProgress }: Search): Generator<Segment, void> {
   const { log, segments } = found;
   if (log === undefined || segments === undefined) return;

@@ -32,7 +32,6 @@ export type Step =
   | { readonly kind: "stop" }
   | { readonly kind: "exit"; readonly code: number };
 
-/** What jobs and services both need. */
 export interface ContenderOptions {
   readonly ttlMs: number;
   /** Time limit for starting the command. A job gets it again for recording its result. */

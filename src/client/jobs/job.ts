@@ -37,7 +37,6 @@ export class Job implements Contender {
   #needsRead = false;
   /** A probe write checks that the holder's missed renewals are not caused by a cluster outage. */
   #probe: "needed" | "sent" | "passed" = "needed";
-  /** Deadline for starting the command. */
   #startDeadlineMs: number;
   /** Set if the command may no longer start, and this host stays only to free the key of a dead holder. */
   #isFreeingKey = false;

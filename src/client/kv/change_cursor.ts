@@ -11,7 +11,6 @@ const POLL_MS = 1000;
 /** The pause before `advanceTo` asks a node that lags, or has used up its budget for large answers. */
 const BUSY_MS = 25;
 
-/** A client, or a part of one. */
 export interface ChangeSource {
   changes(options: ChangesOptions): Promise<ChangesOutcome>;
   /** Changes when the cluster is recovered or re-created; `undefined` while it is unknown. */

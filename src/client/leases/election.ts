@@ -79,7 +79,6 @@ export type ElectionStep =
   /** Write the value with this condition, and call `tried`. */
   | { readonly kind: "try"; readonly condition: Condition; readonly timeoutMs: number };
 
-/** A write that a contender has read. */
 interface ObservedWrite {
   readonly instanceNumber: number | null;
   /** When it was first read. */
@@ -211,12 +210,10 @@ export class Election {
     return this.#seen?.takeAtMs ?? Infinity;
   }
 
-  /** Postpones takeover until at least this time. */
   postponeTakeoverUntil(untilMs: number): void {
     if (this.#seen !== null) this.#seen = { ...this.#seen, takeAtMs: Math.max(this.#seen.takeAtMs, untilMs) };
   }
 
-  /** Resets the takeover timer. */
   resetTakeoverTimer(): void {
     this.#seen = null;
   }

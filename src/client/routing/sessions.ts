@@ -46,7 +46,6 @@ export class SessionPool {
     return null;
   }
 
-  /** Discards the idle sessions. */
   clear(): void {
     this.#idle = [];
   }

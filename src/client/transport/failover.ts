@@ -22,7 +22,6 @@ export interface Verdict<T> {
 
 /** The most conclusive response received. */
 export interface BestResponse<T> extends Verdict<T> {
-  /** The responding node. */
   readonly node: string;
   /** Whether every node that was asked has refused. Then no node is still working on the request. */
   readonly allRefused: boolean;
@@ -31,7 +30,6 @@ export interface BestResponse<T> extends Verdict<T> {
 export interface FailoverOptions {
   /** The nodes, in the order in which to ask them. */
   readonly nodes: readonly string[];
-  /** How long to wait in total, in milliseconds. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   /** Called on a redirect, before its target is contacted. */

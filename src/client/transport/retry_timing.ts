@@ -1,6 +1,5 @@
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 
-/** Minimum retransmission delay. */
 const MIN_RETRY_MS = 50;
 /** Cap on the exponential backoff, unless the measured latency is higher. */
 const MAX_RETRY_MS = 500;

@@ -80,7 +80,6 @@ export class Transmitter {
   #outbox = new Map<string, Pending[]>();
   /** Nodes whose datagrams probably do not get through. Requests to them use TCP immediately. */
   readonly #prefersTcp = new Set<string>();
-  /** When each node last answered over TCP. */
   readonly #tcpHeardAtMs = new Map<string, number>();
   readonly #bypassedAtMs = new Map<string, number>();
   readonly #sendLocally: ((request: ClientRequest) => void) | undefined;

@@ -21,7 +21,6 @@ export interface LeaseEntry {
   readonly proposedAtMs: number;
 }
 
-/** A client's value, or a lease. */
 export type Entry = string | LeaseEntry;
 
 export type Response =

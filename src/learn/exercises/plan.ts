@@ -47,7 +47,6 @@ export interface Plan {
   readonly nodes: readonly string[];
   /** Seeds the random numbers of the nodes. If it is odd, a crashing node has saved all its state, and otherwise only what it had to. */
   readonly seed: number;
-  /** How long each message takes. */
   readonly latencyMs: number;
   /** The speed of each node's clock; 1 by default. */
   readonly clockRates?: readonly number[];

@@ -1,6 +1,5 @@
 // The source code that the lessons show. It is read when the page is built or served, so it cannot drift.
 
-/** Lines of a source file. */
 export interface Excerpt {
   readonly path: string;
   /** The name of the method; `null` for a whole file. */

@@ -46,7 +46,6 @@ export interface Composition {
 }
 
 export interface ServerOptions {
-  /** The name of the node to run. */
   readonly name: string;
   readonly configuration: ClusterConfiguration;
   readonly stateDir: string;
@@ -66,7 +65,6 @@ export interface ServerOptions {
   readonly machine?: Machine;
   /** Overrides how the UDP socket is opened. */
   readonly listen?: (address: Deno.NetAddr) => DatagramSocket;
-  /** Disables the TCP listener. */
   readonly withoutTcp?: boolean;
   /** Overrides DNS resolution. */
   readonly lookup?: Lookup;

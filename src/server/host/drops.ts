@@ -18,7 +18,6 @@ export class Drops {
     this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + 1);
   }
 
-  /** Reports and resets the counts. */
   flush(): void {
     this.timers.cancel("drops");
     if (this.#counts.size === 0) return;

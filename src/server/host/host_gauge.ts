@@ -142,7 +142,6 @@ export function keptWeight(disk: DiskSpace, bytes: number): number {
   return Math.min(Math.max(weight, 0), DEFAULT_SIZES.kept);
 }
 
-/** Returns the size of the largest entry that the disk has the space to save. */
 export function largestEntry(disk: DiskSpace, storeWeight: number): number {
   return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk) <= disk.freeBytes) ?? 0;
 }

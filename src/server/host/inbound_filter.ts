@@ -25,7 +25,6 @@ export interface InboundOptions extends TransportOptions {
   readonly monitor: Pick<HealthMonitor, "onAuthFailure" | "onMismatch" | "onMatch" | "onOutdated">;
   /** Returns whether to accept a peer's message although its `--master` or `leaseWindowMs` differs. */
   readonly allowsMixedMode?: (peer: string, message: PeerMessage) => boolean;
-  /** Returns the node's cluster ID, if it has one. */
   readonly clusterId?: () => string | undefined;
   /** Returns the reply to a node of another cluster. */
   readonly foreignReply?: () => SyncMessage;

@@ -22,7 +22,6 @@ export class ResponseBatcher {
 
   constructor(private readonly transport: Transport, private readonly cluster: string, private readonly log: NodeLog) {}
 
-  /** Returns the address of a new client in this process. */
   addLocalClient(receive: (response: ClientResponse) => void): ClientAddress {
     const address = `${LOCAL} ${this.#localClients.size}`;
     this.#localClients.set(address, receive);

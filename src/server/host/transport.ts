@@ -22,7 +22,6 @@ export interface TransportOptions {
   readonly security: MessageSecurity | null;
   /** Returns whether the cluster's protocol version guarantees that all members encrypt. */
   readonly allEncrypt?: () => boolean;
-  /** Called when a client's connection has closed. */
   readonly disconnected?: (client: ClientAddress) => void;
 }
 

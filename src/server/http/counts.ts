@@ -26,7 +26,6 @@ export class Histogram {
   }
 }
 
-/** Counts events of a node, for `/metrics`. */
 export class Counts {
   /** Instances that the node has learned individually. */
   learned = 0;
@@ -36,7 +35,6 @@ export class Counts {
   snapshots = 0;
   /** Discarded messages, by reason. */
   readonly drops: Map<string, number> = new Map();
-  /** How long saves took. */
   readonly saves: Histogram = new Histogram(SAVE_BOUNDS_MS);
 
   add(event: NodeEvent): void {
@@ -55,7 +53,6 @@ const KINDS = new Map(
   Object.entries({ GET: "read", HEAD: "read", PUT: "write", DELETE: "write", POST: "write" } as const),
 );
 
-/** Counts HTTP requests, for `/metrics`. */
 export class RequestCounts {
   /** Request counts, keyed by method and status, such as `GET 200`. */
   readonly answers: Map<string, number> = new Map();
@@ -65,7 +62,6 @@ export class RequestCounts {
     write: new Histogram(REQUEST_BOUNDS_MS),
   };
 
-  /** Records the status and latency of a request. */
   add(method: string, { pathname, searchParams }: RequestTarget, status: number, tookMs: number): void {
     const kind = KINDS.get(method);
     const key = `${kind === undefined ? "other" : method} ${status}`;

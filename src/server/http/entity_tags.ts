@@ -55,7 +55,6 @@ function matches(tags: Tags, tag: string | null): boolean {
 /** A condition that the cluster can check. */
 export type Condition = Pick<ProposeOptions, "expect" | "expectInstance">;
 
-/** The conditions of a write. */
 export interface Conditions {
   /** `If-Match`: the value must be one of these. */
   readonly match: Tags | null;

@@ -35,7 +35,6 @@ export class EventFeed implements NodeLog {
   #pingTimer: ReturnType<typeof setTimeout> | undefined;
   #hasQuorum = true;
 
-  /** `name` is the name of the node. */
   constructor(readonly name: string) {}
 
   readonly counts: Counts = new Counts();
@@ -85,7 +84,6 @@ export class EventFeed implements NodeLog {
     }, { highWaterMark: MAX_BUFFERED, size: (text) => Math.ceil(text.length / EVENT_UNITS) });
   }
 
-  /** Ends all streams. */
   close(): void {
     for (const reader of this.#readers) this.#end(reader);
   }
@@ -135,7 +133,6 @@ export class EventFeed implements NodeLog {
   }
 }
 
-/** Formats a line of JSON as a server-sent event. */
 function toServerSentEvent(line: string): string {
   return `data: ${line}\n\n`;
 }

@@ -88,7 +88,6 @@ export function stateFields({ instanceNumber, snapshot, acceptor }: NodeState): 
   };
 }
 
-/** Rounds to microseconds. */
 function roundToMicroseconds(ms: number): number {
   return Math.round(ms * 1000) / 1000;
 }

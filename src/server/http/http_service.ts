@@ -40,7 +40,6 @@ export interface Adapter {
   readonly translate: (response: HttpResponse) => HttpResponse;
 }
 
-/** An address to listen on. */
 export interface HttpAddress {
   /** An IP address or a host name, without brackets. */
   readonly host: string;
@@ -74,7 +73,6 @@ export interface HttpOptions extends MonitoringOptions {
   readonly clocks?: Clocks;
 }
 
-/** Serves the routes of a node. */
 export class HttpService {
   /** The URL of `options.address`; empty if there is no such address. */
   readonly url: string = "";

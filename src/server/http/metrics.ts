@@ -16,7 +16,6 @@ export function metricsType(accept: string | null): string {
 }
 
 export interface MetricSources {
-  /** The node's name. */
   readonly name: string;
   /** `null` if the node did not respond, in which case the gauges are omitted. */
   readonly status: StatusResult | null;
@@ -36,7 +35,6 @@ interface Family {
   readonly samples: readonly Sample[];
 }
 
-/** Renders the metrics in the given media type. */
 export function metricsText(sources: MetricSources, type: string): string {
   const families = familiesOf(sources);
   return type === OPEN_METRICS

@@ -17,7 +17,6 @@ import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
 import type { HttpRequest, RequestHeaders } from "./requests.ts";
 
 export interface MonitoringOptions {
-  /** The node's name. */
   readonly name: string;
   readonly observed: ServerView;
   readonly feed: EventFeed;

@@ -110,7 +110,6 @@ export function ttlOf(query: URLSearchParams): number {
   return ttlMs;
 }
 
-/** Decodes the part of a path that names a key. */
 export function decodeKey(path: string): string | null {
   return path.includes("%") ? ignoreErrors(() => decodeURIComponent(path)) : path;
 }

@@ -44,7 +44,6 @@ const RESOURCES = {
 export type Resource = keyof typeof RESOURCES;
 export type Shares = Readonly<Record<Resource, Pool>>;
 
-/** `node` is the name of the node. */
 export function createShares(node: string, refusals: Pick<RecentRefusals, "add">): Shares {
   const pools = Object.entries(RESOURCES).map(([resource, { what, next, ...options }]) => {
     const onShortage = (user: string | null, amount: number): void => {

@@ -35,7 +35,6 @@ export interface StoreOptions {
   readonly polls: LongPolls;
   readonly shares: Shares;
   readonly quorum: QuorumMonitor;
-  /** Aborts when the node stops. */
   readonly stopping: AbortSignal;
 }
 

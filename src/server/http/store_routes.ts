@@ -80,7 +80,6 @@ async function deletePrefix(
   return writeResponse(options, { ...outcome, reason: `${outcome.reason}, or add ?atomic=false to delete in batches` });
 }
 
-/** Handles `/txn`. */
 export const transactionRoute: Route = async (access, request, { searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
   allowOnly(query);
@@ -91,7 +90,6 @@ export const transactionRoute: Route = async (access, request, { searchParams: q
   return writeResponse(options, await access.write(valid, ({ client }, steps) => client.kv.txn(steps)));
 };
 
-/** Handles `/leases` and `/leases/ID`. */
 export const leaseRoute: Route = async (access, { method }, { pathname, searchParams: query }) => {
   const options = access.cluster();
   const lease = pathname === "/leases"

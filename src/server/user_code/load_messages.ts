@@ -2,7 +2,6 @@
 import { stripVTControlCharacters } from "node:util";
 import { linesOf, type Place, placeAt, relativeImports } from "./user_sources.ts";
 
-/** What a message says about a mistake. */
 export interface LoadMessage {
   readonly reason: string;
   /** Where the mistake is, if the message says so. */

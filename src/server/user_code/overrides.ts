@@ -3,7 +3,6 @@ import { findInSources, formatPlace } from "./user_sources.ts";
 
 type Class = { readonly prototype: object };
 
-/** Returns a warning for each `async` method that overrides one of the node. */
 export function asyncWarnings(nodeClass: Class, path: string): string[] {
   return overridesOf(nodeClass, path).filter(({ source }) => /^async\b/.test(source)).map(({ name, place }) =>
     `${place}: ${name} is async, but the node never waits for it, so the code after an await runs too late. ` +
@@ -18,7 +17,6 @@ export function superHints(nodeClass: Class, path: string): string[] {
     .map(({ name, place }) => `${place}: ${name} does not call super.${name}(), so the inherited method never runs.`);
 }
 
-/** A method of the user that overrides another. */
 interface Override {
   readonly name: string;
   /** `FILE:LINE` */

@@ -3,7 +3,6 @@ import { isAbsolute, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 
-/** A line of a file. */
 export interface Place {
   /** An absolute path. */
   readonly file: string;

@@ -52,7 +52,6 @@ export function causing(
   return bugs.map((bug) => ({ kinds, ...bug }));
 }
 
-/** References shared by several bugs. */
 export const SOURCES = {
   simple: "Lamport, Paxos Made Simple, section 2.2",
   learning: "Lamport, Paxos Made Simple, section 2.3",

@@ -8,7 +8,6 @@ import { FollowingNode, MasterNode, PlainNode, PlainNodeBase } from "../../mod.t
 import { SingleRoundTrip } from "../../paxos/strategies/single_round_trip.ts";
 import { type BugDefinition, causing, PLAIN, type Slip, SOURCES, WITH_MASTER, withChange, withMixin } from "./bug.ts";
 
-/** Accepts any snapshot, even an older one. */
 const installsOldSnapshot: Slip = (Base) =>
   class SnapshotRollbackNode extends Base {
     override catchUp(from: string, message: SnapshotMessage): void {
@@ -81,14 +80,12 @@ class DropWhenBusyNode extends PlainNode {
   override readonly proposals: PendingUpdates = new DropWhenBusyUpdates();
 }
 
-/** Retries immediately after a nack. */
 class NoBackoffNode extends PlainNode {
   override proposalRefused(): void {
     this.drive();
   }
 }
 
-/** Sends every message only once. */
 class NoRetransmitNode extends PlainNode {
   override timerFired(name: string): void {
     if (name !== "retransmit") super.timerFired(name);

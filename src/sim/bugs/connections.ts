@@ -14,7 +14,6 @@ export class DisabledQuorumCheck extends QuorumCheck {
   }
 }
 
-/** Ignores join requests that a member forwards on behalf of another node. */
 class DropsForwardedJoinNode extends MasterNode {
   override receive(...[from, message]: Parameters<MasterNode["receive"]>): void {
     const isForwarded = message.type === "join" && (message as JoinMessage).for !== undefined;

@@ -12,7 +12,6 @@ import { type BugDefinition, causing, PLAIN, SOURCES, TEXTBOOK, WITH_MASTER, wit
 
 const EMPTY_ACCEPTOR = { promisedId: null, acceptedId: null, acceptedValue: null };
 
-/** Forgets what its acceptor has promised and accepted. */
 class LosesAcceptorStateHost extends Host {
   protected override load(text: string | null): NodeState | null {
     const state = super.load(text);

@@ -126,7 +126,6 @@ class StaleLeaseViewNode extends MasterNode {
   }
 }
 
-/** Votes for any candidate, although there is a master. */
 class VotesDespiteLeaseNode extends MasterNode {
   override mayVoteFor(_name: string): boolean {
     return this.voter.hasVote && this.lease.waitMs(this.env.now()) === 0;
@@ -145,7 +144,6 @@ class TransferStartsWhenLearnedNode extends MasterNode {
 /** Amplifies clock drift: an error of 2.5 % becomes 40 % (slow) or 64 % (fast). */
 const DRIFT_EXPONENT = 20;
 
-/** A host whose clock drifts far beyond the assumed bound. */
 class ExcessiveDriftHost extends Host {
   constructor(options: HostOptions, outside: Outside) {
     const { clock } = options;

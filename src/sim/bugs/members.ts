@@ -22,21 +22,18 @@ class UnconfirmedBootstrapVoter extends Voter {
   }
 }
 
-/** Votes for others before it is admitted. */
 class VotesBeforeAdmissionNode extends PlainNode {
   override mayVoteFor(name: string): boolean {
     return name !== this.name || super.mayVoteFor(name);
   }
 }
 
-/** Proposes before it is admitted. */
 class ProposesBeforeAdmissionNode extends PlainNode {
   override mayVoteFor(name: string): boolean {
     return name === this.name || super.mayVoteFor(name);
   }
 }
 
-/** Loses its disk at every crash. */
 class LosesDiskOnCrashHost extends Host {
   override crash(saved?: boolean): void {
     super.crash(saved);

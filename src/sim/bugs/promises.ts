@@ -7,7 +7,6 @@ import type { AcceptedMessage, AcceptMessage, NackMessage } from "../../paxos/in
 import { compareProposalIds, type ProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import { type BugDefinition, causing, type Slip, SOURCES, withChange, withMixin, withRoles } from "./bug.ts";
 
-/** Accepts proposals in spite of its promises. */
 class IgnoresPromiseAcceptor extends Acceptor<Entry> {
   override receiveAccept(message: AcceptMessage<Entry>): AcceptedMessage | NackMessage {
     this.promisedId = null;
@@ -61,7 +60,6 @@ const keepsAcceptedValue: Slip = (Base) =>
     }
   };
 
-/** Accepts proposals for later instances. */
 const acceptsFutureInstance: Slip = (Base) =>
   class AcceptsFutureInstanceNode extends Base {
     override receive(from: string, message: PeerMessage): void {
@@ -73,7 +71,6 @@ const acceptsFutureInstance: Slip = (Base) =>
     }
   };
 
-/** Promises in instances that are already decided. */
 const promisesDecidedInstance: Slip = (Base) =>
   class PromisesDecidedInstanceNode extends Base {
     override receive(from: string, message: PeerMessage): void {

@@ -18,7 +18,6 @@ const minorityQuorum: Slip = (Base) =>
     }
   };
 
-/** Counts a duplicated promise twice. */
 class CountsDuplicatesProposer extends Proposer<Entry> {
   override receivePromise(from: string, message: PromiseMessage<Entry>): AcceptMessage<Entry> | null {
     return super.receivePromise(`${from}, promise ${this.promises.size}`, message);
@@ -32,7 +31,6 @@ class CountsStalePromisesProposer extends Proposer<Entry> {
   }
 }
 
-/** Adopts the first reported value instead of the highest. */
 class AdoptsFirstValueProposer extends Proposer<Entry> {
   protected override safeValue(): Entry | null {
     const first = [...this.promises.values()].find(({ acceptedId }) => acceptedId !== null);
@@ -47,14 +45,12 @@ class IgnoresAcceptedValueProposer extends Proposer<Entry> {
   }
 }
 
-/** Adds up votes for different IDs. */
 class MixesProposalIdsLearner extends Learner {
   protected override countsFor(): boolean {
     return true;
   }
 }
 
-/** Counts votes from other instances. */
 const mixesInstances: Slip = (Base) =>
   class MixesInstancesNode extends Base {
     override isCurrent(from: string, message: ChainMessage): boolean {

@@ -97,7 +97,6 @@ class ReplacedStorageIdReads extends AnyStorageIdReads {
   }
 }
 
-/** Counts answers from nodes that are not members. */
 class NonMemberQuorumReads extends Reads {
   protected override isCurrent(poll: Poll | null): boolean {
     const { instanceNumber, state: { members } } = this.node;

@@ -16,7 +16,6 @@ import type { NodeClass } from "../world/host.ts";
 import { type BugDefinition, causing, withChange } from "./bug.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 
-/** Applies an update again if it arrives again. */
 class NoDeduplicationSessions extends Sessions {
   override resultOf(_update: Update, _instanceNumber: number): UpdateResult | null {
     return null;
@@ -50,14 +49,12 @@ function nodeWithSessions(sessionsClass: typeof Sessions, valuesClass: typeof Va
   }
 }
 
-/** Takes the value from a snapshot, but not the sessions. */
 class DropsSnapshotSessionsNode extends PlainNode {
   override catchUp(from: string, message: SnapshotMessage): void {
     super.catchUp(from, { ...message, snapshot: { ...message.snapshot, sessions: [], watermark: -1 } });
   }
 }
 
-/** Reports an expired session as "not applied". */
 class ExpiredAsNotChosenWrites extends Writes {
   protected override outcomeOf(result: UpdateResult): ProposedResult {
     return super.outcomeOf({ ...result, expired: false });
@@ -80,7 +77,6 @@ class EarlyConditionWrites extends Writes {
   }
 }
 
-/** Reports "not chosen" on a timeout, when the outcome is unknown. */
 class TimeoutAsNotChosenWrites extends Writes {
   protected override outcomeOfLate(): ProposedResult {
     return { ...super.outcomeOfLate(), outcome: "not_chosen" };

@@ -8,7 +8,6 @@ import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
 
-/** A proposal and its acceptors. */
 interface Ballot {
   readonly proposal: string;
   readonly proposer: string;

@@ -7,7 +7,6 @@ import type { Checker, Running } from "./checker.ts";
 /** Every acceptor that a node reports for a decision must really have voted for it. */
 export class ExplanationChecker implements Checker {
   #votes = new Set<string>();
-  /** The instance at which each node was last checked. */
   #lastCheckedInstance = new Map<string, number>();
 
   sent(name: string, message: PeerMessage): null {

@@ -27,7 +27,6 @@ export interface LinearizabilityViolation {
   readonly part: History;
 }
 
-/** The result of a check. */
 export type LinearizabilityVerdict =
   /** The history has a valid linearization. */
   | { readonly verdict: "LINEARIZABLE" }

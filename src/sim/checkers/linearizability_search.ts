@@ -15,7 +15,6 @@ const IMPOSSIBLE = -2;
 
 /** An operation as the search sees it, with small numbers for the values of the register. */
 export interface Step {
-  /** When it was called. */
   readonly call: number;
   /** The response time. `Infinity` means an unknown outcome: the step may take effect late or never. */
   readonly return: number;
@@ -95,7 +94,6 @@ function findInconsistency({ call, return: end, operation, outcome }: RecordedOp
   return 'a read ends with "ok" or "unknown", an update with "chosen", "not_chosen" or "unknown"';
 }
 
-/** How a search ended, and how many states it visited. */
 export interface SearchResult {
   /** Whether a linearization was found, none exists, or the bound was reached first. */
   readonly found: "yes" | "no" | "unknown";

@@ -13,7 +13,6 @@ import type { World } from "../world/world.ts";
 /** How long a request may take in a drill. A restarted node and an election fit in it. */
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 100;
-/** The extra delay on the links of the slow node. */
 const SLOW_LINK_MS = 15;
 
 type RequestWithoutId<Request = ClientRequest> = Request extends unknown ? Omit<Request, "requestId"> : never;
@@ -58,7 +57,6 @@ export class Drill {
     return this.driver.world;
   }
 
-  /** The names of the members. */
   get names(): string[] {
     return this.#members!.map(({ name }) => name);
   }

@@ -14,7 +14,6 @@ export const BRIEF_STORM_MS = 4_000;
 /** The length of a storm with a master. Leases create many events, so it is shorter. */
 export const MASTER_STORM_MS = 6_000;
 
-/** The length of a storm that targets leases. */
 export const LEASE_STORM_MS = 12_000;
 
 /** Synchronization is infrequent so that nodes stay behind for a while, and leases are short relative to faults. */
@@ -33,11 +32,8 @@ export const LEASE_STORM_SETTINGS: Settings = { ...STORM_SETTINGS, leaseWindowMs
 
 /** The behaviour of the network and the disks. */
 export interface FaultProfile {
-  /** The probability that a datagram is lost. */
   readonly lossRate: number;
-  /** The probability that it arrives twice. */
   readonly duplicateRate: number;
-  /** The probability that it is delayed. */
   readonly lateRate: number;
   /** The factor by which a delayed datagram's mean latency grows. */
   readonly lateFactor: number;
@@ -73,7 +69,6 @@ export type Fault =
 /** The part of the fault phase that remains to be planned. */
 export type Span = { readonly fromMs: number; readonly stormMs: number };
 
-/** The planned requests and faults of a storm. */
 export interface Plan {
   readonly calls: readonly { readonly atMs: number; readonly node: string; readonly operation: ClientOperation }[];
   readonly faults: readonly { readonly atMs: number; readonly fault: Fault }[];

@@ -5,7 +5,6 @@ import type { World } from "../world/world.ts";
 import type { Fault, Plan, Span } from "./fault_profile.ts";
 import { chainOf, hasHealthyQuorum, mayCopyDisk } from "./losses.ts";
 
-/** Fraction of ordinary storms with these faults. */
 export const HOST_FAULT_RATE = 0.15;
 
 export function drawHostFaults(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span): Plan["faults"] {

@@ -17,7 +17,6 @@ const WINDOW_MS = LEASE_STORM_SETTINGS.leaseWindowMs;
 /** Possible caps on a link's mean latency. */
 const LATENCY_CAPS_MS = [0.3, 5];
 
-/** Fraction of the untargeted faults that is kept. */
 const UNTARGETED_FAULT_RATE = 0.3;
 
 const ELECTION_MESSAGES = ["prepare", "promise", "accept", "accepted", "snapshot", "sync"];

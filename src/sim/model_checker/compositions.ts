@@ -62,17 +62,14 @@ type NodeBase = Constructor<ReplicatedValue & Resolving>;
 const compose = (Base: NodeBase): Plan["compose"] => (plan, bug) =>
   SearchDriven(bug?.slip?.(Base) ?? bug?.subject.nodeClass as NodeBase | undefined ?? Base, plan);
 
-/** A single Paxos instance. */
 export const oneDecision: Plan["compose"] = compose(OneDecision);
 
 /** The chain of textbook nodes, which catch up from each other. They have a seventh of the default node's states. */
 export const textbook: Plan["compose"] = compose(PlainNode);
 
-/** The chain of default nodes in an idle cluster. */
 export const chain: Plan["compose"] = compose(IdleNode);
 
 /** The chain of default nodes under load, which may skip phase 1 after their first instance. */
 export const roundTrip: Plan["compose"] = compose(LoadedNode);
 
-/** The chain with leases. */
 export const leasing: Plan["compose"] = compose(LongLeaseMaster);

@@ -19,9 +19,7 @@ export interface Proposal extends Attempt {
   readonly entry: string;
 }
 
-/** A proposal and its acceptors. */
 export interface Ballot extends Proposal {
-  /** The nodes that have accepted it. */
   readonly acceptors: readonly string[];
 }
 

@@ -23,11 +23,9 @@ export interface HostState {
   readonly decidedId: ProposalId | null;
   /** Lease state with times relative to now; `null` in models without leases. */
   readonly lease: LeaseState | null;
-  /** The content of the disk. */
   readonly disk: string;
 }
 
-/** Returns the state of a node with an empty disk. */
 export function emptyState(founders: ReadonlyMap<string, string>, storageId: string): NodeState {
   const snapshot = new ChainState(new Members(founders)).save();
   const acceptor = { promisedId: null, acceptedId: null, acceptedValue: null };

@@ -12,7 +12,6 @@ export interface Bounds {
   readonly numbers: Readonly<Record<string, number>>;
   /** The receivers of each message type. Other nodes never receive it. Types without an entry reach all nodes. */
   readonly reach: Readonly<Partial<Record<PeerMessage["type"], readonly string[]>>>;
-  /** The number of instances to decide. */
   readonly instances: number;
   /** Maximum number of crashes in the whole cluster. Each is followed by a restart. */
   readonly crashes: number;
@@ -35,7 +34,6 @@ export interface Plan {
   readonly bounds: Bounds;
   /** Whether the model includes the cluster's bootstrap in instance 0. */
   readonly bootstraps?: boolean;
-  /** Nodes that ask to join. */
   readonly joiners?: readonly string[];
   /** A member that the operator wants to remove. */
   readonly removes?: string;

@@ -4,11 +4,9 @@ const CHUNK = 1 << CHUNK_BITS;
 
 /** An append-only table of unsigned 32-bit integers. */
 export class Rows {
-  /** The number of rows. */
   size = 0;
   #chunks: Uint32Array[] = [];
 
-  /** `width` is the number of columns. */
   constructor(readonly width: number) {}
 
   get bytes(): number {
@@ -27,7 +25,6 @@ export class Rows {
     return this.#chunks[index >>> CHUNK_BITS]![(index & (CHUNK - 1)) * this.width + column]!;
   }
 
-  /** Copies a row into `into`. */
   read(index: number, into: Uint32Array): void {
     const chunk = this.#chunks[index >>> CHUNK_BITS]!;
     const from = (index & (CHUNK - 1)) * this.width;
@@ -52,7 +49,6 @@ export class Tuples {
   #rows: Rows;
   #slots = new Uint32Array(1 << 12);
 
-  /** `width` is the number of columns. */
   constructor(width: number) {
     this.#rows = new Rows(width);
   }
@@ -79,7 +75,6 @@ export class Tuples {
     return index;
   }
 
-  /** Copies a tuple into `into`. */
   read(index: number, into: Uint32Array): void {
     this.#rows.read(index, into);
   }

@@ -37,9 +37,7 @@ const MARKS: Readonly<Partial<Record<Act["kind"], string>>> = {
 export interface DrawnEvent extends ScheduledEvent {
   /** A description, including its effect. */
   readonly text: string;
-  /** Whether a rule is broken. */
   readonly isViolation: boolean;
-  /** The nodes that are down. */
   readonly down: ReadonlySet<string>;
 }
 

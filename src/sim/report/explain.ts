@@ -18,7 +18,6 @@ import { getOrInsert } from "../world/get_or_insert.ts";
 
 /** What a trace says about an instance. */
 export type TracedDecision =
-  /** The decision, with the members of the instance. */
   | { readonly kind: "decided"; readonly members: readonly string[]; readonly decision: Decision }
   /** The instance is not decided, or was decided by a single member. `reached` is the highest instance in the trace. */
   | { readonly kind: "undecided"; readonly reached: number }
@@ -27,7 +26,6 @@ export type TracedDecision =
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** A proposal and its acceptors. */
 interface Ballot {
   readonly id: ProposalId;
   entry: Entry | null;
@@ -38,7 +36,6 @@ interface Ballot {
   readonly recipients: Set<string>;
 }
 
-/** The state of a node in a trace. */
 interface State {
   readonly instance_number: number;
   readonly members: readonly string[];

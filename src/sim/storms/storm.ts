@@ -37,10 +37,8 @@ export type { Genes, StormResult, Subject } from "./subject.ts";
 /** Weighted towards three nodes, which expose most bugs and run fastest. */
 const NODE_COUNTS = [3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 
-/** Fraction of storms in which an extra node joins. */
 const JOIN_RATE = 0.2;
 
-/** Fraction of storms that begin after bootstrap. */
 const BOOTSTRAPPED_RATE = 0.7;
 
 /** Fraction of storms with the fault `store` whose session table is soon full. */

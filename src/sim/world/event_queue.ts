@@ -33,7 +33,6 @@ export class EventQueue<T> {
     this.#heap = this.#heap.filter(({ item }) => isKept(item)).sort((a, b) => before(a, b) ? -1 : 1);
   }
 
-  /** Removes and returns the next item. */
   take(): T | undefined {
     const heap = this.#heap;
     const first = heap[0];

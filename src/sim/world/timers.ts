@@ -7,7 +7,6 @@ export class Timers {
 
   constructor(private readonly scheduler: Scheduler, private readonly nextTicket: () => number) {}
 
-  /** Returns a node's timers by name. */
   of(node: string): Map<string, Timer> {
     return getOrInsert(this.#byNode, node, () => new Map());
   }

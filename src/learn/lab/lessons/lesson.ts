@@ -11,7 +11,6 @@ export interface Scene {
   readonly before?: (run: Run) => void;
   /** Produces the events to animate. */
   readonly play?: (run: Run) => void;
-  /** What becomes visible. */
   readonly visibility?: Visibility;
   /** What to highlight: a node, a message such as "A>B", or part of a card such as "yes A". */
   readonly ring?: readonly string[];
@@ -76,7 +75,6 @@ export function all(...options: readonly Option[]): Options {
   return (done) => options.filter(({ label }) => !done.includes(label));
 }
 
-/** Returns options that must be used in this order. */
 export function inOrder(...options: readonly Option[]): Options {
   return (done) => options.slice(done.length, done.length + 1);
 }

@@ -6,7 +6,6 @@ import type { Exercise, Lesson, Option, Scene, Step } from "./lesson.ts";
 /** A checkpoint at the start of a step, for the Back button. */
 type Entry = Pick<LessonProgress, "run" | "playedFrom" | "chartedFrom" | "visibility" | "earlier">;
 
-/** The progress of a student in a lesson. */
 export class LessonProgress {
   run!: Run;
   /** The step, from 0. */

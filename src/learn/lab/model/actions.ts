@@ -87,7 +87,6 @@ export function elect(run: Run, node: string): void {
   settle(run);
 }
 
-/** Drops every message in flight that matches. */
 export function dropAll(run: Run, matches: (flight: Flight) => boolean = () => true): void {
   for (const letter of run.last.flights.filter(matches)) run.act({ kind: "drop", letter });
 }
@@ -117,7 +116,6 @@ export function arrived(name: string): (moment: Moment) => boolean {
   return ({ flight }) => flight !== null && `${flight.from}>${flight.to} ${flight.type}` === name;
 }
 
-/** Whether a majority has chosen the value. */
 export function isChosen(drink: string): (moment: Moment) => boolean {
   return ({ decided }) => decided.some((decision) => decision.drink === drink);
 }

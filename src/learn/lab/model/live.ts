@@ -76,7 +76,6 @@ export class LiveCluster {
     return null;
   }
 
-  /** Marks a node as unreachable. */
   gone(node: string): void {
     const view = this.#nodes.get(node);
     if (view === undefined || view.isDown) return;

@@ -78,7 +78,6 @@ export interface NodeView {
   readonly hasVote: boolean;
 }
 
-/** A message in flight. */
 export interface Flight extends Letter {
   /** The simulator's datagram ID. */
   readonly id: number;
@@ -93,7 +92,6 @@ export interface Flight extends Letter {
   readonly isRelevant: boolean;
 }
 
-/** A decided instance. */
 export interface Decided {
   readonly instanceNumber: number;
   /** The entry in words. */
@@ -102,7 +100,6 @@ export interface Decided {
   readonly drink: string | null;
   /** Whether it only grants or renews a lease. */
   readonly isLease: boolean;
-  /** The majority that accepted it. */
   readonly majority: readonly string[];
 }
 

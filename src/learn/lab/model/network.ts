@@ -4,9 +4,7 @@ import { type Act, letterOf } from "../../../sim/shrink/schedule.ts";
 import type { World } from "../../../sim/world/world.ts";
 import type { Flights } from "./flights.ts";
 
-/** Minimum latency of a link, and the maximum that is randomly added. */
 const [MIN_LATENCY_MS, JITTER_MS] = [2, 2];
-/** How long a save takes, in milliseconds. */
 const SAVE_MS = 1;
 
 /** Schedules deliveries, saves and timers. It depends only on the world's state, so a run can resume from any moment. */

@@ -48,7 +48,6 @@ function stormSubject(rule: string | null, master: boolean): Subject {
   return master ? { nodeClass: MasterNode, stormMs: MASTER_STORM_MS } : {};
 }
 
-/** Returns a schedule of the simulator as a run. */
 export function runOf({ events, ...machines }: Schedule, start: Pick<Start, "rule" | "master" | "seed">): Run {
   const run = new Run({ ...DEFAULT_START, ...start, nodes: machines.hosts.length }, { ...machines, events: [] });
   return run.replay(events);

@@ -167,7 +167,6 @@ export class Run {
     return this;
   }
 
-  /** Returns a copy of the run up to that moment. */
   upTo(index: number): Run {
     return new Run(this.start, this.isRecorded ? this.schedule : undefined).replay(this.events.slice(0, index));
   }

@@ -13,7 +13,6 @@ export interface Script {
   readonly steps: readonly (number | RunEvent)[];
 }
 
-/** Returns the script up to that moment. */
 export function scriptOf(run: Run, index: number = run.last.index): Script {
   const steps: (number | RunEvent)[] = [];
   for (const event of run.events.slice(0, index)) {

@@ -29,11 +29,9 @@ export interface Start {
   readonly seed: number;
   /** The planted bug; `null` if all rules are on. */
   readonly rule: string | null;
-  /** Whether the nodes have a master. */
   readonly master: boolean;
   /** Whether the student delivers the messages. */
   readonly byHand: boolean;
-  /** Whether saves take time. */
   readonly slowDisks: boolean;
   /** The model of `paxos check` that provides the nodes. Usually there is none. */
   readonly model?: string;
@@ -73,7 +71,6 @@ export type Strategy = Exclude<keyof typeof PARTS, "Chain">;
 
 export const STRATEGIES = Object.keys(PARTS).slice(1) as readonly Strategy[];
 
-/** Three nodes that follow all rules. */
 export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
 
 /** In a chain, proposals that count from 1 would keep step with the instances, and the two numbers would look like one. */

@@ -37,7 +37,6 @@ async function viewFor(hash: string): Promise<View> {
   return new HomeView();
 }
 
-/** Returns the view for a shared link. */
 async function viewForSharedLink(kind: string, text: string): Promise<View> {
   try {
     if (kind === "play") return new PlayView(await decodeRun(text));

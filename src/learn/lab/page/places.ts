@@ -38,7 +38,6 @@ export function onward(kind: "lesson" | "puzzle", number: number): Choice {
   return goTo(`Next: lesson ${number + 1}`, lessonHash(number + 1));
 }
 
-/** Returns links to all puzzles. */
 export function puzzleIndex(current: number | null): HTMLElement {
   const done = finished("puzzle");
   const links = Array.from({ length: PUZZLE_COUNT }, (_, index) => index + 1).map((number) => {

@@ -23,7 +23,6 @@ export class Player {
 
   constructor(readonly stage: Stage) {}
 
-  /** Skips to the end of the playback. */
   skip(): void {
     this.#abort.abort();
   }

@@ -17,7 +17,6 @@ export class Distances {
     this.#add(first);
   }
 
-  /** How many positions were found. */
   get size(): number {
     return this.#nodes.size;
   }

@@ -41,7 +41,6 @@ export interface Position {
   readonly restarts: number;
 }
 
-/** What a puzzle allows. */
 export interface Limits {
   /** Maximum number of retries, for all nodes together. */
   readonly repeats: number;
@@ -76,7 +75,6 @@ export class Graph {
     return moves;
   }
 
-  /** Returns the position after a possible move. */
   after(position: Position, code: string): Position {
     const { machines } = position;
     const move = moveOf(code);

@@ -50,7 +50,6 @@ export function moveOf(code: string): Move {
   return { kind: "deliver", side, letter };
 }
 
-/** Returns which node gets the message. */
 export function receiverOf({ side, letter }: Extract<Move, { kind: "deliver" }>): Side | "B" {
   return letter === "prepare" || letter === "accept" ? "B" : side;
 }

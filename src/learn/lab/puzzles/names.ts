@@ -2,7 +2,6 @@
 import { CHALLENGES } from "../lessons/challenges.ts";
 import { PUZZLES } from "./puzzles.ts";
 
-/** The names of all puzzles, in order. */
 export const PUZZLE_NAMES: readonly string[] = [
   ...PUZZLES.map(({ missing }) => missing.bug),
   ...CHALLENGES.map(({ id }) => id),

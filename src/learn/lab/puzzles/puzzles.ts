@@ -3,7 +3,6 @@ import type { Limits } from "./graph.ts";
 
 /** A disabled protocol rule, described for the player. */
 export interface MissingRule {
-  /** The name of the planted bug. */
   readonly bug: string;
   /** The faulty behaviour. */
   readonly text: string;
@@ -29,7 +28,6 @@ export interface Puzzle {
 export const BOARD_TASK =
   "The wire between A and C is cut. Make them learn different drinks. Tap a message to deliver it.";
 
-/** All rules that can be missing in a puzzle. */
 export const MISSING_RULES = {
   duplicate: {
     bug: "duplicate-counts-twice",

@@ -8,7 +8,6 @@ import type { TokenLimits } from "./token_limits.ts";
 export interface AccessRules {
   /** Whether the service is bound to a loopback address, or trusts its network as much. */
   readonly isLocal: boolean;
-  /** Whether connections are encrypted. */
   readonly isEncrypted: boolean;
   /** Without tokens, nobody is asked for one. */
   readonly tokens?: TokenSource | undefined;

@@ -10,7 +10,6 @@ const NEW_CONNECTIONS = 16;
 const RESERVED_FILES = NEW_CONNECTIONS + 40;
 /** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
 const [GRACE_MS, MIN_GRACE_MS] = [500, 20];
-/** How many more connections one measurement can allow. */
 const MAX_GROWTH_PER_MEASUREMENT = 64;
 const MEASURE_INTERVAL_MS = 1000;
 

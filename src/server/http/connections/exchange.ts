@@ -109,7 +109,6 @@ export class Exchange implements HttpRequest, Holder {
 
 let date = { second: 0, text: "" };
 
-/** Returns the value of the Date header. */
 export function currentDate(): string {
   const second = Math.floor(Date.now() / 1000);
   if (second !== date.second) date = { second, text: new Date().toUTCString() };

@@ -17,7 +17,6 @@ const DRAIN_TIMEOUT_MS = 1000;
 export interface Certificate {
   /** The certificate chain. */
   readonly cert: string;
-  /** Its private key. */
   readonly key: string;
   /** The host names that it is valid for, which may begin with `*.`. */
   readonly names?: readonly string[];

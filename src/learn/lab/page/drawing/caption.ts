@@ -35,7 +35,6 @@ export class Caption {
     this.#text.after(aside);
   }
 
-  /** Shows a caption with buttons. */
   say(text: readonly Child[], choices: readonly Choice[], ...foot: readonly Child[]): void {
     replace(this.#text, text.filter((child) => child != null && child !== false));
     const buttons = choices.map(({ label, act, isMain }) => button(label, act, { class: isMain ? "main" : null }));

@@ -28,7 +28,6 @@ export interface Emphasis {
 /** The nodes, links and messages of one moment. */
 export class Stage {
   readonly element: HTMLElement;
-  /** The selected node, in a view that has a selection. */
   selected?: string | null;
   /** Whether to show a disagreement immediately, and not only when the caption mentions it. */
   marksDisagreement = true;
@@ -53,7 +52,6 @@ export class Stage {
     new ResizeObserver(() => this.#draw()).observe(this.element);
   }
 
-  /** The present moment. */
   get moment(): Moment | null {
     return this.#moment;
   }

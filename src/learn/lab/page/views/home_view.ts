@@ -6,7 +6,6 @@ import { lessonHash, pathList, puzzleHash } from "../places.ts";
 import { finished, recall } from "../progress.ts";
 import type { View } from "./view.ts";
 
-/** The start screen. */
 export class HomeView implements View {
   readonly element: HTMLElement;
   readonly title = "Paxos lab";

@@ -152,7 +152,6 @@ export class LessonView extends StageView {
     this.#take({ label: "Show me", play: this.#progress.current.exercise!.solve });
   }
 
-  /** The student delivers a message. */
   async #deliver(letter: Flight): Promise<void> {
     const { run, current: { exercise }, outcome, visibility } = this.#progress;
     if (exercise === undefined || outcome !== null) return;

@@ -106,7 +106,6 @@ export class PlayView extends StageView {
     this.#more.render();
   }
 
-  /** Updates the caption, if its text has changed. */
   #updateCaption(moment: Moment): void {
     const { playback: { run } } = this;
     const selection = this.#selection;
@@ -179,7 +178,6 @@ export class PlayView extends StageView {
     this.render();
   }
 
-  /** Shows another moment of the run. */
   goTo(index: number): void {
     this.playback.stop();
     this.player.cancel();
@@ -199,7 +197,6 @@ export class PlayView extends StageView {
     this.render();
   }
 
-  /** Continues to the next visible moment. */
   async #step(): Promise<void> {
     this.playback.stop();
     if (!await this.playback.stepSeen()) this.notice("Nothing more happens until you do something.");

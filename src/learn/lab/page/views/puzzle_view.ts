@@ -17,7 +17,6 @@ const SEARCH_MS = 12;
 
 /** A puzzle from a link. Releases before 0.4 let users make these. */
 export interface OwnPuzzle {
-  /** The planted bug. */
   readonly bug: string;
   /** What has already happened. */
   readonly moves: readonly string[];

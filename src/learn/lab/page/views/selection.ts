@@ -25,7 +25,6 @@ export function explain(selection: Selection, moment: Moment): string {
   return lost.length === 0 ? `Messages pass between ${a} and ${b}.` : `Messages ${lost.join(" and ")} are lost.`;
 }
 
-/** Returns the possible actions at this moment. */
 export function actionsFor(selection: Selection, moment: Moment): Action[] {
   if (selection.kind === "node") return nodeActions(selection.name, moment);
   if (selection.kind === "wire") return wireActions(selection.a, selection.b, moment);

@@ -7,7 +7,6 @@ import { listen } from "../keys.ts";
 /** The content of the page at one address. */
 export interface View {
   readonly element: HTMLElement;
-  /** The title of the browser tab. */
   readonly title: string;
   /** Stops animations and listeners when the user navigates away. */
   leave(): void;
