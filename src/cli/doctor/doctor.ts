@@ -3,7 +3,8 @@ import { parseAddress, resolveAddress } from "../../system/net/addresses.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
 import { inspectNode } from "./inspection.ts";
 import { leftoversOf } from "./segments.ts";
-import { sessionNotices } from "./sessions.ts";
+import { parseSessionNote } from "../../system/security/lease_owner.ts";
+import { counted } from "../../system/platform/counted.ts";
 import { tcpFindings, tcpNotices } from "./tcp.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { statePath } from "../../system/storage/state_store.ts";
@@ -17,6 +18,7 @@ import {
   absentMembers,
   commandLine,
   findingsOf,
+  type Notice,
   noticesOf,
   recoverySteps,
   unresponsiveMembers,
@@ -148,4 +150,20 @@ async function probeNode(
 async function answersWithoutSecret(name: string, cluster: string, address: Deno.NetAddr): Promise<boolean> {
   using client = await PaxosClient.open({ cluster, nodes: { [name]: { host: address.hostname, port: address.port } } });
   return await client.status(name, { timeoutMs: RETRY_MS }) !== null;
+}
+
+/** Reports the Consul sessions of absent nodes that never expire. Their clients may have died with the host. */
+async function sessionNotices({ kv }: PaxosClient, absent: readonly string[]): Promise<Notice[]> {
+  const found = absent.length === 0 ? null : await kv.leases({ timeoutMs: 1000 });
+  const lasting = found?.outcome === "value" ? found.leases.filter(({ ttlMs }) => ttlMs === undefined) : [];
+  return absent.flatMap((node): Notice[] => {
+    const own = lasting.filter(({ note }) => parseSessionNote(note)?.node === node);
+    const text = `node ${node} has ${counted(own.length, "Consul session")} without a TTL, whose locks stay held`;
+    return own.slice(0, 1).map(({ id }) => ({
+      kind: "lasting_locks",
+      node,
+      text,
+      next: `end each one whose client is dead, as in: paxos lease revoke ${id}`,
+    }));
+  });
 }
