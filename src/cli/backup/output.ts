@@ -61,7 +61,7 @@ export function keepFile(path: string): string {
   try {
     Deno.linkSync(path, kept);
   } catch {
-    // Without hard links, the first name is missing until the new file takes it.
+    // Without hard links, rename the file. Its original name is then missing until the new file takes it.
     Deno.renameSync(path, kept);
   }
   syncName(kept);

@@ -18,7 +18,7 @@ export function valueField({ text, bytes }: Pick<KvEntry, "text" | "bytes">, isT
   return `(${bytes.length} bytes)${isTerminal ? ` ${digestOf(bytes)}` : ""}`;
 }
 
-/** Formats a key that a space may follow. */
+/** Formats a key that may be followed by a space and another field. */
 export function keyField(key: string, isTerminal: boolean): string {
   return isTerminal && (/^"|\p{Zs}/u.test(key) || hasLiteralEscape(key))
     ? jsonString(key)

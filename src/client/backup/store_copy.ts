@@ -29,7 +29,7 @@ export interface StoreCopy extends Disposable {
   readonly origin: Origin;
   /** The node that sent the last page. */
   readonly node: string;
-  /** At least the number of items. */
+  /** An upper bound on the number of items. */
   readonly size: number;
   items(): Iterable<Item>;
 }

@@ -17,7 +17,7 @@ import type * as Kv from "./types.ts";
 const MAX_LAG_MS = 1000;
 
 /** Ends the generators once the watch is cancelled. */
-class Ended {}
+class WatchEnded {}
 
 /** The changes cannot be read, although a list may be. */
 class ChangesRefusedError extends WatchRefusedError {}
@@ -58,7 +58,7 @@ export class KvWatch {
         }
       }
     } catch (error) {
-      if (!(error instanceof Ended)) throw error;
+      if (!(error instanceof WatchEnded)) throw error;
     }
   }
 
@@ -88,7 +88,7 @@ export class KvWatch {
         await events.return();
       }
     } catch (error) {
-      if (!(error instanceof Ended)) throw error;
+      if (!(error instanceof WatchEnded)) throw error;
     }
   }
 
@@ -215,7 +215,7 @@ export class KvWatch {
   }
 
   #checkOpen(): void {
-    if (this.#call.signal?.aborted || this.transport.isClosed()) throw new Ended();
+    if (this.#call.signal?.aborted || this.transport.isClosed()) throw new WatchEnded();
   }
 
   /** Call this before the read that gives the position, so that the cursor notices a cluster that is replaced meanwhile. */

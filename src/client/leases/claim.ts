@@ -55,7 +55,7 @@ export function grantFor(claim: Claim | undefined): GrantStep | null {
   return { op: "grant", lease, name, ttlMs: ttlMs + LEASE_MARGIN_MS, behavior: "release", endsWhenEmpty: true };
 }
 
-/** Decodes a key; `undefined` for data, and for what looks like it without flags, such as a service before release 0.4. */
+/** Returns a key's claim; `undefined` for ordinary data. A service before release 0.4 has no flags, and so looks like ordinary data. */
 export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes): Claim | undefined {
   const [, seconds, fingerprint, exitCode] = JOB_FLAGS.exec(flags)?.map(Number) ?? [];
   if (seconds !== undefined) {

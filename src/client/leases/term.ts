@@ -12,7 +12,7 @@ import { HolderWrites, type LastRead } from "./holder_writes.ts";
 import { type HeldLease, LeaseError, type LeaseOptions } from "./lease.ts";
 
 /** How often a holder checks for host suspension, during which timers do not advance. */
-const CHECK_MS = 100;
+const SUSPEND_CHECK_MS = 100;
 /** Longer delays overflow the timers of all runtimes. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 const NEEDS_VALUES = "a lease needs a named value, in a cluster that runs without --node";
@@ -229,7 +229,7 @@ export class Term {
   #enforceDeadline(): void {
     const leftMs = this.#deadline.leftMs();
     if (leftMs <= 0) this.#expire();
-    else this.#stopTimer = platform.startTimer(Math.min(leftMs, CHECK_MS), () => this.#enforceDeadline());
+    else this.#stopTimer = platform.startTimer(Math.min(leftMs, SUSPEND_CHECK_MS), () => this.#enforceDeadline());
   }
 
   #expire(): void {

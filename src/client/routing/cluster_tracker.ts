@@ -49,7 +49,7 @@ export class ClusterTracker {
     const provesNothing = result === "status" || result === "refused" || (result === "opened" && response.stale);
     if (!provesNothing) this.id ??= clusterId;
     if (result === "refused") {
-      // Nodes of 0.1 and 0.2 refuse the key itself, as an invalid request.
+      // Nodes of 0.1 and 0.2 do not know the field `clusterId`, and refuse the request as invalid.
       const isUnknownKey = clusterId === undefined && response.reason.includes("clusterId");
       if (response.cause !== "other_cluster" && !isUnknownKey) return true;
     } else if (this.id === undefined || clusterId === this.id) return true;

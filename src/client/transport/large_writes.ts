@@ -9,7 +9,7 @@ const SLOWEST_BYTES_PER_MS = 100;
 /** JSON needs up to this many bytes for a UTF-16 code unit. */
 const MAX_UNIT_BYTES = 6;
 
-/** Returns the size of a large update, or of its value or steps, as JSON; 0 for a small one, which is not encoded for that. */
+/** Returns the size of a large update, or of its value or steps, as JSON. For a small one it returns 0 without encoding it. */
 export function largeBytesOf(written: unknown): number {
   const bytes = MAX_UNIT_BYTES * unitsOf(written) < LARGE_BYTES ? 0 : jsonBytes(written);
   return bytes < LARGE_BYTES ? 0 : bytes;

@@ -162,7 +162,7 @@ export class Transmitter {
   /** Whether to resend by datagram, because the connection has been silent since the request was queued. A large write or a firewall can cause that. */
   #isStuck({ node, connection, queuedAtMs = 0, sent }: Pending): boolean {
     const heardAtMs = this.#tcpHeardAtMs.get(node) ?? 0;
-    // If an earlier request was stuck too, the first retry is late enough.
+    // If an earlier request on this connection was stuck too, bypass it already at the first retry.
     const isDue = sent % BYPASS_EVERY === 0 || (sent === 2 && (this.#bypassedAtMs.get(node) ?? 0) > heardAtMs);
     return isDue && connection !== null && heardAtMs <= queuedAtMs;
   }

@@ -42,7 +42,7 @@ export function resultsOf(operations: readonly Operation[], before: readonly Pai
       results.push(result);
       length += result.length;
       if (!commit && length > MAX_RESULTS_LENGTH) throw resultsTooLarge();
-      // 413 would claim that nothing was written.
+      // Status 413 is not an option here, because it would claim that nothing was written.
       if (length > MAX_COMMITTED_LENGTH) {
         throw new RequestError("the transaction was applied, but read too much to send", 500);
       }

@@ -58,7 +58,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   } catch (error) {
     if (!(error instanceof Interruption)) throw error;
   }
-  // Only this kind makes a replay run the drills, instead of listing their events.
+  // A replay runs the drills, instead of listing their events, only for a violation of this kind.
   const violation = world.violation as Violation | null;
   if (violation?.rule !== undefined) world.violation = { ...violation, kind: "liveness" };
 }

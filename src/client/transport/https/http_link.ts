@@ -140,7 +140,7 @@ export class HttpLink implements Link {
     }
   }
 
-  /** Converts an HTTP refusal to a result. It is unknown if an earlier copy may have reached a node, because the token may have been valid then. */
+  /** Converts an HTTP refusal to a result. If an earlier copy may have reached a node, the outcome is unknown: the token may have been valid then. */
   #refusal(pending: Pending, { kind, reason }: Failure): ClientResult {
     const cause = kind === "unauthorized" ? "denied" : kind;
     if (this.#countCopies(pending, 0) === 0) return { result: "refused", reason, cause };

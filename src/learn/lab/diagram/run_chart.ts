@@ -4,7 +4,7 @@ import type { Flight, Moment, NodeView, RunAct } from "../model/moment.ts";
 import { colourOf, inInstance, isCharted, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
 import { type Chart, type ChartEvent, type ChartMessage, decisionOf, type LaneState } from "./chart.ts";
 
-/** A message with its fate. */
+/** A message, and what has become of it. */
 interface Trip {
   readonly flight: Flight;
   readonly fate: ChartMessage["fate"];

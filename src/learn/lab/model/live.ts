@@ -67,7 +67,7 @@ export class LiveCluster {
     const { event, node } = parsed;
     if (event === "state") this.#state(parsed);
     else if (event === "gone" || event === "stopped") this.gone(node);
-    else if (event === "chosen") this.#chosen(parsed);
+    else if (event === "chosen") this.#onChosen(parsed);
     else if (event === "caught_up") this.#say(`${node} has caught up with ${parsed.from}`);
     else if (event === "lease" || event === "trouble") this.#say(`${node}: ${parsed.text ?? event}`);
     else if (event === "received" && parsed.message && parsed.from && this.#nodes.has(parsed.from)) {
@@ -112,7 +112,7 @@ export class LiveCluster {
     this.#nodes = new Map([...this.#nodes].sort(([a], [b]) => a < b ? -1 : 1));
   }
 
-  #chosen({ node, instance_number: instanceNumber = 0, entry = {}, no_effect: reasons, ...rest }: NodeEvent): void {
+  #onChosen({ node, instance_number: instanceNumber = 0, entry = {}, no_effect: reasons, ...rest }: NodeEvent): void {
     const text = rest.description ?? rest.text ?? "";
     this.#say(`${node} learns that @${instanceNumber} chose ${text}`);
     if (this.#decided.some((decision) => decision.instanceNumber === instanceNumber)) return;

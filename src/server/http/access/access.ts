@@ -31,7 +31,7 @@ export interface Caller extends Pick<AuditRecord, "from" | "path"> {
 export type Leases = readonly (KeyLease & KeyLeaseDetails)[];
 
 export interface LeaseViewer {
-  /** Viewers with the same ID see the same. */
+  /** Viewers with the same ID see the same leases. */
   readonly id: string;
   readonly shown: (leases: Leases) => Leases;
 }
@@ -249,7 +249,7 @@ export class Access {
   async #requireLeases(steps: readonly Step[]): Promise<LeaseStep | null> {
     const granted = new Set<string>();
     for (const step of steps.filter(namesLease)) {
-      // The transaction fails at the grant if the ID is taken.
+      // A lease that this transaction grants needs no check: if its ID is taken, the transaction fails at the grant.
       if (step.op === "grant") granted.add(step.lease);
       if (granted.has(step.lease)) continue;
       const lease = this.#gate.store.node.state.store?.lease(step.lease) ?? await this.#readLease(step.lease);

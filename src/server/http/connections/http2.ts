@@ -30,7 +30,7 @@ export async function serveHttp2(
   let sent: Promise<unknown> = Promise.resolve();
   let turn: Promise<unknown> | null = null;
   const socket = new Duplex({
-    // The read buffer is reused.
+    // Copy the bytes, because the read buffer is reused.
     read: () => void sent.then(() => input.next()).then(({ value }) => value ? socket.push(value.slice()) : end(), end),
     write(bytes, _, done) {
       // Frames that leave apart would meet Nagle's algorithm, which `Deno.TlsConn` cannot turn off.

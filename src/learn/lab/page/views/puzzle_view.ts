@@ -30,7 +30,7 @@ export class PuzzleView extends StageView {
   #hasGivenUp = false;
   #board: Board;
 
-  /** A number counts from 1. */
+  /** `puzzle` is the number of a built-in puzzle, counted from 1, or a puzzle from a link. */
   constructor(puzzle: number | OwnPuzzle) {
     const place = typeof puzzle === "number" ? `Puzzle ${puzzle} of ${PUZZLE_COUNT}` : "A puzzle";
     super(place, "Break Paxos", "Puzzle", { flight: (flight) => void this.#play(codeOfFlight(flight)) });

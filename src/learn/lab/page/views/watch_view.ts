@@ -35,7 +35,7 @@ export class WatchView extends StageView {
   }
 
   async #play(): Promise<void> {
-    const moments = shownFrom(this.#run, this.#firstVisible());
+    const moments = shownFrom(this.#run, this.#firstVisibleIndex());
     this.stage.show(moments[0]!, this.#visibility);
     this.#say([]);
     this.caption.wait(() => this.player.skip(), true);
@@ -51,7 +51,7 @@ export class WatchView extends StageView {
   }
 
   /** Skips the events that only set up the network. */
-  #firstVisible(): number {
+  #firstVisibleIndex(): number {
     const { events } = this.#run;
     const first = events.findIndex(({ act }) => !["cut", "drop"].includes(act.kind));
     return Math.max(first, 0);
