@@ -34,7 +34,7 @@ systemTest("the copied types contain no answer", async () => {
   using folder = new Folder();
   await folder.run("1");
   for (const role of ["acceptor", "proposer", "learner"]) {
-    const text = Deno.readTextFileSync(`${folder.path}/.paxos-types/paxos/${role}.ts`);
+    const text = Deno.readTextFileSync(`${folder.path}/.paxos-types/paxos/instance/${role}.ts`);
     assert(/^ {2}receive\w+\(/m.test(text) && !/^ +(if|return) /m.test(text), text);
   }
 });

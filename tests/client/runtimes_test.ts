@@ -54,7 +54,7 @@ longTest(
     const { success, stderr } = await bundle.output();
     assert(success, new TextDecoder().decode(stderr));
     await Promise.all(["A", "B"].map((name) => servers.start(name, { config: { secretFile } })));
-    const pem = (name: string) => `${import.meta.dirname}/../http/certificate/${name}.pem`;
+    const pem = (name: string) => `${import.meta.dirname}/../server/http/certificate/${name}.pem`;
     const certificate = { cert: Deno.readTextFileSync(pem("cert")), key: Deno.readTextFileSync(pem("key")) };
     await using http = await HttpCluster.start({ token: "t", certificate });
     const ran: string[] = [];

@@ -60,7 +60,7 @@ export class Outbox extends BaseOutbox {
       super.setTimer(name, delayMs);
     } catch (error) {
       const { message, stack = "" } = error as Error;
-      const caller = stack.split("\n").find((line) => /^\s+at (?!.*\/(chain|node)\/outbox\.ts)/.test(line)) ?? "";
+      const caller = stack.split("\n").find((line) => /^\s+at (?!.*\/(chain|replica)\/outbox\.ts)/.test(line)) ?? "";
       if (!this.#hasReportedDelay) this.put({ kind: "trouble", text: `${message} ${caller.trim()}` });
       this.#hasReportedDelay = true;
       this.put({ kind: "set_timer", name, delayMs });

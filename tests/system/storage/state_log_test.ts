@@ -200,7 +200,7 @@ Deno.test("a truncated state file is refused in formats 2 to 4", () => {
 });
 
 systemTest("readState reads the files of all releases, and a truncated format 1 file is refused", () => {
-  const promises = `${import.meta.dirname}/../promises`;
+  const promises = `${import.meta.dirname}/../../promises`;
   for (const directory of ["8854041/killed", "ed101d4/state/recorded", "cc7f528/state/recorded"]) {
     const { state, owner } = readState(`${promises}/${directory}/A.json`)!;
     assertEquals([owner.name, state.wasMember], ["A", true]);
