@@ -61,11 +61,21 @@ export class Chain extends Components {
 
   /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
-    const pending = this.memberChanges.addTo(this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes));
-    const entry = this.idleSessions.addTo(
-      this.instanceSkip.replace(this[ROOM].screen(this[DUE_TIMERS].addTo(pending))),
-    );
-    return this.time.addTo(this.identity.addTo(this.firstQuota.addTo(this.machines.addTo(this.upgrade.addTo(entry)))));
+    let entry = this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes);
+    entry = this.memberChanges.addTo(entry);
+    entry = this[DUE_TIMERS].addTo(entry);
+    // After the timers: a shortage limits their commands too, and is stated only in an entry with `updates`.
+    entry = this[ROOM].screen(entry);
+    // A skip displaces all of the above. What follows may travel with it.
+    entry = this.instanceSkip.replace(entry);
+    entry = this.idleSessions.addTo(entry);
+    // After `members`, because the nodes that the entry admits must support the new versions too.
+    entry = this.upgrade.addTo(entry);
+    entry = this.machines.addTo(entry);
+    // After the versions: they decide whether the entry needs a quota, a cluster ID and, for a migration, the time.
+    entry = this.firstQuota.addTo(entry);
+    entry = this.identity.addTo(entry);
+    return this.time.addTo(entry);
   }
 
   /** A read may wait for the decision too. */
