@@ -1,13 +1,14 @@
 import type { Chain } from "../replica/chain.ts";
 import { EffectLoop } from "../replica/effect_loop.ts";
 import { LINKS, LINKS_CHANGED } from "../replica/links.ts";
+import type { TimerName } from "../replica/outbox.ts";
 import type { Input, Outside, Store } from "../replica/ports.ts";
 import { FlowControl, type FlowHost } from "./flow_control.ts";
 
 const REVIEW_MS = 50;
 
 /** These timers would preempt a message or request it again. Each is postponed while a stream of the given kind is in transit. */
-const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map([
+const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map<TimerName, "proposal" | "slice">([
   ["backoff", "proposal"],
   ["election", "proposal"],
   ["forward", "proposal"],

@@ -13,6 +13,7 @@ import { LINKS } from "./links.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
 import { blameNameClash, refuseNameClashes } from "./name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
+import type { TimerName } from "./outbox.ts";
 import type { Input } from "./ports.ts";
 import { OUTDATED_PEERS } from "./versions/outdated_peers.ts";
 import { V1_PEERS } from "./versions/protocol_v1.ts";
@@ -163,7 +164,7 @@ export class Chain extends Components {
 
   /** Called when the named timer expires. */
   override timerFired(name: string): void {
-    lifecycle.dispatchTimer(this, name);
+    lifecycle.dispatchTimer(this, name as TimerName);
     super.timerFired(name);
   }
 

@@ -1,6 +1,7 @@
 import type { LeaseGuard } from "./lease_guard.ts";
 import type { Slice } from "../protocol/messages.ts";
 import type { NodeView } from "./node_view.ts";
+import type { Outbox, TimerName } from "./outbox.ts";
 import type { PendingUpdates } from "./pending_updates.ts";
 import type { Sizes } from "./sizes.ts";
 
@@ -23,6 +24,7 @@ export type Verdict =
  * @internal
  */
 export interface Context extends NodeView {
+  readonly out: Outbox<TimerName>;
   readonly proposals: PendingUpdates;
   readonly leaseGuard: LeaseGuard;
   readonly sizes: Sizes;

@@ -6,6 +6,7 @@ import { EXECUTION } from "./commands/execution.ts";
 import { RESERVATION_ENDS } from "./commands/reservation.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
+import type { TimerName } from "./outbox.ts";
 import { ROOM, ROOM_CHANGED } from "./room/room.ts";
 
 export function startParts(node: Parts): void {
@@ -21,14 +22,14 @@ export function startParts(node: Parts): void {
   node.voter.start();
   // Add a millisecond, so that a timer that fires slightly early still sees the deadline as passed.
   const waitMs = leaseGuard.waitMs(nowMs);
-  if (waitMs > 0) node.out.setTimer("lease", waitMs + 1);
+  if (waitMs > 0) node.out.setTimer("lease" satisfies TimerName, waitMs + 1);
   node.offerSoon();
   node.heartbeats.greet();
   node.syncSchedule.start();
 }
 
 /** Heartbeats and upgrades are driven from here, so that they work with any set of strategies. */
-export function dispatchTimer(node: Parts, name: string): void {
+export function dispatchTimer(node: Parts, name: TimerName): void {
   if (name === "join") resumeWaitingWork(node);
   if (name === "lease") node.offerSoon();
   if (name === "recall") node.rollbackDetector.review();

@@ -1,10 +1,21 @@
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { ClientAddress, Effect } from "./ports.ts";
 import { type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
-import { BaseOutbox } from "../../paxos/chain/outbox.ts";
+import { BaseOutbox, type BaseTimer } from "../../paxos/chain/outbox.ts";
+
+type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted" | "machine timer" | "reservation";
+type ServiceTimer = "deadline" | "expiry" | "status";
+type StrategyTimer = "lease" | "election" | "extension" | "forward" | "tell" | "group commit" | "thrifty";
+type HostTimer = "room" | "flow control" | "leave";
+
+/**
+ * The timers of the shipped nodes. A subclass may set any other, so public signatures say `string`, and a `timerFired` that declares this
+ * type must still ignore names that it does not know.
+ */
+export type TimerName = BaseTimer | PartTimer | ServiceTimer | StrategyTimer | HostTimer;
 
 /** The outbox of a `Chain`. It adds the cluster ID, and holds back messages to peers that may belong to another cluster. */
-export class Outbox extends BaseOutbox {
+export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   /**
    * How often `take` was called. Nothing has left the node while this stays the same.
    *
@@ -55,7 +66,7 @@ export class Outbox extends BaseOutbox {
   }
 
   /** Sets a timer, or resets it. A delay that is not a number is reported once. It is not fatal, because a server survives it. */
-  override setTimer(name: string, delayMs: number): void {
+  override setTimer(name: Timer, delayMs: number): void {
     try {
       super.setTimer(name, delayMs);
     } catch (error) {

@@ -1,4 +1,5 @@
 import { setBounded } from "../replica/bounded_map.ts";
+import type { TimerName } from "../replica/outbox.ts";
 import type { ClientAddress } from "../replica/ports.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientRequest, ClientResult, RemoveRequest, ValueResult } from "../protocol/requests.ts";
@@ -147,12 +148,13 @@ export class Clients implements Service {
 
   /** Dispatches a timer to the handler that owns it. */
   timerFired(name: string): void {
-    if (name === "deadline") this.writes.expire();
-    if (name === "poll") this.node.reads.timePasses();
-    if (name === "expiry") this.node.leaseExpiry?.schedule();
-    if (name === "outvoted") this.node.watchers.handOver();
-    if (name === "status") this.node.health.review();
-    if (name === "sync") this.node.health[PROGRESS].review(null);
+    const timer = name as TimerName;
+    if (timer === "deadline") this.writes.expire();
+    if (timer === "poll") this.node.reads.timePasses();
+    if (timer === "expiry") this.node.leaseExpiry?.schedule();
+    if (timer === "outvoted") this.node.watchers.handOver();
+    if (timer === "status") this.node.health.review();
+    if (timer === "sync") this.node.health[PROGRESS].review(null);
   }
 
   // Forwarding methods kept for compatibility.

@@ -1,3 +1,4 @@
+import type { TimerName } from "../replica/outbox.ts";
 import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
 import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
@@ -103,7 +104,7 @@ export class Health {
     }
     // Poll retries to distant peers are too infrequent to enforce the deadline, so it has its own timer.
     const [oldest] = this.#pending.values();
-    if (oldest !== undefined) node.out.setTimer("status", oldest.deadlineMs - env.now() + 1);
+    if (oldest !== undefined) node.out.setTimer("status" satisfies TimerName, oldest.deadlineMs - env.now() + 1);
   }
 
   /** Returns the status. `poll` has the answers of the peers, if they were asked. */

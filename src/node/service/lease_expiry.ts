@@ -1,3 +1,4 @@
+import type { TimerName } from "../replica/outbox.ts";
 import { isKeyChange } from "../state/store/changes.ts";
 import type { Entry } from "../state/entry.ts";
 import type { History } from "../state/store/history.ts";
@@ -183,7 +184,7 @@ export class LeaseExpiry {
     const waits = [this.#countdowns.nextDueMs, this.#advanceAtMs(false)].map((atMs) => atMs - this.#serviceMs);
     if (waits.some((waitMs) => waitMs <= 0)) this.node.offerSoon();
     const delayMs = Math.min(isDone ? MAX_INTERVAL_MS : 0, ...waits.filter((waitMs) => waitMs > 0));
-    this.node.out.setTimer("expiry", delayMs + 1);
+    this.node.out.setTimer("expiry" satisfies TimerName, delayMs + 1);
   }
 
   /** Returns when to advance the lease clock. An entry that is proposed anyway does it early, and members take turns to avoid a duel. */

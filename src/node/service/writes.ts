@@ -1,3 +1,4 @@
+import type { TimerName } from "../replica/outbox.ts";
 import { jsonBytes, MAX_ACTIVE_SESSION_BYTES, MAX_ACTIVE_SESSIONS, MAX_ANSWER_BYTES } from "../state/limits.ts";
 import { type Asker, DEFER, SHORT_QUEUE } from "../replica/pending_updates.ts";
 import type { Draft } from "../state/draft.ts";
@@ -217,7 +218,7 @@ export class Writes {
   #scheduleDeadline(deadlineMs: number): void {
     if (this.#deadlineTimerMs <= deadlineMs) return;
     this.#deadlineTimerMs = deadlineMs;
-    this.node.out.setTimer("deadline", Math.max(deadlineMs - this.node.env.now(), 0));
+    this.node.out.setTimer("deadline" satisfies TimerName, Math.max(deadlineMs - this.node.env.now(), 0));
   }
 }
 

@@ -2,6 +2,7 @@ import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import { sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Entry } from "../state/entry.ts";
 import type { Chain } from "../replica/chain.ts";
+import type { TimerName } from "../replica/outbox.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
@@ -96,7 +97,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       this.#isUrgent = false;
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       const { instanceNumber, decidedId } = this;
       if (name !== ANNOUNCE || decidedId === null) return;

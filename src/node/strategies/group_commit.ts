@@ -1,5 +1,6 @@
 import type { AcceptMessage } from "../../paxos/instance/messages.ts";
 import type { Chain } from "../replica/chain.ts";
+import type { TimerName } from "../replica/outbox.ts";
 import { SLOW_LINK_MS } from "../replica/peers/round_trips.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
@@ -94,7 +95,7 @@ export function GroupCommit<B extends Constructor<Chain>>(
       return false;
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name !== TIMER || this.#target === 0) return;
       this.#target = 0;

@@ -1,6 +1,7 @@
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Chain } from "../replica/chain.ts";
+import type { Outbox, TimerName } from "../replica/outbox.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { isCommand } from "../state/keyed/program.ts";
 import { reasonToDrop } from "../replica/inbound.ts";
@@ -40,6 +41,7 @@ const FORWARD_RESENDS = 5;
  */
 export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B): B & Constructor<Leading> {
   return class StableLeader extends GroupCommit(DistinguishedLearner(SingleRoundTrip(Base), true)) implements Leading {
+    declare readonly out: Outbox<TimerName>;
     #chosenAtMs: number[] = new Array(LOAD_ENTRIES).fill(-Infinity);
     /** The peer that has proposed most recently; `null` if that is this node, or if the peer took too long. */
     #leader: string | null = null;
@@ -268,7 +270,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       this.#chosenAtMs.push(this.env.now());
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name === "sync" && !this.isUnderLoad()) {
         if (this.env.now() > this.#forwardedUntilMs) this.proposals.dropForwarded();

@@ -4,7 +4,7 @@ import type { AcceptMessage, PaxosMessage } from "../instance/messages.ts";
 import { compareProposalIds, type ProposalId, sameProposalId } from "../instance/proposal_id.ts";
 import { invariant } from "./invariant.ts";
 import type { BaseMessage, BasePosition, BaseSnapshotMessage, InstanceMessage, Typed } from "./messages.ts";
-import { BaseOutbox } from "./outbox.ts";
+import { BaseOutbox, type BaseTimer } from "./outbox.ts";
 import type { BaseEffect, BaseInput, BaseOptions, DurableState } from "./ports.ts";
 import { Questions } from "./questions.ts";
 
@@ -68,14 +68,14 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
 
   /** Called when the named timer expires. */
   timerFired(name: string): void {
-    if (name !== "sync") return;
+    if (name !== "sync" satisfies BaseTimer) return;
     this.syncIntervalElapsed();
     this.#setSyncTimer();
   }
 
   /** The jitter keeps nodes that started together from sending in lockstep. */
   #setSyncTimer(): void {
-    this.out.setTimer("sync", this.settings.syncIntervalMs * (0.75 + this.env.random() / 2));
+    this.out.setTimer("sync" satisfies BaseTimer, this.settings.syncIntervalMs * (0.75 + this.env.random() / 2));
   }
 
   /** Handles a message from a peer or from this node. It ignores types that it does not know. */

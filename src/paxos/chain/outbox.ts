@@ -1,8 +1,11 @@
 import type { Typed } from "./messages.ts";
 import type { BaseEffect } from "./ports.ts";
 
-/** Collects the effects of a node until its host takes them. */
-export class BaseOutbox {
+/** The timers of the chain, and of the strategies that work on any chain. */
+export type BaseTimer = "sync" | "retransmit" | "backoff" | "takeover" | "catch up";
+
+/** Collects the effects of a node until its host takes them. `Timer` lets the compiler check the names of timers. */
+export class BaseOutbox<Timer extends string = string> {
   /** Whether the acceptor has replied since `take` was last called, so that its promise or vote may be unsaved. */
   hasVoted = false;
   #effects: BaseEffect[] = [];
@@ -26,14 +29,14 @@ export class BaseOutbox {
   }
 
   /** Sets a timer, or resets it. */
-  setTimer(name: string, delayMs: number): void {
+  setTimer(name: Timer, delayMs: number): void {
     const got = typeof delayMs === "number" ? Number.isNaN(delayMs) && "NaN" : typeof delayMs;
     if (got) throw new Error(`the timer "${name}" needs its delay as a number of milliseconds, but got ${got}`);
     this.put({ kind: "set_timer", name, delayMs });
   }
 
   /** Cancels a timer. */
-  cancelTimer(name: string): void {
+  cancelTimer(name: Timer): void {
     this.put({ kind: "cancel_timer", name });
   }
 

@@ -1,6 +1,7 @@
 import type { AcceptMessage, PaxosMessage } from "../instance/messages.ts";
 import { sameProposalId } from "../instance/proposal_id.ts";
 import type { BaseChain } from "../chain/chain.ts";
+import type { BaseOutbox, BaseTimer } from "../chain/outbox.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** What `Resolution` adds to a node. */
@@ -15,6 +16,7 @@ export interface Resolving {
  */
 export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Constructor<Resolving> {
   return class Resolution extends Base implements Resolving {
+    declare readonly out: BaseOutbox<BaseTimer>;
     #phase: "idle" | "driving" | "backing off" = "idle";
     #backoffWindowMs = 0;
     #retransmitMs = 0;
@@ -87,10 +89,10 @@ export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Const
       super.advance(instanceNumber);
       this.#phase = "idle";
       this.#backoffWindowMs = this.settings.backoffMinMs;
-      for (const name of ["retransmit", "backoff", "takeover"]) this.out.cancelTimer(name);
+      for (const name of ["retransmit", "backoff", "takeover"] as const) this.out.cancelTimer(name);
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: BaseTimer): void {
       super.timerFired(name);
       if (name === "retransmit") this.#retransmit();
       if (name === "takeover" && this.isDecisionNeeded) this.drive();
@@ -107,7 +109,7 @@ export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Const
 
     #waitForQuorum(): void {
       this.#phase = "idle";
-      for (const name of ["retransmit", "backoff"]) this.out.cancelTimer(name);
+      for (const name of ["retransmit", "backoff"] as const) this.out.cancelTimer(name);
     }
 
     #startRetransmission(): void {

@@ -1,4 +1,5 @@
 import type { BaseChain } from "../chain/chain.ts";
+import type { BaseOutbox, BaseTimer } from "../chain/outbox.ts";
 import type { Constructor } from "./constructor.ts";
 
 /** Minimum interval between sync requests, and between snapshots, to one peer. */
@@ -10,6 +11,7 @@ export const SYNC_PAUSE_MS = 50;
  */
 export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
   return class Synchronization extends Base {
+    declare readonly out: BaseOutbox<BaseTimer>;
     #askedAtMs = new Map<string, number>();
     #snapshotSentAtMs = new Map<string, number>();
     /** This node's instance number when it last sent a sync request. */
@@ -42,7 +44,7 @@ export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
       this.out.setTimer("catch up", SYNC_PAUSE_MS + 1);
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: BaseTimer): void {
       super.timerFired(name);
       if (name === "catch up" && this.#ahead?.inInstance === this.instanceNumber) this.#ask(this.#ahead.name);
     }

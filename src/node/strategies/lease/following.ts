@@ -1,5 +1,6 @@
 import type { PaxosMessage } from "../../../paxos/instance/messages.ts";
 import type { Chain } from "../../replica/chain.ts";
+import type { Outbox, TimerName } from "../../replica/outbox.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
@@ -20,6 +21,8 @@ export interface Followed {
  */
 export function Following<B extends Constructor<Chain>>(Base: B): B & Constructor<Followed> {
   return class Following extends LeaseTracking(Base) implements Followed {
+    declare readonly out: Outbox<TimerName>;
+
     /** Nobody may learn a decision before the master does, because it answers reads alone. */
     override broadcast(message: PaxosMessage<Entry>, beforeSave?: boolean): void {
       if (message.type !== "accepted" || message.proposalId.node !== this.otherMaster) {
@@ -39,7 +42,7 @@ export function Following<B extends Constructor<Chain>>(Base: B): B & Constructo
       this.#follow();
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name === "lease") this.#follow();
     }

@@ -1,5 +1,6 @@
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
 import type { Chain } from "../../replica/chain.ts";
+import type { TimerName } from "../../replica/outbox.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import { rulesOf } from "../../state/rules.ts";
@@ -31,7 +32,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     #succeedsAt: number | null = null;
     #successor: (Holder & { readonly ticket: number }) | null = null;
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       const { heartbeats, heartbeats: { saveTimes }, out } = this;
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));

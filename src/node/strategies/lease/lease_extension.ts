@@ -1,4 +1,5 @@
 import type { Chain } from "../../replica/chain.ts";
+import type { Outbox, TimerName } from "../../replica/outbox.ts";
 import { POSITION_HEARD } from "../../replica/inbound.ts";
 import type { ChainMessage, PositionMessage } from "../../protocol/messages.ts";
 import type { Entry } from "../../state/entry.ts";
@@ -18,6 +19,7 @@ const MAX_IDLE_MS = 60_000;
  */
 export function LeaseExtension<B extends Constructor<Chain & { readonly lease: Lease }>>(Base: B): B {
   return class LeaseExtension extends Base {
+    declare readonly out: Outbox<TimerName>;
     /** The instance after the last entry with nothing but a renewal; -1 once a poll has failed. */
     #idleAt = -1;
     #idleSinceMs = 0;
@@ -109,7 +111,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       out.setTimer("lease", 0);
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name !== "extension" || this.#poll === null || !this.#isIdleMaster) return;
       const { missing } = this.#poll;

@@ -4,6 +4,7 @@ import type { Entry, Holder } from "../../state/entry.ts";
 import type { SnapshotMessage } from "../../protocol/messages.ts";
 import type { LeaseEvent } from "../../replica/ports.ts";
 import type { Chain } from "../../replica/chain.ts";
+import type { Outbox, TimerName } from "../../replica/outbox.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "../distinguished_learner.ts";
@@ -39,6 +40,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
   const Tracking = LeaseExtension(LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))));
   return class MasterLease extends GroupCommit(Tracking, ({ lease, env }) => lease.isRenewalDue(env.now()))
     implements Leasing {
+    declare readonly out: Outbox<TimerName>;
     #wasMaster = false;
     #lastHolder: Holder | null = null;
     #isCandidate = false;
@@ -141,7 +143,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
 
     // Time.
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name === "election" && this.mayVoteFor(this.name) && !this.isMaster) {
         this.decisionWanted();

@@ -1,4 +1,5 @@
 import type { Chain } from "../../replica/chain.ts";
+import type { TimerName } from "../../replica/outbox.ts";
 import type { Effect, Input } from "../../replica/ports.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
@@ -79,7 +80,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
       this.#quorum = [from, ...this.#quorum.filter((name) => name !== from)].slice(0, this.quorumSize - 1);
     }
 
-    override timerFired(name: string): void {
+    override timerFired(name: TimerName): void {
       super.timerFired(name);
       if (name === TIMER) this.#hasTimedOut = true;
     }
