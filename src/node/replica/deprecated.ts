@@ -10,11 +10,8 @@ import { RollbackDetector as RollbackDetectorPart } from "./membership/rollback_
 import { StateChecksums as StateChecksumsPart } from "./peers/state_checksums.ts";
 import { Upgrade as UpgradePart } from "./versions/upgrade.ts";
 import { Voter as VoterPart } from "./membership/voter.ts";
-import { type PartClasses, Parts } from "./parts.ts";
+import { DEFAULT_CLASSES, type PartClasses, Parts } from "./parts.ts";
 import type { NodeView } from "./node_view.ts";
-import { Identity } from "./membership/identity.ts";
-import { CopyDetector } from "./membership/copy_detector.ts";
-import { MemberChanges } from "./membership/member_changes.ts";
 
 /** The former name of each renamed field. */
 const FORMER_NAMES: Readonly<Record<string, string>> = {
@@ -101,23 +98,27 @@ export abstract class Components extends Parts {
   }
 }
 
-/** The fields whose parts have collaborators, or are collaborators. A part keeps each under the same name as the node. */
-const WIRED_PARTS = [
-  "heartbeats",
-  "quorumCheck",
-  "polls",
-  "stateChecksums",
-  "time",
-  "syncSchedule",
-  "upgrade",
-  "machines",
-  "bootstrap",
-  "identity",
-  "copies",
-  "rollbackDetector",
-  "memberChanges",
-  "voter",
-] as const;
+/**
+ * The fields whose parts have collaborators, or are collaborators, with the classes that build them. A part keeps each collaborator under the
+ * same name as the node.
+ */
+const WIRED_CLASSES = {
+  heartbeats: "Heartbeats",
+  quorumCheck: "QuorumCheck",
+  polls: "Polls",
+  stateChecksums: "StateChecksums",
+  time: "ClusterTime",
+  syncSchedule: null,
+  upgrade: "Upgrade",
+  machines: "MachineVersions",
+  bootstrap: "Bootstrap",
+  identity: "Identity",
+  copies: "CopyDetector",
+  rollbackDetector: "RollbackDetector",
+  memberChanges: "MemberChanges",
+  voter: "Voter",
+} as const;
+const WIRED_PARTS = Object.keys(WIRED_CLASSES) as (keyof typeof WIRED_CLASSES)[];
 
 /** Lets a part be constructed from the node alone, as before 0.4. Its other dependencies are then copied from `node[field]`. */
 function fromNodeAlone<Class>(Part: Class, field: keyof Parts): Class {
@@ -130,21 +131,10 @@ function fromNodeAlone<Class>(Part: Class, field: keyof Parts): Class {
   } as Class;
 }
 
-const RELEASED_CLASSES: PartClasses = {
-  Heartbeats: fromNodeAlone(HeartbeatsPart, "heartbeats"),
-  QuorumCheck: fromNodeAlone(QuorumCheckPart, "quorumCheck"),
-  Polls: fromNodeAlone(PollsPart, "polls"),
-  StateChecksums: fromNodeAlone(StateChecksumsPart, "stateChecksums"),
-  ClusterTime: fromNodeAlone(ClusterTimePart, "time"),
-  Upgrade: fromNodeAlone(UpgradePart, "upgrade"),
-  MachineVersions: fromNodeAlone(MachineVersionsPart, "machines"),
-  Bootstrap: fromNodeAlone(BootstrapPart, "bootstrap"),
-  Identity: fromNodeAlone(Identity, "identity"),
-  CopyDetector: fromNodeAlone(CopyDetector, "copies"),
-  RollbackDetector: fromNodeAlone(RollbackDetectorPart, "rollbackDetector"),
-  MemberChanges: fromNodeAlone(MemberChanges, "memberChanges"),
-  Voter: fromNodeAlone(VoterPart, "voter"),
-};
+const RELEASED_CLASSES: PartClasses = Object.fromEntries(WIRED_PARTS.flatMap((field) => {
+  const name = WIRED_CLASSES[field];
+  return name === null ? [] : [[name, fromNodeAlone(DEFAULT_CLASSES[name], field)]];
+}));
 
 // The public types of the parts. Their `node` is the whole node.
 

@@ -42,7 +42,7 @@ import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import { ROOM, Room } from "./room/room.ts";
 
-const DEFAULT_CLASSES = {
+export const DEFAULT_CLASSES = {
   Heartbeats,
   QuorumCheck,
   Polls,
