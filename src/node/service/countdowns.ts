@@ -9,13 +9,13 @@ interface Countdown {
   readonly byLifetime: HeapNode<string>;
   /** The heap's key may not include the grace for the latest outages yet. */
   readonly byDue: HeapNode<string>;
-  revision: number;
+  readonly revision: number;
   /** When the lease ends, without any grace. */
   endMs: number;
   /** When this node first saw the revision, if it was already aged by then; otherwise -Infinity. */
-  foundAtMs: number;
+  readonly foundAtMs: number;
   /** The number of outages before this node saw the revision. */
-  outages: number;
+  readonly outages: number;
 }
 
 /** The deadlines of key leases, in service time. No operation takes time in proportion to their number. */
@@ -56,27 +56,15 @@ export class Countdowns {
 
   /** Starts timing a revision that is at least `ageMs` old. If it is being timed already, its end can only come closer. */
   start(id: string, revision: number, lifetimeMs: number, ageMs: number, nowMs: number): void {
+    if (this.#byId.get(id)?.lifetimeMs !== lifetimeMs) this.stop(id);
     let countdown = this.#byId.get(id);
-    if (countdown?.lifetimeMs !== lifetimeMs) {
-      this.stop(id);
-      const [byLifetime, byDue] = [this.#byLifetime.add(id, lifetimeMs), this.#byDue.add(id, Infinity)];
-      countdown = {
-        id,
-        lifetimeMs,
-        byLifetime,
-        byDue,
-        revision: -1,
-        endMs: Infinity,
-        foundAtMs: -Infinity,
-        outages: 0,
-      };
+    if (countdown?.revision !== revision) {
+      const byLifetime = countdown?.byLifetime ?? this.#byLifetime.add(id, lifetimeMs);
+      const byDue = countdown?.byDue ?? this.#byDue.add(id, Infinity);
+      const foundAtMs = ageMs > 0 ? nowMs : -Infinity;
+      const { outages } = this.#grace;
+      countdown = { id, lifetimeMs, byLifetime, byDue, revision, endMs: Infinity, foundAtMs, outages };
       this.#byId.set(id, countdown);
-    }
-    if (countdown.revision !== revision) {
-      countdown.revision = revision;
-      countdown.endMs = Infinity;
-      countdown.foundAtMs = ageMs > 0 ? nowMs : -Infinity;
-      countdown.outages = this.#grace.outages;
     }
     countdown.endMs = Math.min(countdown.endMs, nowMs + lifetimeMs - ageMs);
     this.#reorder(countdown);
