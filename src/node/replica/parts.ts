@@ -341,15 +341,9 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember, hasVote } } = this;
     const [snapshot, lease] = [state.head(), this.leaseView()];
     const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
-    const content = {
-      instanceNumber,
-      snapshot,
-      lease,
-      answers,
-      ...(hasExpired && { hasVote }),
-      ...(slice && { slice }),
-    };
-    this.out.send(to, { type: "snapshot", ...content, ...(hasLeftFounding && !wasMember && { memory: storageId }) });
+    const applicant = hasLeftFounding && !wasMember && { memory: storageId };
+    const optional = { ...(hasExpired && { hasVote }), ...(slice && { slice }), ...applicant };
+    this.out.send(to, { type: "snapshot", instanceNumber, snapshot, lease, answers, ...optional });
   }
 
   // Leases, which strategies add.

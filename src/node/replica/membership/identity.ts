@@ -9,7 +9,6 @@ import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { type Bootstrap, storageIdsOf } from "./bootstrap.ts";
 import type { Succession } from "./succession.ts";
-import type { Member, MemberList } from "../../state/members.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
@@ -258,15 +257,14 @@ class ClusterSearch {
     if (isSame(new Set(storageIdsOf(this.node.state.members.save())))) return false;
     for (const { name, address } of theirs.members) this.#listed.set(name, address);
     // This node counts too: that cluster may have admitted it, and may have no reachable majority without it.
-    return isMajority(theirs, ({ name, memory }) => memory === this.own.storageId || isSame(this.#answers.get(name)));
+    const present = theirs.members.filter(({ name, memory }) =>
+      memory === this.own.storageId || isSame(this.#answers.get(name))
+    );
+    return 2 * present.length > theirs.members.length;
   }
 
   /** Sent in place of the storage ID, so that the answers to a probe differ from the invitations that answer a request for a seat. */
   get #probeId(): string {
     return `${this.own.storageId}-probe`;
   }
-}
-
-function isMajority({ members }: MemberList, test: (member: Member) => boolean): boolean {
-  return 2 * members.filter(test).length > members.length;
 }

@@ -221,37 +221,34 @@ export class Voter {
 
   /** Returns the reasons why this node cannot vote. */
   get troubles(): Diagnostic[] {
-    const { name, state: { members }, peers } = this.node;
-    const foreign = [
-      ...this.copies.troubles,
-      ...this.bootstrap.troubles,
-      ...this.identity.troubles,
-      ...this.transfer.troubles,
-    ];
+    const foreign = [this.copies, this.bootstrap, this.identity, this.transfer].flatMap(({ troubles }) => troubles);
     if (this.hasVote || this.transfer.stage !== null || this.copies.isWaiting || this.node.isOutvoted) return foreign;
+    return [this.#whyNoVote(), ...foreign];
+  }
+
+  #whyNoVote(): Diagnostic {
+    const { name, state: { members }, peers } = this.node;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
-      return [{ kind: "waiting", about: name, text }, ...foreign];
+      return { kind: "waiting", about: name, text };
     }
     if (this.status === "retired") {
       const text = `node ${name} was ${members.find(name) ? "replaced" : "removed"}, and stops once a majority of ` +
         `${members.names.join(", ")} knows that`;
-      return [{ kind: "not_a_member", about: name, text }, ...foreign];
+      return { kind: "not_a_member", about: name, text };
     }
     if (!this.#mayRequestSeat) {
       const text = `node ${name} is not a member of this cluster: start it with --join to make it one`;
-      return [{ kind: "not_a_member", about: name, text }, ...foreign];
+      return { kind: "not_a_member", about: name, text };
     }
     const silent = peers.filter((peer) => !this.#answeredBy.has(peer));
     const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
-    if (!this.waitsForAll || this.node.options.join || !missing) {
-      return [{ kind: "waiting", about: name, text }, ...foreign];
-    }
+    if (!this.waitsForAll || this.node.options.join || !missing) return { kind: "waiting", about: name, text };
     const advice =
       "start every initial member, because waitForAll is set and one may have the data of an earlier cluster";
-    return [{ kind: "waiting", code: "waits_for_all", about: name, text: `${text}: ${advice}` }, ...foreign];
+    return { kind: "waiting", code: "waits_for_all", about: name, text: `${text}: ${advice}` };
   }
 
   get #seat(): string {
