@@ -3,7 +3,7 @@ import { rulesOf } from "../../state/rules.ts";
 import { isCustomized } from "../../state/values.ts";
 import type { NodeView } from "../node_view.ts";
 import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
-import { isPresumedToSupport } from "./absent_members.ts";
+import { isPresumedToSupport } from "./upgrade.ts";
 
 /**
  * Gives the store its first quota once all members that have started can hold one. That rules out a host with a custom `Store`, and a state

@@ -11,8 +11,7 @@ import { isRows } from "../../state/values.ts";
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import { MachineCode } from "./machine_code.ts";
-import { ALIKE_VERSION, entryIn } from "./upgrade.ts";
-import { UpgradeSchedule } from "./upgrade_schedule.ts";
+import { ALIKE_VERSION, entryIn, UpgradeSchedule } from "./upgrade.ts";
 
 /**
  * Upgrades the state machine once every member supports the next version. Messages for another state machine or an unsupported version are

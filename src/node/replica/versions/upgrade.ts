@@ -5,9 +5,9 @@ import type { VersionReport } from "../../protocol/requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
-import { isPresumedToSupport } from "./absent_members.ts";
+import type { NodeView } from "../node_view.ts";
 import { OUTDATED_PEERS, OutdatedPeers } from "./outdated_peers.ts";
-import { UpgradeSchedule } from "./upgrade_schedule.ts";
+import { V1_PEERS } from "./protocol_v1.ts";
 
 /** The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it. */
 export const ALIKE_VERSION = 3;
@@ -117,4 +117,48 @@ export class Upgrade {
 export function entryIn(message: PeerMessage): Entry | null {
   if (message.type === "accept") return message.value;
   return message.type === "promise" ? message.acceptedValue : null;
+}
+
+/** Returns whether an upgrade may go ahead without this member: it was never admitted, and has not shown that it lacks support. */
+export function isPresumedToSupport(
+  { name: self, state: { members } }: NodeView,
+  heartbeats: Heartbeats,
+  name: string,
+  supports: (hello: Hello) => boolean,
+): boolean {
+  const v1Peers = heartbeats[V1_PEERS];
+  if (members.find(name)?.memory !== null || v1Peers.has(name)) return false;
+  const hello = heartbeats.last(name);
+  if (hello !== null) return supports(hello);
+  // An entry that no quorum can accept would block the chain, so only a minority may be unknown.
+  return members.hasQuorum((other) => other === self || heartbeats.last(other) !== null || v1Peers.has(other));
+}
+
+/** Decides which entry carries an upgrade: the next one that is proposed anyway, or one of its own after a full sync interval. */
+export class UpgradeSchedule {
+  #wasDue = false;
+  #isOverdue = false;
+
+  /** `isDue` returns whether all members support the next version. */
+  constructor(private readonly node: Context, private readonly isDue: () => boolean) {}
+
+  /** Call once per sync interval. */
+  timePasses(): void {
+    const isDue = this.isDue();
+    this.#isOverdue = this.#wasDue && isDue;
+    this.#wasDue = isDue;
+    if (this.#isOverdue) this.node.offerSoon();
+  }
+
+  /** Returns whether an upgrade is due with this entry, where `null` means that nothing else is pending. */
+  isDueWith(entry: Entry | null): boolean {
+    return (entry !== null || this.#isOverdue) && this.isDue();
+  }
+
+  /** Returns whether the nodes that the entry admits support the new version too. */
+  admitsOnly(entry: Entry | null, supports: (name: string, storageId: string) => boolean): boolean {
+    return (entry?.members ?? []).every((change) =>
+      change.kind === "remove" || change.name === this.node.name || supports(change.name, change.memory)
+    );
+  }
 }
