@@ -90,9 +90,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
 }
 
 /** Returns the local value of the empty key and the instance that set it. Both are `null` if the read throws. */
-export function defaultKeyValue(
-  { state }: Pick<ChainView, "state">,
-): Pick<ValueResult, "value" | "instanceNumber"> {
+export function defaultKeyValue({ state }: Pick<ChainView, "state">): Pick<ValueResult, "value" | "instanceNumber"> {
   try {
     return { value: state.read(""), instanceNumber: state.machine.decidedBy?.("") ?? null };
   } catch {

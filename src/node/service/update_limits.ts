@@ -6,9 +6,7 @@ import type { ChainView } from "./chain_view.ts";
 /** Explains why the cluster cannot take an update of this size; `null` if it can. */
 export function sizeError({ state: { quota, rules } }: ChainView, update: Update, bytes: number): string | null {
   const isTransaction = update.steps !== undefined;
-  if (quota !== undefined) {
-    return update.steps === undefined ? tooLarge(bytes) : stepsTooLarge(update.steps, bytes);
-  }
+  if (quota !== undefined) return isTransaction ? stepsTooLarge(update.steps, bytes) : tooLarge(bytes);
   const { keys, prefixes } = footprintOf(update);
   const longKey = [...keys, ...prefixes].find((key) => key.length > MAX_SHORT_KEY_UNITS);
   if (longKey !== undefined) return keyError(longKey, MAX_SHORT_KEY_UNITS);

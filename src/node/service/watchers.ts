@@ -28,6 +28,7 @@ export const MAX_WATCHERS = 20_000;
 const SWEEP_MS = 1000;
 
 type Cancel = () => void;
+type Wake = (result: UpdatesResult | ChangesResult | GapResult) => void;
 
 interface Watch {
   readonly asker: Asker;
@@ -133,11 +134,7 @@ export class Watchers {
   readonly #ageOf = (from: number): number =>
     from < this.node.instanceNumber ? Math.max(this.reader.ageOf(from), this.#writes.ageOf(from)) : 0;
 
-  #park(
-    asker: Asker,
-    timeoutMs: number,
-    subscribe: (wake: (result: UpdatesResult | ChangesResult | GapResult) => void) => Cancel | null,
-  ): void {
+  #park(asker: Asker, timeoutMs: number, subscribe: (wake: Wake) => Cancel | null): void {
     const { node, node: { env } } = this;
     this.#sweep();
     if (this.size >= MAX_WATCHERS) {

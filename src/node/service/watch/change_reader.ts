@@ -14,6 +14,8 @@ export const MAX_SCANNED = 10_000;
 /** What examining a change counts towards the answer budget. */
 const SCAN_UNITS = 10;
 
+type Records = Iterable<readonly [InstanceChanges, ...unknown[]]>;
+
 /** Returns the first instance that can have a revision above this one. */
 export function instanceAbove(revision: number): number {
   return Math.max(instanceOf(revision + 1), 0);
@@ -57,7 +59,7 @@ export class ChangeReader {
     return first <= start;
   }
 
-  protected recordsSince(start: number): Iterable<readonly [InstanceChanges, ...unknown[]]> {
+  protected recordsSince(start: number): Records {
     return this.node.state.store!.history.since(start);
   }
 
@@ -71,12 +73,7 @@ export class ChangeReader {
   }
 
   /** `records` are complete up to the revision `last`. */
-  #collect(
-    target: Target,
-    after: number,
-    records: Iterable<readonly [InstanceChanges, ...unknown[]]>,
-    last: number,
-  ): ChangesResult | GapResult {
+  #collect(target: Target, after: number, records: Records, last: number): ChangesResult | GapResult {
     const budget = budgetOf(this.node);
     const changes: KeyChange[] = [];
     let [bytes, scanned, previous] = [0, 0, after];
