@@ -62,15 +62,11 @@ export function wholeUpdateBytes({ paxos, proposals }: Pick<Context, "paxos" | "
 function bytesOf(entry: Entry): number {
   // Only the last command of an entry can have a large output.
   const output = entry.migration ?? entry.outputs?.at(-1);
-  if (output) {
-    const update = entry.updates?.at(-1);
-    if (!sizes.has(entry)) sizes.set(entry, outputBytes(output) + (update?.value?.length ?? 0));
-    return sizes.get(entry)!;
-  }
-  if (entry.updates?.length !== 1) return 0;
-  const update = entry.updates[0]!;
-  if (update.steps === undefined) return (update.value?.length ?? 0) + (update.expect?.length ?? 0);
-  // Measuring a long transaction takes time.
-  if (!sizes.has(entry)) sizes.set(entry, updateBytes(update));
+  const update = entry.updates?.at(-1);
+  if (!output && entry.updates?.length !== 1) return 0;
+  const valueLength = update?.value?.length ?? 0;
+  if (!output && update!.steps === undefined) return valueLength + (update!.expect?.length ?? 0);
+  // Measuring an output or a long transaction takes time.
+  if (!sizes.has(entry)) sizes.set(entry, output ? outputBytes(output) + valueLength : updateBytes(update!));
   return sizes.get(entry)!;
 }

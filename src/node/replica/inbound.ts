@@ -39,11 +39,7 @@ export function reasonToDrop(node: Parts, from: string, message: PeerMessage): s
 }
 
 /** Routes a synchronization, membership or poll message to its part. */
-export function route(
-  node: Parts & PollHooks,
-  from: string,
-  message: Exclude<PeerMessage, ChainMessage>,
-): void {
+export function route(node: Parts & PollHooks, from: string, message: Exclude<PeerMessage, ChainMessage>): void {
   switch (message.type) {
     case "sync":
       node.bootstrap.heard(from);

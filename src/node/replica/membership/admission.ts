@@ -63,8 +63,6 @@ export class Admission {
   /** Forwards a request to the master, which may be cut off from the applicant, or be the very node that it replaces. */
   forward(applicant: Applicant, { instanceNumber: _, ...message }: JoinMessage): void {
     const { delegate, out } = this.node;
-    if (delegate !== null && this.heartbeats.of(delegate) !== null) {
-      out.send(delegate, { ...message, for: applicant });
-    }
+    if (delegate !== null && this.heartbeats.of(delegate) !== null) out.send(delegate, { ...message, for: applicant });
   }
 }

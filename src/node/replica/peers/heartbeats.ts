@@ -100,13 +100,9 @@ export class Heartbeats {
 
   /** Builds the heartbeat for a peer. */
   helloTo(name: string): Hello {
-    const {
-      options: { founders, join = false, program, newestVersion = NEWEST_VERSION },
-      settings: { leaseWindowMs },
-      env,
-      leaseGuard,
-      state: { runner: { identity, wantsTime }, hasCustomValues, version },
-    } = this.node;
+    const { options, settings: { leaseWindowMs }, env, leaseGuard, state } = this.node;
+    const { founders, join = false, program, newestVersion = NEWEST_VERSION } = options;
+    const { runner: { identity, wantsTime }, hasCustomValues, version } = state;
     const timeMs = wantsTime ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
     const [known, saveMs] = [this.of(name), this.saveTimes.ownMs];

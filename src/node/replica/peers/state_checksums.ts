@@ -244,9 +244,7 @@ export class StateChecksums {
     }
     return peers.flatMap((name): Diagnostic[] => {
       const [hello, difference] = [this.#helloOf(name), this.#differences.get(name)];
-      if (hello?.outvotedAt !== undefined) {
-        return outvoted(name, describeOutvoted(name, hello.outvotedAt, true));
-      }
+      if (hello?.outvotedAt !== undefined) return outvoted(name, describeOutvoted(name, hello.outvotedAt, true));
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;
       // A node of 0.2 or 0.3 never withdraws by itself.

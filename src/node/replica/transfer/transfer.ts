@@ -117,16 +117,8 @@ export class Transfer {
     if (!isSame && current?.timeouts === 0) return null;
     const nowMs = node.env.now();
     const known = { members: snapshot.members, wantedAtMs: nowMs, target: { instanceNumber, size: digest } };
-    const receiving = this.#receiving = isSame ? Object.assign(current!, known) : {
-      stage,
-      ...known,
-      donor: from,
-      answers: null,
-      progressedAtMs: nowMs,
-      waitMs: 0,
-      timeouts: 0,
-      trailing: NOT_TRAILING,
-    };
+    const start = { donor: from, answers: null, progressedAtMs: nowMs, waitMs: 0, timeouts: 0, trailing: NOT_TRAILING };
+    const receiving = this.#receiving = isSame ? Object.assign(current!, known) : { stage, ...known, ...start };
     receiving.answers = message.answers ?? receiving.answers;
     if (isComplete) this.#startOver(receiving, from);
     const isNewDonor = receiving.timeouts > 0 && from !== receiving.donor && instanceNumber >= (stage.upTo ?? 0);
