@@ -1,3 +1,4 @@
+import { invariant } from "../../paxos/chain/invariant.ts";
 import { type MemberChange, OPEN_SEAT } from "../state/members.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
@@ -43,6 +44,7 @@ export class Administration {
     const times = { deadlineMs: env.now() + request.timeoutMs, refuseAtMs: env.now() + pollMs };
     const task: Task = { asker, request, isHedged, ...times, poll: null, isProposed: false, answer: null };
     this.#tasks.set(asker.requestId, task);
+    invariant(this.#tasks.size <= MAX_REQUESTS, "the operator's requests are bounded");
     this.#isIdle = false;
     this.review();
   }
@@ -54,6 +56,7 @@ export class Administration {
       const { request } = task;
       if (task.answer === null) {
         task.answer = request.operation === "remove" ? this.#remove(task, request) : this.#advance(task, request);
+        invariant(!task.isProposed || task.answer?.result !== "refused", "a proposed removal is never refused");
         if (task.answer !== null) respond(this.node, task.asker, task.answer);
       }
       if (task.answer !== null) this.#endPoll(task);

@@ -1,3 +1,4 @@
+import { invariant } from "../../paxos/chain/invariant.ts";
 import { Heap, type HeapNode } from "./heap.ts";
 
 /** The most extra time that the holder of one revision gets after outages. */
@@ -76,6 +77,7 @@ export class Countdowns {
     this.#byId.delete(id);
     this.#byDue.remove(countdown.byDue);
     this.#byLifetime.remove(countdown.byLifetime);
+    invariant((this.#byId.size === 0) === (this.#byDue.top === undefined), "every timed lease has one deadline");
   }
 
   /**
@@ -106,6 +108,8 @@ export class Countdowns {
   /** Returns whether the deadline has changed. */
   #reorder(countdown: Countdown): boolean {
     const dueMs = this.#dueMsOf(countdown);
+    // Not `>=`, which would fail if a clock returned NaN.
+    invariant(!(dueMs < countdown.endMs), "a lease is never due before its lifetime has passed");
     if (dueMs === countdown.byDue.key) return false;
     this.#byDue.move(countdown.byDue, dueMs);
     return true;

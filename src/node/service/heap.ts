@@ -1,3 +1,5 @@
+import { invariant } from "../../paxos/chain/invariant.ts";
+
 /** An item in a heap, by which it can be moved or removed. */
 export interface HeapNode<Item> {
   readonly item: Item;
@@ -26,14 +28,17 @@ export class Heap<Item> {
 
   move(node: HeapNode<Item>, key: number): void {
     const slot = node as Slot<Item>;
+    invariant(this.#slots[slot.index] === slot, "only a node of the heap is moved");
     slot.key = key;
     this.#sift(slot);
   }
 
   remove(node: HeapNode<Item>): void {
+    const { index } = node as Slot<Item>;
+    invariant(this.#slots[index] === node, "only a node of the heap is removed");
     const last = this.#slots.pop()!;
     if (last === node) return;
-    last.index = (node as Slot<Item>).index;
+    last.index = index;
     this.#sift(last);
   }
 

@@ -1,3 +1,4 @@
+import { invariant } from "../../paxos/chain/invariant.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { LeasesRequest, ListRequest } from "../protocol/requests.ts";
@@ -157,7 +158,8 @@ export class Reads {
     const { poll } = read;
     if (poll === null) return;
     read.poll = null;
-    const reads = this.#polls.get(poll)!;
+    const reads = this.#polls.get(poll);
+    invariant(reads !== undefined && reads.has(read), "a read waits for an open poll");
     reads.delete(read);
     if (reads.size > 0) return;
     this.#polls.delete(poll);

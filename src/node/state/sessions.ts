@@ -1,3 +1,4 @@
+import { invariant } from "../../paxos/chain/invariant.ts";
 import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
 import type { Update } from "./entry.ts";
 import { keptResult, LONG_RESULT } from "./keyed/long_results.ts";
@@ -163,8 +164,11 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   #evict(state: SessionState): void {
-    this.#sessionBytes -= this.#sessions.get(state[1])!.bytes;
+    const known = this.#sessions.get(state[1]);
+    invariant(known?.state === state, "a session is evicted by its latest update");
+    this.#sessionBytes -= known.bytes;
     this.#sessions.delete(state[1]);
+    invariant((this.#sessions.size === 0) === (this.#sessionBytes === 0), "the sessions' size matches their number");
     this.#list = null;
     this.#watermark = this.raise(this.#watermark, state);
     this.#oldestUse = null;
@@ -183,6 +187,7 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   #states(): readonly SessionState[] {
+    invariant(this.#list === null || this.#list.length === this.#sessions.size, "the list has every session once");
     if (this.#list !== null) return this.#list;
     const list: SessionState[] = [];
     for (const known of this.#sessions.values()) known.index = list.push(known.state) - 1;

@@ -1,3 +1,4 @@
+import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Chain } from "../replica/chain.ts";
@@ -108,6 +109,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     #follow(leader: string | null): void {
       if (leader === this.#leader) return;
+      invariant(leader !== this.name, "a node never forwards updates to itself");
       this.#leader = leader;
       this.#forwardedAt = new WeakMap();
       this.#changeForwardedAt = null;

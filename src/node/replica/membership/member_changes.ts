@@ -1,3 +1,4 @@
+import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Poll, Polls } from "../peers/polls.ts";
@@ -61,6 +62,7 @@ export class MemberChanges {
     untilMs = Math.max(untilMs, this.#find(change, isForced)?.untilMs ?? untilMs);
     this.#drop(key);
     if (this.#waiting.size >= MAX_WAITING) this.#drop(this.#waiting.keys().next().value!);
+    invariant(this.#waiting.size < MAX_WAITING, "the waiting membership changes are bounded");
     const poll = isForced ? null : this.polls.begin(() => this.#review());
     this.#waiting.set(key, { change, untilMs, versions: this.#versions, poll, isPresent: change.kind === "remove" });
     this.#review();

@@ -1,3 +1,4 @@
+import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Cursor, InstanceChanges } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
 import { setBounded } from "../bounded_map.ts";
@@ -60,6 +61,7 @@ export class Donor {
   /** Returns the changes from instance `since` on, plus a page if they reach the present. If the history lacks them, it restarts at page one. */
   protected cut(contents: Contents, since: number, cursor: Cursor | null): readonly [slice: Slice, weight: number] {
     const { instanceNumber, sizes } = this.node;
+    invariant(since <= instanceNumber, "a slice never begins after its donor's instance");
     if (since < contents.history.from(instanceNumber)) [since, cursor] = [instanceNumber, ""];
     const changes: InstanceChanges[] = [];
     let total = 0;

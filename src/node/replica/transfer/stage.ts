@@ -1,3 +1,4 @@
+import { invariant } from "../../../paxos/chain/invariant.ts";
 import { type Cursor, type Digest, type InstanceChanges, weightOf } from "../../state/store/changes.ts";
 import { Contents } from "../../state/store/contents.ts";
 import { historyWeightOf } from "../../state/limits.ts";
@@ -39,12 +40,15 @@ export class Stage {
       [this.contents, this.cursor, this.upTo, this.#changes] = [new Contents(), "", upTo, []];
       this.contents.history.covers(upTo);
     }
-    const [from, { contents }] = [this.upTo!, this];
+    const { upTo: from, contents } = this;
+    invariant(from !== null, "a stage without a position begins with the first page");
+    invariant(contents === null || this.#changes.length === 0, "a stage holds either changes or a copy");
     // The page of an older slice would undo changes.
     if (upTo < from) return false;
     for (const record of changes.filter(([instanceNumber]) => instanceNumber >= from)) {
       const weight = weightOf(record[1]);
       if (contents === null) {
+        invariant(record[0] >= (this.#changes.at(-1)?.[0] ?? 0), "staged changes are in the order of instances");
         this.#changes.push(record);
         this.#changesWeight += weight;
       }
@@ -77,6 +81,7 @@ export class Stage {
 
   /** Returns what a node at the instance `since` needs to restore a head; `null` if the result would not have its digest. */
   missingFor(digest: Digest, since: number, own: Contents | null): Contents | InstanceChanges[] | null {
+    invariant(this.cursor === null, "a stage is installed only after its last page");
     if (this.contents !== null) return this.contents.digest.sum === digest.sum ? this.contents : null;
     const changes = this.#changes.filter(([instanceNumber]) => instanceNumber >= since);
     return own?.sumAfter(changes) === digest.sum ? changes : null;

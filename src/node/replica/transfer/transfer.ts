@@ -1,3 +1,4 @@
+import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Digest } from "../../state/store/changes.ts";
 import type { MemberList } from "../../state/members.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
@@ -214,6 +215,7 @@ export class Transfer {
   }
 
   #fetch(receiving: Receiving, donor: string): void {
+    invariant(receiving === this.#receiving, "only the current transfer asks for slices");
     const { instanceNumber, out } = this.node;
     const { stage: { clusterId: of, upTo: since, cursor }, answers, waitMs } = receiving;
     receiving.donor = donor;

@@ -1,4 +1,5 @@
 // What a node knows about the lease, measured by its own clock. The safety of the chain does not depend on it.
+import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Holder } from "../../state/entry.ts";
 import { LeaseGuard } from "../../replica/lease_guard.ts";
 import type { LeaseView } from "../../protocol/messages.ts";
@@ -188,7 +189,8 @@ export class Lease extends LeaseGuard {
 
   /** Returns when the lease of the master began: at its first proposal, not when it learned the decision. */
   protected masterSinceMs(_nowMs: number): number {
-    return this.#state.origin!.atMs;
+    invariant(this.#state.origin !== null, "a master counts its lease from its own proposal or ticket");
+    return this.#state.origin.atMs;
   }
 
   /** Returns the state as plain data. */
