@@ -86,9 +86,8 @@ export function capacityOf(
     const needed = Math.max(neededBytes, limitBytes - perByte * spare);
     return { ...estimate, ...report(resource, limitBytes, needed, atQuota, true) };
   };
-  return [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.diskBytes)].map(
-    measured,
-  );
+  const estimates = [...memory("memory", host.memoryBytes), ...memory("heap", host.heapBytes), ...disk(host.diskBytes)];
+  return estimates.map(measured);
 }
 
 function report(resource: string, limit: number, now: number, full: number, isNear: boolean): CapacityReport {
@@ -151,9 +150,8 @@ function describeLacks(lacks: readonly Lack[], down: readonly string[] = []): { 
   const groups = [...Map.groupBy(lacks, ({ resource }) => resource)];
   const texts = groups.map(([resource, group]) => {
     const names = group.map(({ name }) => name).join(", ");
-    return `${group.length === 1 ? `node ${names} is` : `nodes ${names} are`} short of ${
-      resource === "disk" ? "disk space" : resource
-    }`;
+    const who = group.length === 1 ? `node ${names} is` : `nodes ${names} are`;
+    return `${who} short of ${resource === "disk" ? "disk space" : resource}`;
   });
   const remedies = groups.map(([resource]) => REMEDIES.get(resource) ?? `add ${resource}`);
   if (down.length > 0) remedies.push(`start ${down.join(" and ")}`);

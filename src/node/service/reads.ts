@@ -49,9 +49,7 @@ export class Reads {
 
   /** Answers a key or a request as soon as the state is known to be current. After the deadline it does not answer. */
   begin(asker: Asker, query: string | ListRequest | LeasesRequest, deadlineMs: number): void {
-    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) {
-      return this.#respond(asker, query);
-    }
+    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) return this.#respond(asker, query);
     const { requestId } = asker;
     if (this.#waiting.has(requestId)) return;
     if (this.#waiting.size >= MAX_READS) {

@@ -57,9 +57,7 @@ export class Batch {
     const undo = adapter?.store.mark();
     adapter?.begin();
     const results = this.#applyAll(false);
-    if (!adapter?.hasRolledBack && (adapter === null ? runner.keep(rules) : adapter.keep()) === null) {
-      return results;
-    }
+    if (!adapter?.hasRolledBack && (adapter === null ? runner.keep(rules) : adapter.keep()) === null) return results;
     runner.drop();
     undo?.();
     sessions.restoreTable(before);

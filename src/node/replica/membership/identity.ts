@@ -220,8 +220,6 @@ export class Identity {
  *
  * Nodes without an ID ignore messages that carry one, and those of 0.1 and 0.2 do not check whether they hear a majority. So the probes carry no
  * ID, and the searching node counts the answers itself.
- *
- * @internal
  */
 class ClusterSearch {
   /** The storage IDs in the member lists that each peer has sent since the latest probe. Two hosts may share its name. */

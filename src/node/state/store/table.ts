@@ -95,10 +95,6 @@ export abstract class Table<Item> {
     for (const [key, old] of this.#replaced) this.put(key, old);
     this.commit();
   }
-
-  protected invalidateList(): void {
-    this.#list = null;
-  }
 }
 
 export class SortedTable<Item> extends Table<Item> {
@@ -205,6 +201,6 @@ export class InsertionOrderTable<Item> extends Table<Item> {
     super.rollBack();
     if (order === null) return;
     this.#items = new Map(order.filter((key) => this.#items.has(key)).map((key) => [key, this.#items.get(key)]));
-    this.invalidateList();
+    this.finishWrites(this.bytes);
   }
 }
