@@ -1,5 +1,6 @@
 // Checks architecture.md and the reading list against the source.
 import { readdirSync } from "node:fs";
+import { loadComposition } from "../../src/server/user_code/node_file.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { read, sectionOf } from "../support/documents.ts";
@@ -35,6 +36,25 @@ systemTest("a proposal calls the methods that architecture.md lists, in that ord
     assert(at >= 0, `${className}.${method} is not called there: ${calls.join(", ")}`);
   }
 });
+
+systemTest("architecture.md lists the classes that serve runs, with and without --master, in order", async () => {
+  const tables = sectionOf(page(), "Parts and strategies").split(/^\| Class .*$/m).slice(1);
+  const [common, following, master] = tables.map((table) =>
+    [...table.matchAll(/^\| \[`(\w+)`\]\(\.\.\/\.\.\/([\w./]+)\)/gm)].map(([, name, file]) => {
+      assert(new RegExp(`class ${name}\\b`).test(read(`src/${file}`).text), `${file} does not declare ${name}`);
+      return name!;
+    })
+  );
+  for (const [isMaster, own] of [[false, following!], [true, master!]] as const) {
+    const { nodeClass } = await loadComposition(undefined, isMaster);
+    assertEquals([...common!, ...own], ancestryOf(nodeClass));
+  }
+});
+
+/** Returns the names of a class and its ancestors, the base first. */
+function ancestryOf(Class: { readonly name: string }): string[] {
+  return Class === Function.prototype ? [] : [...ancestryOf(Object.getPrototypeOf(Class)), Class.name];
+}
 
 systemTest("architecture.md lists every folder of src, in the order that imports follow", () => {
   const listed = [...sectionOf(page(), "Layers").matchAll(/^\| \[([\w.]+)\]\(\.\.\/\.\.\/\1/gm)].map(([, name]) =>
