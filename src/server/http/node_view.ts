@@ -1,4 +1,4 @@
-// All that HTTP and Consul's API know of the local node. They write and ask quorums only through their client.
+// All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
