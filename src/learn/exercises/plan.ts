@@ -8,10 +8,16 @@ export const MASTER = "master";
 /** With three nodes, a quorum is a node and any one peer, which hides mistakes in counting and comparing replies. */
 export const FIVE_NODES: readonly string[] = [...NODES, "D", "E"];
 
-export interface RequestStep {
-  readonly kind: "request";
+/** Something that begins at one node. */
+interface TimedStep {
   readonly atMs: number;
   readonly node: string;
+  /** Makes it begin this long after the first message of this type that leaves any node from `atMs` on, whenever an answer sends that. */
+  readonly after?: { readonly type: string; readonly delayMs: number };
+}
+
+export interface RequestStep extends TimedStep {
+  readonly kind: "request";
   readonly value: string;
 }
 
@@ -22,13 +28,9 @@ export interface RequestStep {
  * - `late timers`: its timers are held back.
  * - `pause`: all its inputs are held back while its clock runs on, as after SIGSTOP.
  */
-export interface OutageStep {
+export interface OutageStep extends TimedStep {
   readonly kind: "crash" | "isolate" | "stall" | "late timers" | "pause";
-  readonly atMs: number;
-  readonly node: string;
   readonly forMs: number;
-  /** Makes it begin this long after the first message of this type that leaves any node from `atMs` on, whenever an answer sends that. */
-  readonly after?: { readonly type: string; readonly delayMs: number };
 }
 
 /** Befalls the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after the original. */
@@ -92,8 +94,8 @@ export function pause(node: string, atMs: number, forMs: number): OutageStep {
   return { kind: "pause", atMs, node, forMs };
 }
 
-export function after(type: string, delayMs: number, outage: OutageStep): OutageStep {
-  return { ...outage, after: { type, delayMs } };
+export function after(type: string, delayMs: number, step: RequestStep | OutageStep): Step {
+  return { ...step, after: { type, delayMs } };
 }
 
 export function lose(type: string, from: string, to: string, nth: MessageStep["nth"] = 0): MessageStep {

@@ -37,7 +37,7 @@ export class Simulation implements Run {
   readonly #sentCounts = new Map<string, number>();
   /** When each node's latest outage of each kind ends. */
   readonly #outageEndsMs = new Map<string, Partial<Record<OutageStep["kind"], number>>>();
-  readonly #awaitingMessage = new Set<OutageStep>();
+  readonly #awaitingMessage = new Set<RequestStep | OutageStep>();
   /** The first instance after all those that a client has been told about. */
   #answeredInstances = 0;
 
@@ -50,8 +50,7 @@ export class Simulation implements Run {
     for (const name of plan.nodes) this.#scheduleAfter(0, () => this.#start(name, { kind: "note", label: "start" }));
     for (const step of plan.steps) {
       if ("nth" in step) this.#messageFaults.set(`${step.from} ${step.to} ${step.type} ${step.nth}`, step);
-      else if (step.kind === "request") this.#scheduleAfter(step.atMs, () => this.#request(step));
-      else if (step.after === undefined) this.#scheduleAfter(step.atMs, () => this.#beginOutage(step));
+      else if (step.after === undefined) this.#scheduleAfter(step.atMs, () => this.#begin(step));
       else this.#scheduleAfter(step.atMs, () => this.#awaitingMessage.add(step));
     }
   }
@@ -145,6 +144,11 @@ export class Simulation implements Run {
     return name === MASTER ? this.plan.nodes.find((one) => this.#hosts.get(one)!.isMaster) : name;
   }
 
+  #begin(step: RequestStep | OutageStep): void {
+    if (step.kind === "request") this.#request(step);
+    else this.#beginOutage(step);
+  }
+
   #request(step: RequestStep): void {
     const [name, { value }] = [this.#resolveNodeName(step.node), step];
     if (name === undefined || this.#hosts.get(name)!.node === null || this.#remainingMs(name, "pause") > 0) {
@@ -229,7 +233,7 @@ export class Simulation implements Run {
     for (const step of this.#awaitingMessage) {
       if (step.after?.type !== sent.type) continue;
       this.#awaitingMessage.delete(step);
-      this.#scheduleAfter(step.after.delayMs, () => this.#beginOutage(step));
+      this.#scheduleAfter(step.after.delayMs, () => this.#begin(step));
     }
     const { kind: fate, byMs = 0 } = this.#messageFaults.get(`${link} ${nth}`) ??
       this.#messageFaults.get(`${link} all`) ?? {};

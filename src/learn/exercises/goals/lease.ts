@@ -66,6 +66,21 @@ function returnsDuringCutOff(others: readonly string[]): Step[][] {
   ];
 }
 
+/**
+ * A follower learns a write just before the master's last lease ends. The chain then asks it for an entry, so its wait must be long enough
+ * even if its timer is set later.
+ */
+function lateWrites(others: readonly string[]): Step[][] {
+  // The accept is for a renewal, and the follower has learned that 5 ms later.
+  return others.flatMap((name) =>
+    [0.96, 0.98, 0.995, 1.015].map((part) => [
+      after("accept", 5, stall(name, ELECTED_MS, part * LEASE_MS)),
+      after("accept", 6, request(0, MASTER, ELECTED_MS)),
+      after("accept", 15, isolate(MASTER, ELECTED_MS, 3 * LEASE_MS)),
+    ])
+  );
+}
+
 /** The worst moments to lose a slow master, while the others have fast clocks. */
 function* worstCaseCutOffs(): Iterable<Plan> {
   const write = request(0, MASTER, ELECTED_MS + 500);
@@ -80,6 +95,7 @@ function* worstCaseCutOffs(): Iterable<Plan> {
       ...cutsAfterAccept(slow, others, 0),
       ...cutsAfterAccept(MASTER, others, write.atMs).map((steps) => [...steps, write]),
       ...returnsDuringCutOff(others),
+      ...lateWrites(others),
     ];
     for (const steps of variants) {
       const more = { latencyMs: 1, clockRates, isStorm: true };
