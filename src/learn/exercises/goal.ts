@@ -16,6 +16,8 @@ export interface Goal {
   plans?(): Iterable<Plan>;
   /** Random runs, which a correct answer passes whatever the seed. */
   storms?(seed: number): Iterable<Plan>;
+  /** Tests a part without a network, if all runs have passed. Their stories come first, because they also show how a fault comes about. */
+  search?(candidate: Candidate): Failure | null;
   /** Lets a run end early. */
   isOver?(run: Run): boolean;
   /** Judges a run that has broken no safety rule. */
@@ -75,7 +77,7 @@ export function grade(
     const { runs, failure } = gradePlans(goal, goal.storms(series), candidate);
     total = { runs: total.runs + runs, cost: null, failure };
   }
-  return total;
+  return { ...total, failure: total.failure ?? goal.search?.(candidate) ?? null };
 }
 
 function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Grade {

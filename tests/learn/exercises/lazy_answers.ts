@@ -220,6 +220,18 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "formatProposalId(proposalId)",
       "proposalId.number",
     ]],
+    [
+      "adds up the votes for all older IDs",
+      "safe",
+      /straight to A's counter.*quorum of votes/,
+      ["type ProposalId,", "type ProposalId, compareProposalIds,"],
+      [
+        "const key = formatProposalId(proposalId);",
+        `const isOlder = compareProposalIds(proposalId, this.highest ?? null) < 0;
+        if (!isOlder) this.highest = proposalId;
+        const key = isOlder ? "older" : formatProposalId(proposalId);`,
+      ],
+    ],
     ["assumes the proposer's vote", "safe", /quorum of votes/, [
       "voters.add(from)",
       "voters.add(from).add(proposalId.node)",

@@ -47,6 +47,10 @@ export const UNUSUAL: readonly (readonly [name: PartName, does: string, ...edits
     "this.offerSoon();",
     "{ this.#proposeFromMs = -Infinity; this.offerSoon(); }",
   ]],
+  ["counting", "counts its own promise when it prepares", [
+    "this.#promisers.clear();",
+    "this.#promisers = new Set([proposalId.node]);",
+  ]],
   ["counting", "reports a quorum only once", [/>=/g, "==="]],
   [
     "counting",

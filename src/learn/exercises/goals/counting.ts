@@ -2,6 +2,7 @@ import { NODES } from "../exercise_chain.ts";
 import { forParts, type Goal } from "../goal.ts";
 import { BASIC } from "../parts.ts";
 import { crash, delay, duplicate, FIVE_NODES, lose, type Plan, planOf, request, type Step } from "../plan.ts";
+import { findMiscount } from "../reply_sequences.ts";
 import { describeTime } from "../wording.ts";
 import { finishes, late, safe, slowest } from "./shared.ts";
 
@@ -41,6 +42,7 @@ export const COUNTING_GOALS: readonly Goal[] = forParts(BASIC, [
     ...safe(1000, "Look at the marked replies: who sent each, and for which ID?", FIVE_NODES),
     rule: "a quorum is never claimed too early, whatever is duplicated, late or lost",
     plans: strayReplies,
+    search: findMiscount,
   },
   finishes("An acceptor that has answered one ID may answer a higher one too, and then counts again."),
   {
