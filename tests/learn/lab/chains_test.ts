@@ -99,7 +99,7 @@ Deno.test("renewals of a lease push no value out of the chains", () => {
   elect(run, "B");
   decide(run, "B", "tea");
   wait(run, 3000);
-  assertEquals(rowsOf(run)[1], "lease tea lease");
+  assertEquals(rowsOf(run)[1], "lease B tea lease B");
   assertMatch(chainsOf(run.last).headings[2]!, /^@3–\d+$/);
 });
 
@@ -117,4 +117,15 @@ Deno.test("the lab calls each message what the terminal calls it", () => {
     names.add(name!);
   }
   for (const name of ["nack", "sync", "snapshot", "asks"]) assert(names.has(name), name);
+});
+
+Deno.test("the chains and the messages name the holder of each lease, and only renewals share a column", () => {
+  const run = new Run(withStrategy(FREE_PLAY, "MasterLease", true));
+  elect(run, "B");
+  switchOff(run, "B");
+  elect(run, "A");
+  assertEquals(rowsOf(run)[0], "lease B lease A");
+  const { events } = chartOfRun(run.moments, { ...CHAIN, leases: true });
+  const topics = events.flatMap(({ message }) => /^accept (.+) \d/.exec(message?.label ?? "")?.[1] ?? []);
+  assertEquals([...new Set(topics)], ["lease B", "lease A"]);
 });

@@ -1,6 +1,6 @@
 import type { StoryEvent } from "../../../src/learn/exercises/story.ts";
 import { MARKS } from "../../../src/learn/exercises/wording.ts";
-import type { Chart } from "../../../src/learn/lab/diagram/chart.ts";
+import { type Chart, isStop } from "../../../src/learn/lab/diagram/chart.ts";
 import { collide, cornersOf, wrap } from "../../../src/learn/lab/diagram/labels.ts";
 import { layOut } from "../../../src/learn/lab/diagram/layout.ts";
 import { chartOfRun, withoutIdle } from "../../../src/learn/lab/diagram/run_chart.ts";
@@ -196,4 +196,25 @@ Deno.test("a story's lane shows a pause, also one that began before the story", 
     "paused,idle",
     "idle",
   ]);
+});
+
+Deno.test("a lease spans each lane until it ends for that node, first for the master, even if that is paused", () => {
+  const run = new Run({ ...DEFAULT_START, master: true });
+  elect(run, "B");
+  run.act({ kind: "pause", node: "B" });
+  elect(run, "A");
+  switchOff(run, "C");
+  const visibility = { ...PAXOS_VISIBILITY, leases: true };
+  const chart = chartOfRun(withoutIdle(run.moments, visibility), visibility);
+  const { lanes } = layOut(chart, 420, measure);
+  assertEquals(lanes.map(({ leases }) => leases.map(({ holder }) => holder ?? "-").join("")), ["-B-A", "-B-", "-B-A-"]);
+  const [a, b, c] = lanes.map(({ leases }) => leases[2]!.y);
+  assert(b! < Math.min(a!, c!) && Math.max(a!, c!) < lanes[0]!.leases[3]!.y);
+  const { atMs, nodes } = run.moments.findLast(({ nodes }) => nodes.get("B")!.lease !== null)!;
+  assertEquals(
+    chart.events.find(({ note }) => note === "lease B ends")!.atMs,
+    atMs + nodes.get("B")!.knownLease!.leftMs,
+  );
+  assert(chart.events.some((event) => isStop(event) && event.description.includes("B: lease B ends")));
+  assert(chartOfRun(run.moments, PAXOS_VISIBILITY).events.every(({ lease }) => lease === undefined));
 });

@@ -20,7 +20,7 @@ export interface ChartMessage {
 
 /** One row of the diagram. Messages in flight come last. */
 export interface ChartEvent {
-  /** Identifies the moment to rewind to, and ascends; `null` for a message in flight and for a wait. */
+  /** Identifies the moment to rewind to, and ascends; `null` for a message in flight, a wait and the end of a lease. */
   readonly id: number | null;
   readonly atMs: number;
   /** Where it happens. For a message, this is the receiver. */
@@ -32,6 +32,8 @@ export interface ChartEvent {
   readonly note: string;
   /** The new state of the node, if it changes. */
   readonly state?: LaneState;
+  /** The holder of the lease that now binds the node, if that changes; `null` for none. */
+  readonly lease?: string | null;
   /** The value that a quorum has accepted with this event. */
   readonly chosen?: string;
   /** The instance of that value, if instances are shown. */
@@ -43,7 +45,7 @@ export interface ChartEvent {
 }
 
 export interface Chart {
-  readonly lanes: readonly { readonly node: string; readonly state: LaneState }[];
+  readonly lanes: readonly { readonly node: string; readonly state: LaneState; readonly lease?: string | null }[];
   readonly events: readonly ChartEvent[];
 }
 

@@ -25,6 +25,8 @@ export interface Lane {
   readonly x: number;
   /** Each state lasts until the next one, or to the bottom. */
   readonly states: readonly (LaneState & { readonly y: number })[];
+  /** The holders of the leases that bind the node, in the same way. */
+  readonly leases: readonly { readonly holder: string | null; readonly y: number }[];
 }
 
 export interface Layout {
@@ -54,9 +56,11 @@ export function layOut({ lanes, events }: Chart, width: number, measure: Measure
     height: Math.max(0, ...rows.flatMap(({ y, labels }) => [y, ...labels.map((label) => label.y + label.height / 2)])) +
       ROW * 0.75,
     rows,
-    lanes: lanes.map(({ node, state }) => {
-      const changes = rows.flatMap(({ event, y }) => event.node === node && event.state ? [{ ...event.state, y }] : []);
-      return { node, x: sheet.xOf(node), states: [{ ...state, y: 0 }, ...changes] };
+    lanes: lanes.map((lane) => {
+      const own = [{ event: lane, y: 0 }, ...rows.filter(({ event }) => event.node === lane.node)];
+      const states = own.flatMap(({ event: { state }, y }) => state === undefined ? [] : [{ ...state, y }]);
+      const leases = own.flatMap(({ event: { lease }, y }) => lease === undefined ? [] : [{ holder: lease, y }]);
+      return { node: lane.node, x: sheet.xOf(lane.node), states, leases };
     }),
   };
 }

@@ -3,6 +3,7 @@ import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Flight, Moment, NodeView, RunAct } from "../model/moment.ts";
 import { colourOf, inInstance, isCharted, isSeen, labelOf, seenFlights, type Visibility } from "../model/visibility.ts";
 import { type Chart, type ChartEvent, type ChartMessage, decisionOf, type LaneState } from "./chart.ts";
+import { expiries, holderAt } from "./lease_spans.ts";
 
 /** A message, and what has become of it. */
 interface Trip {
@@ -24,6 +25,8 @@ export function withoutIdle(moments: readonly Moment[], visibility: Visibility):
     if (at === 0 || at === moments.length - 1) return true;
     const [before, { flight, event, nodes }] = [moments[at - 1]!, moment];
     if (flight === null && event!.act.kind !== "timer") return true;
+    const isNewLease = (name: string) => holderAt(before, name) !== holderAt(moment, name);
+    if (visibility.leases && [...nodes.keys()].some(isNewLease)) return true;
     const node = nodeOf(event!.act)!;
     const [then, now] = [before.nodes.get(node)?.drink, nodes.get(node)?.drink];
     return isBusy(before) || isBusy(moment) || then?.id !== now?.id || then?.chosenBy !== now?.chosenBy;
@@ -53,11 +56,17 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
   });
   /** Each node as of its last save. A vote that is still being written counts for nothing. */
   const saved = new Map(first.nodes);
+  const leaseAt = (moment: Moment, name: string) => visibility.leases ? holderAt(moment, name) : null;
+  /** The ends of leases are no moments to select, so screen readers hear of them with the next one. */
+  const untold: string[] = [];
 
   const events: ChartEvent[] = [];
   for (const moment of moments.slice(1)) {
     const { index: id, atMs, event } = moment;
     const [before, trip, sender] = [previous(moment), trips.get(moment), senders.get(event!.id)];
+    const ended = visibility.leases ? expiries(before, moment) : [];
+    events.push(...ended);
+    untold.push(...ended.map(({ description }) => description));
     const node = trip?.flight.to ?? sender ?? nodeOf(event!.act);
     if (node === null || !saved.has(node) || (trip && isHidden(trip.flight.from, moment))) continue;
     if (isHidden(node, moment)) {
@@ -71,12 +80,16 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
     saved.set(node, now);
     const mark = markOf(moment, before, sender !== undefined);
     const isSaving = view.disk.writing !== null && before.nodes.get(node)!.disk.writing === null;
-    const note = [mark?.note, isSaving ? "saving" : changeOf(then, now, visibility)].filter(Boolean).join(", ");
+    const lease = leaseAt(moment, node);
+    const isNewLease = lease !== (ended.some((end) => end.node === node) ? null : leaseAt(before, node));
+    const news = isNewLease && lease !== null && (lease === node ? "is master" : `learns lease ${lease}`);
+    const note = [mark?.note, isSaving ? "saving" : changeOf(then, now, visibility), news].filter(Boolean).join(", ");
     const chosen = id >= hiddenFrom || visibility.hidesChosen ? null : chosenAt(moment, before, visibility);
     const state = stateOf(now);
     const hasChanged = JSON.stringify(state) !== JSON.stringify(stateOf(then));
-    if (!trip && !sender && !note && !chosen && !hasChanged) continue;
+    if (!trip && !sender && !note && !chosen && !hasChanged && !isNewLease) continue;
     const words = [trip && describe(trip, visibility), note && `${node}: ${note}`, chosen && decisionOf(chosen)];
+    const text = words.filter(Boolean).join(". ") || `${node} ${sender ? "sends a message" : "takes a step"}`;
     positions.set(event!.id, events.length);
     events.push({
       id,
@@ -84,9 +97,10 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
       node,
       kind: trip ? "message" : mark?.kind ?? "step",
       note,
-      description: words.filter(Boolean).join(". ") || `${node} ${sender ? "sends a message" : "takes a step"}`,
+      description: [...trip?.isFaint && !note ? [] : untold.splice(0), text].join(". "),
       ...(trip && { message: messageOf(trip) }),
       ...(hasChanged && { state }),
+      ...(isNewLease && { lease }),
       ...chosen,
     });
   }
@@ -99,7 +113,8 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
   if (open.length === 0 && latest !== undefined && last.atMs - latest.atMs >= SILENCE_MS) {
     events.push({ ...end, node: latest.node, kind: "wait", description: "Nothing happens" });
   }
-  return { lanes: [...first.nodes.values()].map((view) => ({ node: view.name, state: stateOf(view) })), events };
+  const lanes = [...first.nodes].map(([node, view]) => ({ node, state: stateOf(view), lease: leaseAt(first, node) }));
+  return { lanes, events };
 }
 
 /** Returns the messages that have arrived or got lost, by the moment at which they did. */
@@ -190,11 +205,10 @@ function changeOf(then: NodeView, now: NodeView, visibility: Visibility): string
   const [old, drink, learned] = [then.drink, now.drink, now.known.at(-1)];
   const isNew = drink?.id !== old?.id || drink?.value !== old?.value || now.instanceNumber !== then.instanceNumber;
   // An accept can carry the previous decision, so both may happen at once.
-  const changes = [
+  return [
     learned && now.known !== then.known && inInstance(`learns ${learned.value}`, learned.instanceNumber, visibility),
     drink?.id != null && isNew && inInstance(`accepts ${drink.value}`, now.instanceNumber, visibility),
   ].filter(Boolean).join(", ");
-  return changes || (visibility.leases && now.lease !== null && then.lease === null ? "is master" : "");
 }
 
 function chosenAt(

@@ -103,7 +103,7 @@ export const ONE_SPEAKS: Lesson = {
     ),
   }, {
     caption: "The bar shows the time that is left. B renews its lease early, in @2.",
-    notes: ["In the table, leases that follow each other share a column."],
+    notes: ["In the diagram, a band on each lane shows how long the lease lasts for that node."],
     announces: true,
     clears: true,
     play: renew,

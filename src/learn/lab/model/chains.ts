@@ -15,7 +15,7 @@ export interface Chains {
   readonly rows: readonly { readonly name: string; readonly cells: readonly Cell[]; readonly status: string }[];
 }
 
-type Column = Pick<Decided, "drink" | "isLease"> & { readonly first: number; readonly last: number };
+type Column = Pick<Decided, "drink" | "lease"> & { readonly first: number; readonly last: number };
 
 /** As many as fit a phone. */
 const COLUMNS = 5;
@@ -25,11 +25,11 @@ export function chainsOf({ nodes, decided }: Moment): Chains {
   const front = Math.max(0, ...[...nodes.values()].map(({ reached }) => reached ?? 0));
   // If a rule is missing, a node can learn what no majority has chosen.
   const claimed = [...nodes.values()].flatMap(({ known }) => known.slice(-COLUMNS))
-    .map(({ instanceNumber, value }) => ({ instanceNumber, drink: value, isLease: false }));
+    .map(({ instanceNumber, value }) => ({ instanceNumber, drink: value, lease: null }));
   const columns = latestColumns([...decided, ...claimed]);
   const latest = columns.at(-1)?.last ?? -1;
   for (let next = Math.max(front, latest + 1); columns.length < COLUMNS; next++) {
-    columns.push({ first: next, last: next, drink: null, isLease: false });
+    columns.push({ first: next, last: next, drink: null, lease: null });
   }
   const statusOf = ({ reached }: NodeView) => {
     if (reached === null) return "unknown";
@@ -50,13 +50,13 @@ function formatRange(first: number, last: number): string {
 }
 
 /** Renewals of a lease share a column, or they would soon push out every value. One column is left for the open instance. */
-function latestColumns(decided: readonly Pick<Decided, "instanceNumber" | "drink" | "isLease">[]): Column[] {
+function latestColumns(decided: readonly Pick<Decided, "instanceNumber" | "drink" | "lease">[]): Column[] {
   const columns: Column[] = [];
-  for (const { instanceNumber, drink, isLease } of decided.toSorted((a, b) => b.instanceNumber - a.instanceNumber)) {
+  for (const { instanceNumber, drink, lease } of decided.toSorted((a, b) => b.instanceNumber - a.instanceNumber)) {
     if (instanceNumber === columns[0]?.first) continue;
-    if (isLease && columns[0]?.isLease) columns[0] = { ...columns[0], first: instanceNumber };
+    if (lease !== null && lease === columns[0]?.lease) columns[0] = { ...columns[0], first: instanceNumber };
     else if (columns.length === COLUMNS - 1) break;
-    else columns.unshift({ first: instanceNumber, last: instanceNumber, drink, isLease });
+    else columns.unshift({ first: instanceNumber, last: instanceNumber, drink, lease });
   }
   return columns;
 }
@@ -69,7 +69,7 @@ function cellOf({ reached, known, drink: held, isDown, was, disk }: NodeView, co
     const own = known.findLast(({ instanceNumber }) => instanceNumber === column.first);
     if (own?.value === null) return { state: "skipped", text: "skipped", drink: null };
     const drink = own?.value ?? column.drink;
-    return { state: "learned", text: drink ?? (column.isLease ? "lease" : "other"), drink };
+    return { state: "learned", text: drink ?? column.lease ?? "other", drink };
   }
   // A saved vote survives a crash.
   const vote = isDown ? (disk.text.includes(`${was} `) ? was : null) : held?.chosenBy === null ? held.value : null;

@@ -9,15 +9,12 @@ import type { World } from "../../../sim/world/world.ts";
 import { drinkOf, valueOf } from "./node_views.ts";
 import type { Flight } from "./moment.ts";
 
-type Topic = Pick<Flight, "drink" | "topic">;
+type Topic = Pick<Flight, "drink" | "topic" | "isLease">;
 
-/** The topic of a proposal that only grants or renews a lease. */
-export const LEASE = "lease";
-
-const NO_TOPIC: Topic = { drink: null, topic: null };
+const NO_TOPIC: Topic = topicOfValue(null);
 
 function topicOfValue(drink: string | null): Topic {
-  return { drink, topic: drink };
+  return { drink, topic: drink, isLease: false };
 }
 
 /** Tracks the simulator's datagrams and annotates each with the value that it concerns. */
@@ -66,8 +63,9 @@ export class Flights {
     const note = (entry: Entry | null) => {
       const drink = drinkOf(entry, this.#valueBefore(from, instanceNumber));
       const admitted = entry?.members?.[0];
-      const other = admitted ? `let ${admitted.name} vote` : entry?.lease ? LEASE : null;
-      this.#topics.set(key, { drink, topic: drink ?? other });
+      const other = admitted ? `let ${admitted.name} vote` : entry?.lease ? `lease ${entry.lease.node}` : null;
+      const isLease = drink === null && !admitted && other !== null;
+      this.#topics.set(key, { drink, topic: drink ?? other, isLease });
     };
     if (message.type === "accept") note(message.value);
     else if (message.type === "prepare" && !this.#topics.has(key)) {
@@ -78,9 +76,9 @@ export class Flights {
   }
 
   /** Whether a message matters to the student. Of a node's admission, only the join request and the accept do. */
-  #isRelevant({ from, to, message, drink, topic }: Omit<Flight, "isRelevant">): boolean {
+  #isRelevant({ from, to, message, drink, topic, isLease }: Omit<Flight, "isRelevant">): boolean {
     if (message?.type === "join") return true;
-    if (message?.type === "accept") return topic !== null && (drink !== null || topic !== LEASE);
+    if (message?.type === "accept") return topic !== null && !isLease;
     if (message?.type !== "sync" || message.decidedId) return drink !== null;
     const [sender, receiver] = [from, to].map((name) => this.world.hosts.get(name)?.node);
     return (sender?.voter.hasVote ?? false) && sender!.instanceNumber < (receiver?.instanceNumber ?? 0);

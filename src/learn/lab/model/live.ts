@@ -3,7 +3,7 @@ import type { Entry } from "../../../node/state/entry.ts";
 import type { PeerMessage } from "../../../node/protocol/messages.ts";
 import type { NodeState } from "../../../node/replica/node_state.ts";
 import { formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
-import { drinkIn, drinkOf, isOnlyLease } from "./node_views.ts";
+import { drinkIn, drinkOf, leaseIn } from "./node_views.ts";
 import type { Decided, Flight, Moment, NodeView } from "./moment.ts";
 
 /** The fields that the lab reads from an event of a node's `/events` stream. */
@@ -118,11 +118,11 @@ export class LiveCluster {
     if (this.#decided.some((decision) => decision.instanceNumber === instanceNumber)) return;
     const applied = entry.updates?.findLast((_, position) => reasons?.[position] === null);
     const drink = reasons === undefined ? drinkOf(entry, null) : applied?.value ?? null;
-    const decision = { instanceNumber, text, drink, isLease: isOnlyLease(entry), majority: [] };
+    const decision = { instanceNumber, text, drink, lease: leaseIn(entry), majority: [] };
     const all = [...this.#decided, decision].sort((a, b) => a.instanceNumber - b.instanceNumber);
     // Of a series of renewals, only the ends are kept, or they would soon push out every value.
-    this.#decided = all.filter(({ isLease, text }, at) =>
-      !isLease || all[at - 1]?.text !== text || all[at + 1]?.text !== text
+    this.#decided = all.filter(({ lease, text }, at) =>
+      lease === null || all[at - 1]?.text !== text || all[at + 1]?.text !== text
     ).slice(-MAX_KEPT);
   }
 
@@ -133,7 +133,7 @@ export class LiveCluster {
     if (this.#drinks.size > 1000) this.#drinks.clear();
     const drink = this.#drinks.get(key) ?? null;
     const letter = { from: from!, to: node, type: message.type, text: "", sentBy: 0, sentMs: 0 };
-    return { ...letter, id: this.#flights++, message, drink, topic: drink, isRelevant: true };
+    return { ...letter, id: this.#flights++, message, drink, topic: drink, isLease: false, isRelevant: true };
   }
 
   #say(line: string): void {
@@ -158,6 +158,7 @@ function viewOfAbsentNode(name: string, trouble: string): NodeView {
     tally: null,
     retry: null,
     lease: null,
+    knownLease: null,
     instanceNumber: 0,
     reached: null,
     known: [],

@@ -50,6 +50,13 @@ export interface LeaseBar {
   readonly left: number;
 }
 
+/** The lease that binds a node: its own while it is master, or one that keeps it from voting for others. */
+export interface KnownLease {
+  readonly holder: string;
+  /** How much longer it lasts for this node. */
+  readonly leftMs: number;
+}
+
 /** The displayed state of a node. */
 export interface NodeView {
   readonly name: string;
@@ -68,6 +75,7 @@ export interface NodeView {
   readonly retry: "retransmit" | "backoff" | null;
   /** Set while the node is master. */
   readonly lease: LeaseBar | null;
+  readonly knownLease: KnownLease | null;
   readonly instanceNumber: number;
   /** Its instance when it last ran; `null` if it has never been seen. */
   readonly reached: number | null;
@@ -86,8 +94,10 @@ export interface Flight extends Letter {
   readonly message: PeerMessage | null;
   /** The value of the proposal that this message belongs to. */
   readonly drink: string | null;
-  /** Its subject in words: a value, "lease" or "let C vote". */
+  /** Its subject in words: a value, "lease B" or "let C vote". */
   readonly topic: string | null;
+  /** Whether its proposal only grants or renews a lease. */
+  readonly isLease: boolean;
   /** False for housekeeping traffic, which is hidden by default. */
   readonly isRelevant: boolean;
 }
@@ -98,8 +108,9 @@ export interface Decided {
   readonly text: string;
   /** The chosen value, if there is one. */
   readonly drink: string | null;
-  /** Whether it only grants or renews a lease. */
-  readonly isLease: boolean;
+  /** Such as "lease B", if it only grants or renews a lease. */
+  readonly lease: string | null;
+  /** The majority that accepted it. */
   readonly majority: readonly string[];
 }
 

@@ -6,7 +6,7 @@ import type { NamedValue } from "../../../node/state/values.ts";
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Host } from "../../../sim/world/host.ts";
 import { leaseOf } from "../../../sim/faults/targeted_faults.ts";
-import type { Decided, DiskView, Drink, LeaseBar, NodeView, Tally } from "./moment.ts";
+import type { Decided, DiskView, Drink, NodeView, Tally } from "./moment.ts";
 
 /** Returns the new value of an entry, given the state `before`; `null` if it writes nothing. */
 export function drinkOf(entry: Entry | null, before: string | null): string | null {
@@ -17,8 +17,9 @@ export function drinkOf(entry: Entry | null, before: string | null): string | nu
   return written;
 }
 
-export function isOnlyLease({ lease, updates = [], members = [] }: Entry): boolean {
-  return lease !== undefined && updates.length === 0 && members.length === 0;
+/** Returns a text such as "lease B"; `null` unless the entry only grants or renews a lease. */
+export function leaseIn({ lease, updates = [], members = [] }: Entry): string | null {
+  return lease !== undefined && updates.length === 0 && members.length === 0 ? `lease ${lease.node}` : null;
 }
 
 /** Returns the most recently written value in a snapshot of the key-value store. */
@@ -56,7 +57,7 @@ export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: st
     disk: diskOf(host),
     tally: tallyOf(host),
     retry: timers.has("backoff") ? "backoff" : timers.has("retransmit") ? "retransmit" : null,
-    lease: leaseBarOf(host),
+    ...leasesOf(host),
     instanceNumber: state?.instanceNumber ?? 0,
     reached: state?.instanceNumber ?? null,
     known: [],
@@ -127,8 +128,11 @@ function tallyOf({ node }: Host): Tally | null {
   return { id: formatProposalId(proposalId), asksFor, yes: [...new Set(yes)].sort() };
 }
 
-function leaseBarOf({ node }: Host): LeaseBar | null {
+function leasesOf({ name, node }: Host): Pick<NodeView, "lease" | "knownLease"> {
   const lease = leaseOf(node);
-  if (node === null || lease === null || !node.isMaster) return null;
-  return { left: Math.min(lease.remainingMs(node.env.now()) / lease.masterWindowMs, 1) };
+  if (node === null || lease === null) return { lease: null, knownLease: null };
+  const [holder, leftMs] = [lease.holder(node.env.now())?.node ?? name, lease.remainingMs(node.env.now())];
+  // A master's own lease ends when it steps down, which is earlier than for the others.
+  if (!node.isMaster) return { lease: null, knownLease: holder === name ? null : { holder, leftMs } };
+  return { lease: { left: Math.min(leftMs / lease.masterWindowMs, 1) }, knownLease: { holder: name, leftMs } };
 }

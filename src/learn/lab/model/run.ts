@@ -7,7 +7,7 @@ import { World } from "../../../sim/world/world.ts";
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { describeEntry } from "../../../node/state/entry.ts";
 import { Flights } from "./flights.ts";
-import { chainAfter, drinkOf, isOnlyLease, valueOf, viewOf } from "./node_views.ts";
+import { chainAfter, drinkOf, leaseIn, valueOf, viewOf } from "./node_views.ts";
 import type { Decided, Flight, Majority, Moment, NodeView, RunAct, RunEvent, Tally } from "./moment.ts";
 import { Network } from "./network.ts";
 import { scheduleOf, type Start, strategiesOf, subjectOf } from "./start.ts";
@@ -244,7 +244,7 @@ export class Run {
     const added = [...decisions].slice(this.#decided.length).map(([instanceNumber, { entry, acceptors }]) => {
       const before = this.#chain.before(instanceNumber);
       const drink = drinkOf(entry, before === undefined ? null : valueOf({ snapshot: before }));
-      return { instanceNumber, text: describeEntry(entry), drink, isLease: isOnlyLease(entry), majority: acceptors };
+      return { instanceNumber, text: describeEntry(entry), drink, lease: leaseIn(entry), majority: acceptors };
     });
     this.#decided = [...this.#decided, ...added];
   }

@@ -1,7 +1,6 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { describeMessage } from "../../../node/protocol/describe_messages.ts";
-import { LEASE } from "./flights.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
@@ -32,8 +31,8 @@ export interface Visibility {
 export const PAXOS_VISIBILITY: Visibility = { numbers: true, promises: true };
 
 /** Returns whether a message belongs in the space-time diagram. */
-export function isCharted({ message, isRelevant, topic }: Flight, { housekeeping, leases }: Visibility): boolean {
-  return message !== null && (housekeeping || isRelevant || (leases === true && topic === LEASE));
+export function isCharted({ message, isRelevant, isLease }: Flight, { housekeeping, leases }: Visibility): boolean {
+  return message !== null && (housekeeping || isRelevant || (leases === true && isLease));
 }
 
 /** Returns whether a message belongs on the stage, which omits those that change nothing. */
@@ -58,7 +57,7 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (!visibility.promises && !isQuestion && message.type !== "accept" && message.type !== "accepted") return false;
   // Every vote goes to all nodes. Only those to the proposer are shown.
   if (message.type === "accepted" && message.proposalId.node !== to) return false;
-  if (visibility.late || flight.topic === LEASE) return true;
+  if (visibility.late || flight.isLease) return true;
   const isOver = ({ instanceNumber }: NodeView) => instanceNumber > message.instanceNumber;
   if (message.type === "promise" || message.type === "nack") {
     return !isOver(receiver) && receiver.tally?.id === formatProposalId(message.proposalId);

@@ -80,9 +80,9 @@ export class Diagram {
     const [selected, current, list] = [this.#selected, this.#current, this.#list];
     for (const stop of this.#svg.querySelectorAll(".stop")) stop.ariaSelected = String(stop.id === `event-${selected}`);
     const row = this.#rows[selected] ?? null;
-    const first = current === null && this.#rows.find(({ event }) => (event.id ?? Infinity) > this.#since);
+    const earlier = this.#rows.findLastIndex(({ event }) => (event.id ?? Infinity) <= this.#since);
     const { width } = this.#svg.viewBox.baseVal;
-    const veiledBefore = first && first !== this.#rows[0] ? first : null;
+    const veiledBefore = current === null && earlier >= 0 ? this.#rows[earlier + 1] ?? null : null;
     const veiledAfter = current === null ? null : row ?? { y: -15 };
     fill(this.#focus, ...drawFocus(veiledBefore, row, veiledAfter, width));
     set(list, { "aria-activedescendant": selected >= 0 && `event-${selected}`, "data-rewound": current !== null });

@@ -27,7 +27,7 @@ export function drawLayout({ lanes, rows }: Layout, width: number, height: numbe
   const picture = s(
     "g",
     { "aria-hidden": "true" },
-    ...lanes.flatMap((lane) => drawLane(lane, height)),
+    ...lanes.flatMap((lane) => [...drawLeases(lane, height), ...drawLane(lane, height)]),
     ...layer((row) => [row.event.chosen !== undefined && drawRule(row, width)]),
     ...layer((row) => [row.arrow !== null && drawArrow(row)]),
     ...layer((row) => [drawSymbol(row), ...row.labels.map((label) => drawLabel(label, row))]),
@@ -74,6 +74,15 @@ function drawLane({ x, states }: Lane, height: number): SVGElement[] {
   return states.map(({ kind, value, y }, at) =>
     s("path", { class: `lane ${kind}`, d: `M${x},${y} V${states[at + 1]?.y ?? height}`, ...colour(value) })
   );
+}
+
+/** A lease that still lasts reaches beyond the bottom, so that it shows no end. */
+function drawLeases({ node, x, leases }: Lane, bottom: number): SVGElement[] {
+  return leases.flatMap(({ holder, y }, at) => {
+    if (holder === null) return [];
+    const box = { x: x - 9, y, width: 18, height: (leases[at + 1]?.y ?? bottom + STRIP) - y, rx: 4 };
+    return [s("rect", { class: holder === node ? "lease own" : "lease", ...box })];
+  });
 }
 
 function drawArrow({ event: { message }, arrow }: Row): SVGElement {

@@ -1,0 +1,21 @@
+// Finds where the lease begins and ends for each node.
+import type { Moment } from "../model/moment.ts";
+import type { ChartEvent } from "./chart.ts";
+
+/** Clocks are compared with this tolerance, for rounding errors. */
+const TOLERANCE_MS = 0.001;
+
+/** Returns the holder of the lease that binds the node; `null` if there is none. */
+export function holderAt({ nodes }: Moment, name: string): string | null {
+  return nodes.get(name)?.knownLease?.holder ?? null;
+}
+
+/** Returns a row for each lease that has run out between two moments. No event marks that at a paused node. */
+export function expiries(before: Moment, moment: Moment): ChartEvent[] {
+  return [...before.nodes.values()].flatMap(({ name: node, knownLease }): ChartEvent[] => {
+    if (knownLease === null || holderAt(moment, node) === knownLease.holder) return [];
+    const [atMs, note] = [before.atMs + knownLease.leftMs, `lease ${knownLease.holder} ends`];
+    if (atMs > moment.atMs + TOLERANCE_MS) return [];
+    return [{ id: null, atMs, node, kind: "step", note, lease: null, description: `${node}: ${note}` }];
+  }).sort((a, b) => a.atMs - b.atMs);
+}
