@@ -1,4 +1,5 @@
 // Keeps a puzzle's displayed run in step with its position in the search graph.
+import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { cut, deliver, dropAll, retryNow, submit, switchOff, switchOn } from "../model/actions.ts";
 import type { Flight, Moment } from "../model/moment.ts";
 import { Run } from "../model/run.ts";
@@ -6,7 +7,7 @@ import { DEFAULT_START, scheduleOf, subjectOf } from "../model/start.ts";
 import { PAXOS_VISIBILITY, type Visibility } from "../model/visibility.ts";
 import { Distances } from "./distances.ts";
 import { deliveryCode, Graph, type Position } from "./graph.ts";
-import { DRINKS, moveOf, receiverOf } from "./moves.ts";
+import { DRINKS, moveOf, receiverOf, type Side } from "./moves.ts";
 import { limitsOf, type MissingRule } from "./puzzles.ts";
 
 export const BOARD_VISIBILITY: Visibility = { ...PAXOS_VISIBILITY, late: true };
@@ -62,6 +63,13 @@ export class Board {
   /** The codes of the possible moves. */
   get possible(): readonly string[] {
     return this.#graph.movesFrom(this.position);
+  }
+
+  /** Describes a possible retry. Only a node that has had a nack prepares anew, so a player needs to know the message. */
+  describeRetry(side: Side): string {
+    const [message, { repeats }] = [this.#graph.retryOf(this.position, side), this.position];
+    const what = message && "proposalId" in message ? `: ${message.type} ${formatProposalId(message.proposalId)}` : "";
+    return `${side} asks again${what} (${repeats} left)`;
   }
 
   /** Says why a puzzle can no longer be won; `null` while it can. The search must be complete. */

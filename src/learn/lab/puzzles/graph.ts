@@ -108,6 +108,11 @@ export class Graph {
     return withKey({ ...change, machines: { ...machines, [name]: step.local }, messages });
   }
 
+  /** Returns the first message that a possible retry of this node sends to B. */
+  retryOf({ machines }: Position, side: Side): PeerMessage | undefined {
+    return this.#apply(machines[side], `${side}+`, () => ({ kind: "again" }), side).messages[0]?.[1].message;
+  }
+
   #apply(local: Local, key: string, input: () => NodeInput, name: string): Step {
     return getOrInsert(local.next, key, () => this.#play(name, [...local.past, input()]));
   }

@@ -2,7 +2,7 @@ import { encodeMoves } from "../../link.ts";
 import { verdictOf } from "../../model/verdict.ts";
 import { disagreement } from "../../model/actions.ts";
 import { Board, BOARD_VISIBILITY, codeOfFlight, codesIn, type Setting, shownFrom } from "../../puzzles/board.ts";
-import { DRINKS } from "../../puzzles/moves.ts";
+import { DRINKS, type Side } from "../../puzzles/moves.ts";
 import { BOARD_TASK, MISSING_RULES, type MissingRule, PUZZLES } from "../../puzzles/puzzles.ts";
 import { type Choice, goTo } from "../drawing/caption.ts";
 import { button, type Child, h } from "../../../../server/ui/dom.ts";
@@ -61,13 +61,13 @@ export class PuzzleView extends StageView {
 
   /** The possible moves other than deliveries. */
   get #acts(): (Choice & { readonly code: string })[] {
-    const { possible, position: { repeats } } = this.#board;
-    const left = `${repeats} ${repeats === 1 ? "retry" : "retries"} left`;
+    const { possible } = this.#board;
+    const retry = (side: Side) => possible.includes(`${side}+`) ? this.#board.describeRetry(side) : "";
     return Object.entries({
       "A1": `Tell A: ${DRINKS.A}`,
       "C1": `Tell C: ${DRINKS.C}`,
-      "A+": `A asks again (${left})`,
-      "C+": `C asks again (${left})`,
+      "A+": retry("A"),
+      "C+": retry("C"),
       "B×": "Restart B",
       "B∅": "Take B’s disk",
     }).flatMap(([code, label]) => possible.includes(code) ? [{ code, label, act: () => void this.#play(code) }] : []);
