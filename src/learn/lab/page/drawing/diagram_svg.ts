@@ -36,7 +36,7 @@ export function drawLayout({ lanes, rows }: Layout, width: number, height: numbe
   return [...drawStops(rows, width), picture];
 }
 
-/** Fades everything below the row `last` and above the row `first`, and tints the `selected` one. */
+/** Shades everything below the row `last` and above the row `first`, and marks the `selected` one. */
 export function drawFocus(
   first: Row | null,
   selected: Row | null,
@@ -46,7 +46,7 @@ export function drawFocus(
   return [
     first && s("rect", { class: "veil", width, height: Math.max(first.y - STRIP / 2, 0) }),
     last && s("rect", { class: "veil", y: last.y + STRIP / 2, width, height: "100%" }),
-    selected && s("rect", { class: "tint selected", ...strip(selected.y, width) }),
+    selected && s("rect", { class: "marker", ...strip(selected.y, 4) }),
   ].filter((part) => part !== null);
 }
 

@@ -12,7 +12,7 @@ const MAX_CHARTED_DISTANCE = 300;
 /** The space-time diagram of the run on a stage. It follows the stage, and a click on an event rewinds it. */
 export class Timeline {
   readonly element: HTMLElement;
-  /** The moment after which messages and round trips are counted; `null` if they are not. Earlier events fade. */
+  /** The moment after which messages and round trips are counted; `null` if they are not. Earlier events are shaded. */
   countsFrom: number | null = null;
   #diagram = new Diagram((index) => this.#pick(index));
   #words = h("span");
