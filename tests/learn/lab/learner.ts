@@ -100,7 +100,7 @@ function measureFaults(page: Page): Promise<string[]> {
     const things = [
       ...document.querySelectorAll<HTMLElement>(".card, .letter, .majority:not(.crowded), .chains, .diagram, .caption"),
     ]
-      .filter((thing) => thing.checkVisibility());
+      .filter((thing) => thing.checkVisibility({ visibilityProperty: true }));
     const shown = things.filter((thing) => !thing.matches(".many .crowded"));
     const faults = shown.flatMap((thing, index) => {
       const box = thing.getBoundingClientRect();

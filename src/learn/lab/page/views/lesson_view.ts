@@ -12,7 +12,7 @@ import { finish, remember } from "../progress.ts";
 import { StageView } from "./view.ts";
 import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
-import { Timeline } from "../drawing/timeline.ts";
+import type { Timeline } from "../drawing/timeline.ts";
 
 const PAPER = "https://lamport.azurewebsites.net/pubs/paxos-simple.pdf";
 
@@ -41,8 +41,7 @@ export class LessonView extends StageView {
     this.side.append(this.#cases);
     this.stage.element.before(this.#parts);
     this.stage.element.after(chainTable(this.stage));
-    this.#timeline = new Timeline(this.stage);
-    this.element.append(this.#timeline.element);
+    this.#timeline = this.addTimeline();
     if (lesson.hasDiagram) this.player.pace = 1.4;
     if (isLesson) this.element.append(codePanel(lesson.id, this.stage, () => this.#progress.run.start));
     this.listenToKeys(() => this.#progress.step > 0 && this.#return(this.#progress.step - 1));

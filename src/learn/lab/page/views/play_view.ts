@@ -11,7 +11,6 @@ import { MorePanel } from "./more_panel.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
 import { chainTable } from "../drawing/chain_table.ts";
 import { ruleOf } from "../../rules.ts";
-import { Timeline } from "../drawing/timeline.ts";
 import { StageView } from "./view.ts";
 
 const DRINKS = ["tea", "coffee", "juice"];
@@ -57,7 +56,6 @@ export class PlayView extends StageView {
     oninput: () => this.goTo(Number(this.#slider.value)),
   });
   #switches = new Switches((name, isOn) => this.change(withStrategy(this.playback.run.start, name, isOn)));
-  #timeline = new Timeline(this.stage, (index) => this.goTo(index));
   #more = new MorePanel(this);
 
   /** Starts with this run, or with three normal nodes. */
@@ -80,8 +78,8 @@ export class PlayView extends StageView {
     this.stage.element.after(chainTable(this.stage));
     this.element.classList.add("play");
     this.caption.element.after(this.#switches.element);
-    this.#timeline.countsFrom = 0;
-    this.element.append(this.#timeline.element, this.#more.element);
+    this.addTimeline((index) => this.goTo(index)).countsFrom = 0;
+    this.element.append(this.#more.element);
     this.render();
     if (run.last.index === 0) this.play();
   }

@@ -9,7 +9,6 @@ import { button, type Child, h } from "../../../../server/ui/dom.ts";
 import { onward, PUZZLE_COUNT, puzzleHash, puzzleIndex } from "../places.ts";
 import { finish } from "../progress.ts";
 import { addressOf, copy } from "../clipboard.ts";
-import { Timeline } from "../drawing/timeline.ts";
 import { StageView } from "./view.ts";
 
 /** How long the search runs before it yields to the browser. */
@@ -37,7 +36,7 @@ export class PuzzleView extends StageView {
     this.#board = new Board(typeof puzzle === "number" ? PUZZLES[puzzle - 1]! : settingOf(puzzle));
     this.#number = typeof puzzle === "number" ? puzzle : null;
     this.title = this.#number === null ? "Break Paxos" : `Break Paxos ${this.#number}`;
-    this.element.append(new Timeline(this.stage).element);
+    this.addTimeline();
     this.element.classList.add("puzzle");
     void this.#search();
   }

@@ -4,7 +4,6 @@ import { momentOf, playOn, type Question, QUESTIONS, RIGHT_ANSWERS } from "../..
 import { feedback, goTo } from "../drawing/caption.ts";
 import { h } from "../../../../server/ui/dom.ts";
 import { pathList } from "../places.ts";
-import { Timeline } from "../drawing/timeline.ts";
 import { StageView } from "./view.ts";
 
 /** The final quiz, in which the player decides what each node does. */
@@ -15,7 +14,7 @@ export class QuizView extends StageView {
 
   constructor() {
     super("", "Hold the line", "Question");
-    this.element.append(new Timeline(this.stage).element);
+    this.addTimeline();
     this.listenToKeys();
     this.#ask();
   }

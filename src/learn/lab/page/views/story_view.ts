@@ -4,7 +4,7 @@ import { chartOfStory, headlineOf } from "../../diagram/story_chart.ts";
 import { Diagram } from "../drawing/diagram.ts";
 import { button, fill, h } from "../../../../server/ui/dom.ts";
 import { listen } from "../keys.ts";
-import type { View } from "./view.ts";
+import { addDiagramSwitch, type View } from "./view.ts";
 
 /** The failed run of an exercise, event by event. It begins at the first event that the verdict points to. */
 export class StoryView implements View {
@@ -32,6 +32,7 @@ export class StoryView implements View {
     steps.hidden = story.events.length === 0;
     const words = h("div", { class: "words" }, h("h1", {}, story.title), verdict, steps);
     this.element = h("main", { class: "scene story" }, words, this.#diagram.element);
+    addDiagramSwitch(this.element);
     fill(
       this.#diagram.heading,
       "Time runs down. @0 is the first instance.",

@@ -1,6 +1,7 @@
-import { h } from "../../../../server/ui/dom.ts";
+import { button, h } from "../../../../server/ui/dom.ts";
 import { Caption } from "../drawing/caption.ts";
 import { Stage, type Taps } from "../drawing/stage.ts";
+import { Timeline } from "../drawing/timeline.ts";
 import { Player } from "../player.ts";
 import { listen } from "../keys.ts";
 
@@ -40,11 +41,26 @@ export abstract class StageView implements View {
     this.player.skip();
   }
 
+  /** Adds the diagram of the run. A phone has room for it only in place of the stage, so there it gets a switch. */
+  protected addTimeline(goTo?: (index: number) => void): Timeline {
+    const timeline = new Timeline(this.stage, goTo);
+    this.element.append(timeline.element);
+    addDiagramSwitch(this.element);
+    return timeline;
+  }
+
   /** Lets the keys press the buttons of the caption. */
   protected listenToKeys(back: () => void = () => {}): void {
     const { caption } = this;
     this.#ignoreKeys = listen({ onward: () => caption.pressMain(), back, choose: (number) => caption.press(number) });
   }
+}
+
+/** Adds a button after the heading. While it is pressed, the style sheet for phones puts the diagram first. */
+export function addDiagramSwitch(scene: HTMLElement): void {
+  const toggle = () => void (control.ariaPressed = String(scene.classList.toggle("diagram-first")));
+  const control = button("Diagram", toggle, { class: "diagram-switch", "aria-pressed": "false" });
+  scene.querySelector("h1")!.after(control);
 }
 
 /** Explains the states of a card, and the band that joins a quorum. */

@@ -9,7 +9,6 @@ import { ruleOf } from "../../rules.ts";
 import type { Choice } from "../drawing/caption.ts";
 import { h } from "../../../../server/ui/dom.ts";
 import { chainTable } from "../drawing/chain_table.ts";
-import { Timeline } from "../drawing/timeline.ts";
 import { StageView } from "./view.ts";
 
 /** How many events may pass until two nodes show that they disagree. */
@@ -30,7 +29,7 @@ export class WatchView extends StageView {
       chain: hasChain(this.#run),
     };
     this.stage.element.after(chainTable(this.stage));
-    this.element.append(new Timeline(this.stage).element);
+    this.addTimeline();
     void this.#play();
   }
 
