@@ -37,6 +37,7 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "containers": ["tests/containers/containers_test.ts"],
   "lab": [
     "tests/long/lab_page_test.ts",
+    "tests/long/lab_diagram_test.ts",
     "tests/long/lab_live_test.ts",
     "tests/long/lab_site_test.ts",
     "tests/long/ui_test.ts",
