@@ -67,7 +67,7 @@ export class Board {
 
   /** Describes a possible retry. Only a node that has had a nack prepares anew, so a player needs to know the message. */
   describeRetry(side: Side): string {
-    const [message, { repeats }] = [this.#graph.retryOf(this.position, side), this.position];
+    const [message, { repeats }] = [this.#graph.sentBy(this.position, `${side}+`), this.position];
     const what = message && "proposalId" in message ? `: ${message.type} ${formatProposalId(message.proposalId)}` : "";
     return `${side} asks again${what} (${repeats} left)`;
   }

@@ -76,45 +76,41 @@ export class Graph {
   }
 
   after(position: Position, code: string): Position {
-    const { machines } = position;
-    const move = moveOf(code);
+    const { kind } = moveOf(code);
+    const [name, { local, messages: sent }] = this.#step(position, code);
     const messages = new Map(position.messages);
-    const change = { told: position.told, repeats: position.repeats, restarts: position.restarts };
-    let name: Side | "B" = "B";
-    let step: Step;
-    if (move.kind === "tell") {
-      name = move.side;
-      change.told = [...change.told, name].sort().join("");
-      step = this.#apply(machines[name], code, () => ({ kind: "tell", drink: DRINKS[move.side] }), name);
-    } else if (move.kind === "again") {
-      name = move.side;
-      change.repeats--;
-      step = this.#apply(machines[name], code, () => ({ kind: "again" }), name);
-    } else if (move.kind === "deliver") {
-      name = receiverOf(move);
-      const { number, message } = messages.get(code)!;
-      messages.delete(code);
-      const from = name === "B" ? move.side : "B";
-      step = this.#apply(machines[name], `${code} ${number}`, () => ({ kind: "message", from, message }), name);
-    } else {
-      change.restarts--;
-      const { number, state: { disk } } = machines.A;
-      step = move.kind === "restart"
-        ? this.#apply(machines.B, code, () => ({ kind: "restart" }), name)
-        : this.#apply(machines.B, `${code} ${number}`, () => ({ kind: "copy", from: "A", disk }), name);
-    }
+    messages.delete(code);
     // A newer message replaces an older one of its kind.
-    for (const [code, letter] of step.messages) messages.set(code, letter);
-    return withKey({ ...change, machines: { ...machines, [name]: step.local }, messages });
+    for (const [code, letter] of sent) messages.set(code, letter);
+    return withKey({
+      machines: { ...position.machines, [name]: local },
+      messages,
+      told: kind === "tell" ? [...position.told, name].sort().join("") : position.told,
+      repeats: position.repeats - Number(kind === "again"),
+      restarts: position.restarts - Number(kind === "restart" || kind === "copy"),
+    });
   }
 
-  /** Returns the first message that a possible retry of this node sends to B. */
-  retryOf({ machines }: Position, side: Side): PeerMessage | undefined {
-    return this.#apply(machines[side], `${side}+`, () => ({ kind: "again" }), side).messages[0]?.[1].message;
+  /** Returns the first message that a possible move sends. */
+  sentBy(position: Position, code: string): PeerMessage | undefined {
+    return this.#step(position, code)[1].messages[0]?.[1].message;
   }
 
-  #apply(local: Local, key: string, input: () => NodeInput, name: string): Step {
-    return getOrInsert(local.next, key, () => this.#play(name, [...local.past, input()]));
+  /** Returns the node that a move concerns, and what it does. */
+  #step({ machines, messages }: Position, code: string): readonly [name: Side | "B", step: Step] {
+    const move = moveOf(code);
+    const apply = (name: Side | "B", input: NodeInput, key = code) => {
+      const { next, past } = machines[name];
+      return [name, getOrInsert(next, key, () => this.#play(name, [...past, input]))] as const;
+    };
+    if (move.kind === "tell") return apply(move.side, { kind: "tell", drink: DRINKS[move.side] });
+    if (move.kind === "again") return apply(move.side, { kind: "again" });
+    if (move.kind === "restart") return apply("B", { kind: "restart" });
+    if (move.kind === "copy") {
+      return apply("B", { kind: "copy", from: "A", disk: machines.A.state.disk }, `${code} ${machines.A.number}`);
+    }
+    const [to, { number, message }] = [receiverOf(move), messages.get(code)!];
+    return apply(to, { kind: "message", from: to === "B" ? move.side : "B", message }, `${code} ${number}`);
   }
 
   #play(name: string, past: readonly NodeInput[]): Step {

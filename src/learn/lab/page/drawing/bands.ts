@@ -26,16 +26,11 @@ export class Bands {
   ): void {
     // The same value may be chosen again under another number.
     const shown = new Map(majorities.map((majority) => [majority.drink, majority]));
-    const bands = new Map([...shown.values()].map((majority) => {
+    const bands = new Map<string, Band>();
+    for (const majority of shown.values()) {
       const key = `${majority.instanceNumber} ${majority.drink} ${majority.members.join()}`;
-      return [key, this.#bands.get(key) ?? create(majority, visibility)] as const;
-    }));
-    for (const [index, majority] of [...shown.values()].entries()) {
-      const { lines, label } = [...bands.values()][index]!;
-      if (!label.isConnected) {
-        this.lines.append(...lines);
-        this.labels.append(label);
-      }
+      const { lines, label } = this.#bands.get(key) ?? this.#create(majority, visibility);
+      bands.set(key, { lines, label });
       const proposer = majority.id.split(".")[1]!;
       const ends = majority.members.toSorted((a, b) => Number(b === proposer) - Number(a === proposer))
         .map((name) => places.get(name)!);
@@ -52,14 +47,13 @@ export class Bands {
     }
     this.#bands = bands;
   }
-}
 
-function create({ drink, members, instanceNumber }: Majority, visibility: Visibility): Band {
-  const colour = colourOfValue(drink);
-  // The band joins only the first quorum, so a count would contradict later votes.
-  const words = ["majority for ", h("br"), inInstance(drink, instanceNumber, visibility)];
-  return {
-    lines: members.slice(1).map(() => s("line", { class: "road", "data-colour": colour, pathLength: 1 })),
-    label: h("div", { class: "majority", "data-colour": colour }, ...words),
-  };
+  #create({ drink, members, instanceNumber }: Majority, visibility: Visibility): Band {
+    const colour = colourOfValue(drink);
+    // The band joins only the first quorum, so a count would contradict later votes.
+    const words = ["majority for ", h("br"), inInstance(drink, instanceNumber, visibility)];
+    const lines = members.slice(1).map(() => s("line", { class: "road", "data-colour": colour, pathLength: 1 }));
+    this.lines.append(...lines);
+    return { lines, label: this.labels.appendChild(h("div", { class: "majority", "data-colour": colour }, ...words)) };
+  }
 }

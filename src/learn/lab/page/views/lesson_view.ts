@@ -10,7 +10,6 @@ import { button, fill, h } from "../../../../server/ui/dom.ts";
 import { onward, PUZZLE_COUNT, puzzleIndex } from "../places.ts";
 import { finish, remember } from "../progress.ts";
 import { StageView } from "./view.ts";
-import { chainTable } from "../drawing/chain_table.ts";
 import { Stage } from "../drawing/stage.ts";
 import type { Timeline } from "../drawing/timeline.ts";
 
@@ -40,7 +39,6 @@ export class LessonView extends StageView {
     this.caption.addAside(this.#earlier);
     this.side.append(this.#cases);
     this.stage.element.before(this.#parts);
-    this.stage.element.after(chainTable(this.stage));
     this.#timeline = this.addTimeline();
     if (lesson.hasDiagram) this.player.pace = 1.4;
     if (isLesson) this.element.append(codePanel(lesson.id, this.stage, () => this.#progress.run.start));

@@ -9,7 +9,6 @@ import { Playback } from "../playback.ts";
 import { button, h, set } from "../../../../server/ui/dom.ts";
 import { MorePanel } from "./more_panel.ts";
 import { actionsFor, explain, type Selection } from "./selection.ts";
-import { chainTable } from "../drawing/chain_table.ts";
 import { ruleOf } from "../../rules.ts";
 import { StageView } from "./view.ts";
 
@@ -75,7 +74,6 @@ export class PlayView extends StageView {
     const forward = button("Step ›", () => this.#step(), { "aria-label": "One step forward" });
     const time = h("div", { class: "time" }, this.#pause, back, forward, this.#slider);
     this.side.append(h("div", { class: "bar" }, order, time));
-    this.stage.element.after(chainTable(this.stage));
     this.element.classList.add("play");
     this.caption.element.after(this.#switches.element);
     this.addTimeline((index) => this.goTo(index)).countsFrom = 0;

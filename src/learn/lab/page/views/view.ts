@@ -1,5 +1,6 @@
 import { button, h } from "../../../../server/ui/dom.ts";
 import { Caption } from "../drawing/caption.ts";
+import { chainTable } from "../drawing/chain_table.ts";
 import { Stage, type Taps } from "../drawing/stage.ts";
 import { Timeline } from "../drawing/timeline.ts";
 import { Player } from "../player.ts";
@@ -41,8 +42,9 @@ export abstract class StageView implements View {
     this.player.skip();
   }
 
-  /** Adds the diagram of the run. A phone has room for it only in place of the stage, so there it gets a switch. */
+  /** Adds the chains and the diagram of the run. A phone has room for the diagram only in place of the stage, so it gets a switch. */
   protected addTimeline(goTo?: (index: number) => void): Timeline {
+    this.stage.element.after(chainTable(this.stage));
     const timeline = new Timeline(this.stage, goTo);
     this.element.append(timeline.element);
     addDiagramSwitch(this.element);

@@ -8,7 +8,6 @@ import { shownFrom } from "../../puzzles/board.ts";
 import { ruleOf } from "../../rules.ts";
 import type { Choice } from "../drawing/caption.ts";
 import { h } from "../../../../server/ui/dom.ts";
-import { chainTable } from "../drawing/chain_table.ts";
 import { StageView } from "./view.ts";
 
 /** How many events may pass until two nodes show that they disagree. */
@@ -28,7 +27,6 @@ export class WatchView extends StageView {
       disks: run.start.slowDisks,
       chain: hasChain(this.#run),
     };
-    this.stage.element.after(chainTable(this.stage));
     this.addTimeline();
     void this.#play();
   }
