@@ -38,6 +38,8 @@ export const OMITTED: Readonly<Record<string, string>> = {
  */
 export const RENAMED: Readonly<Record<string, string>> = {
   "src/cli/shared/listing.ts#keyLine": "src/cli/shared/listing.ts#textField",
+  "src/check/search.ts#Search": "src/sim/model_checker/search.ts#Search",
+  "src/sim/search.ts#Search": "src/sim/storms/search.ts#Search",
   "src/platform/platform.ts#streamOf": "src/system/platform/deno_streams.ts#streamOf",
 };
 
@@ -152,6 +154,11 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       test,
       reason: "under /v1/, tokens get Consul's answers: 403 for 401, a public status, and filtered listings",
     })),
+    {
+      file: "tests/cli/exercise_folder_test.ts",
+      test: "the copied types contain no answer",
+      reason: "the copies for editors are in the folders of today's source; today's suite has the same test",
+    },
     {
       file: "tests/http/access_races_test.ts",
       test: "a request is either refused or written when its token is removed, never both",
