@@ -35,6 +35,10 @@ export class IdleFilter {
   readonly #positions = new Map<string, number>();
   /** By peer, the instance of the last message that told it a decision. */
   readonly #announcedInstances = new Map<string, number>();
+  /** By peer, the number of the latest poll that was sent to it. Numbers rise, so a lower one is a retransmission. */
+  readonly #polls = new Map<string, number>();
+  /** The ID of the latest read by which the HTTP service tests for a quorum. */
+  #probeId: string | null = null;
 
   hidesSent(to: string, message: Message): boolean {
     if (!("type" in message)) return this.#hidesCall(message);
@@ -51,6 +55,10 @@ export class IdleFilter {
       return false;
     }
     if (isStatusPoll(message)) return true;
+    if (message.type === "position_request" && message.poll > 0 && message.poll < STATUS_POLLS) {
+      if (message.poll <= (this.#polls.get(to) ?? 0)) return true;
+      this.#polls.set(to, message.poll);
+    }
     this.#syncs.sent.delete(to);
     if (message.type === "snapshot") return this.#skipsOnlyRenewals(message, this.#positions.get(to) ?? 0);
     if (!("decidedId" in message && message.decidedId)) return this.#hidesRenewal(message);
@@ -126,6 +134,8 @@ export class IdleFilter {
 
   /** Clients ask for the status to see who is up, and repeat a watch until something changes. */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
+    if ("keysOnly" in call && call.keysOnly && call.key === "" && !call.prefix) this.#probeId = call.requestId;
+    if (call.requestId === this.#probeId) return true;
     if ("operation" in call) return ["status", "watch", "changes"].includes(call.operation);
     if (call.result === "status") return true;
     if (call.result === "changes") return call.changes.length === 0;

@@ -48,3 +48,13 @@ Deno.test("a peer prints no poll for a status, and the poll of every read", () =
     assertShows(take("B"), ["<- A poll", "-> A poll answer: ..."]);
   }
 });
+
+Deno.test("a node without a quorum prints each poll once, and not the HTTP service's test for a quorum", () => {
+  const { cluster, take, clear } = loggedCluster();
+  for (const name of "BC") cluster.crash(name);
+  clear();
+  const read = { operation: "list", key: "", prefix: false, keysOnly: true, local: false, timeoutMs: 3000 } as const;
+  cluster.request("A", { ...read, requestId: "+probe" });
+  cluster.run(4000);
+  assertEquals(take("A").filter((line) => /poll|client/.test(line)), ["-> B poll", "-> C poll"]);
+});
