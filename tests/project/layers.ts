@@ -278,7 +278,7 @@ function checkToken(path: string, { text }: Token, before?: Token, beforeThat?: 
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") return "Math.random in a pure layer";
     if (text === "globalThis") return "globalThis in a pure layer";
   }
-  if (layer === "learn/lab" && text === "Deno") return "Deno in the lab, which runs in a browser";
+  if (["learn/lab", "server/ui"].includes(layer) && text === "Deno") return "Deno in code that runs in a browser";
   if (path.startsWith("src/learn/lab/model/")) {
     if (["Date", "document", "window"].includes(text)) return `${text} in the lab's model`;
     if (text === "random" && before?.text === "." && beforeThat?.text === "Math") {

@@ -147,9 +147,9 @@ Deno.test("the layer check rejects randomness, clocks and await only in pure lay
   }
 });
 
-Deno.test("the layer check rejects Deno in the lab, and the DOM in the lab's model", () => {
+Deno.test("the layer check rejects Deno in pages, and the DOM in the lab's model", () => {
   for (const source of ["Deno.args;", "const x = Deno;"]) {
-    for (const path of ["src/learn/lab/page/a.ts", "src/learn/lab/model/a.ts"]) {
+    for (const path of ["src/learn/lab/page/a.ts", "src/learn/lab/model/a.ts", "src/server/ui/a.ts"]) {
       assertEquals(violations(planted(path, source)).length, 1, `${source} in ${path}`);
     }
   }

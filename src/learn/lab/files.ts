@@ -1,4 +1,4 @@
-/** The files of the page with their types. `lab.js` and `excerpts.json` are built, and the others are in `src/learn/lab/page/`. */
+/** The files of the page with their types. `loadPage` knows where each one comes from. */
 export const PAGE_FILES: ReadonlyMap<string, string> = new Map([
   ["index.html", "text/html; charset=utf-8"],
   ["lab.js", "text/javascript; charset=utf-8"],
