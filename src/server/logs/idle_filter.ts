@@ -3,6 +3,7 @@ import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
 import { RELEASE_PROBE, STATUS_POLLS } from "../../node/protocol/positions.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import { setBounded } from "../../node/replica/bounded_map.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
@@ -39,9 +40,11 @@ export class IdleFilter {
   readonly #polls = new Map<string, number>();
   /** The ID of the latest read by which the HTTP service tests for a quorum. */
   #probeId: string | null = null;
+  /** By client, the request that it is waiting for, and where it was last redirected to. */
+  readonly #waiting = new Map<string, { readonly request: string; master?: string }>();
 
   hidesSent(to: string, message: Message): boolean {
-    if (!("type" in message)) return this.#hidesCall(message);
+    if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(to, message);
     // The report of a decision may wait for a save, and come later than a message from the next instance.
     if ("instanceNumber" in message) this.#instanceNumber = Math.max(message.instanceNumber ?? 0, this.#instanceNumber);
     if (isHeartbeat(message)) return true;
@@ -68,7 +71,7 @@ export class IdleFilter {
   }
 
   hidesReceived(from: string, message: Message): boolean {
-    if (!("type" in message)) return this.#hidesCall(message);
+    if (!("type" in message)) return this.#hidesCall(message) || this.#isRetry(from, message);
     this.#silent.delete(from);
     if ("instanceNumber" in message) this.#positions.set(from, message.instanceNumber ?? 0);
     if (isHeartbeat(message)) return true;
@@ -140,6 +143,21 @@ export class IdleFilter {
     if (call.result === "status") return true;
     if (call.result === "changes") return call.changes.length === 0;
     return call.result === "updates" && call.updates.length === 0;
+  }
+
+  /** A client that waits for a quorum or a master repeats its request several times a second. */
+  #isRetry(client: string, call: ClientRequest | ClientResponse): boolean {
+    const waiting = this.#waiting.get(client);
+    if ("operation" in call) {
+      const subject = "update" in call ? JSON.stringify(call.update.session) : "key" in call && call.key;
+      const request = `${call.operation} ${subject}`;
+      if (waiting?.request !== request) setBounded(this.#waiting, client, { request });
+      return waiting?.request === request;
+    }
+    if (call.result !== "redirected") this.#waiting.delete(client);
+    else if (waiting?.master === call.master) return true;
+    else if (waiting !== undefined) waiting.master = call.master;
+    return false;
   }
 
   #hidesRenewal(message: PeerMessage): boolean {

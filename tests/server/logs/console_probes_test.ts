@@ -58,3 +58,19 @@ Deno.test("a node without a quorum prints each poll once, and not the HTTP servi
   cluster.run(4000);
   assertEquals(take("A").filter((line) => /poll|client/.test(line)), ["-> B poll", "-> C poll"]);
 });
+
+Deno.test("a request that a client repeats is printed once until it is answered, and so is its redirection", () => {
+  const { cluster, take, clear } = loggedCluster(MasterNode);
+  const [master = "A"] = cluster.masters;
+  const follower = master === "A" ? "B" : "A";
+  clear();
+  const update = { session: [0, "retrying", 1], value: "x" } as const;
+  for (let copy = 0; copy < 3; copy++) {
+    cluster.request(follower, { operation: "propose", update, timeoutMs: 1000, requestId: `+${copy}` });
+    cluster.get(master);
+    cluster.run(100);
+  }
+  const calls = (name: string) => take(name).filter((line) => line.includes("client"));
+  assertEquals(calls(follower), ['<- client request to set "x"', `-> client redirected to ${master}`]);
+  assertEquals(calls(master).length, 6, "each of the answered reads is printed");
+});
