@@ -4,7 +4,7 @@ import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
 import { counted } from "../system/platform/counted.ts";
-import { hintKey, hintMachine, hintPrefix } from "./shared/hints.ts";
+import { hintIfKeyedMachine, hintKey, hintPrefix } from "./shared/hints.ts";
 import { keyField, textField } from "./shared/listing.ts";
 import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
@@ -46,7 +46,7 @@ export const get: Command = command({
   return await withClient(terminal, given, async (client, { explained }) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
-    const found = await explained(client.get(options)).catch(hintKey("get", node));
+    const found = await explained(client.get(options)).catch(hintKey("get", node, given.key));
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     if (all) {
       const code = printAll(found.value, json, terminal);
@@ -62,7 +62,7 @@ export const get: Command = command({
       hintPrefix("list", key, terminal);
       const query = key || "NAME";
       const advice = `for a query of the state machine: paxos get --key '["${query}"]', or '["${query}",ARGUMENT]'`;
-      if (/^\w*$/.test(key ?? "")) await hintMachine(client, found.node, advice, terminal);
+      if (/^\w*$/.test(key ?? "")) await hintIfKeyedMachine(client, found.node, advice, terminal);
     }
     const isPrinted = json
       ? terminal.print(toJson(found))

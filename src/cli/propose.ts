@@ -86,7 +86,7 @@ export const propose: Command = command({
       ...(key !== undefined && { key }),
       ...condition,
     };
-    const proposing = client.propose(value, options).catch(hintKey(value === null ? "del" : "put", node));
+    const proposing = client.propose(value, options).catch(hintKey(value === null ? "del" : "put", node, given.key));
     const outcome = await awaitWrite(explained(proposing));
     if (value === null) hintPrefix("del", key, terminal);
     if (given.json) terminal.print(JSON.stringify(outcomeToJson(value, outcome)));

@@ -60,7 +60,7 @@ const send = (to: string, input: BaseInput) => socket.send(encode(JSON.stringify
 const print = (what: string, data: unknown) => console.log(what.padEnd(10), JSON.stringify(data));
 if (proposal !== undefined) {
   await send(name, { kind: "request", from: "client", request: proposal });
-  console.log(`Sent. Nothing answers: if node ${name} is running, its terminal shows what happens.`);
+  console.log(`Sent. This example has no replies, so watch the terminal of node ${name}.`);
   Deno.exit();
 }
 

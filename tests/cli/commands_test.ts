@@ -118,7 +118,7 @@ systemTest("propose, get, watch and explain have the documented output and exit 
     const { code, printed } = await run("explain", String(first));
     assertEquals(code, 0);
     assertStringIncludes(printed[0]!, `Instance ${first} chose: hello.`);
-    assertEquals(JSON.parse((await run("explain", String(first), "--json")).printed[0]!).chose, "hello");
+    assertEquals(JSON.parse((await run("explain", `@${first}`, "--json")).printed[0]!).chose, "hello");
     assertMatch((await run("explain", "999")).noted[0]!, /^instance 999 is not decided yet: [^.]*$/);
   });
 

@@ -19,10 +19,10 @@ systemTest("a mistyped command, subcommand or option gets the intended word", as
     STATUS: "status",
     gte: "get",
     "help sevre": "serve",
-    "kv lsit": "list",
-    "kv gut k": "put or get",
-    "lease grnat 5s": "grant",
-    "token rotat shop": "rotate",
+    "kv lsit": "kv list",
+    "kv gut k": "kv put or kv get",
+    "lease grnat 5s": "lease grant",
+    "token rotat shop": "token rotate",
     "secret promte": "promote",
     "exercise srve A": "serve",
     "serve B --mater": "--master",
@@ -73,4 +73,5 @@ systemTest("a node name in the wrong case gets the right one, and is not taken f
     assert(error.endsWith(" Did you mean A?"), error);
   }
   assertStringIncludes(await errorOf(`get color --config ${file}`), "kv get color");
+  assert(!(await errorOf(`get Z --key color --config ${file}`)).includes("If it is a key"));
 });

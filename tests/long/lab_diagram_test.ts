@@ -118,10 +118,10 @@ browserTest("a puzzle's retry button names the message that it sends", async ({ 
   await removePauses(page);
   const retry = () => page.locator(".buttons button", { hasText: "C asks again" }).textContent();
   await settle(page);
-  assertEquals(await retry(), "C asks again: accept 1.C (1 left)");
+  assertEquals(await retry(), "C asks again: accept 1.C (1 left in total)");
   for (const message of ["C>B accept ", "B>C nack "]) {
     await page.press(`.letter[data-key^="${message}"]`, "Enter");
     await settle(page);
   }
-  assertEquals(await retry(), "C asks again: prepare 3.C (1 left)");
+  assertEquals(await retry(), "C asks again: prepare 3.C (1 left in total)");
 });

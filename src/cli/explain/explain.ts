@@ -37,7 +37,7 @@ export const explain: Command = command({
     "paxos explain 2 --trace run.jsonl": "the same for a simulated run",
   },
 }, async (given, terminal) => {
-  const number = integerInRange("INSTANCE", given.INSTANCE, 0, 2 ** 52);
+  const number = integerInRange("INSTANCE", given.INSTANCE.replace(/^@/, ""), 0, 2 ** 52);
   const { trace, config } = given;
   refuseSeveral({ "--trace": trace, "--config": config });
   const found = trace === undefined
@@ -114,7 +114,7 @@ function unexplainedReason(number: number, reached: number, otherwise: string): 
   // Only a hint, because a script may be waiting for this instance, and must not get another one's explanation.
   const instance = instanceOf(number);
   if (instance < 0 || instance >= reached) return reason;
-  return `${reason}. If ${number} is a revision, instance ${instance} chose it: try \`explain ${instance}\``;
+  return `if ${number} is a revision, instance ${instance} chose it: try \`explain ${instance}\`. Otherwise, ${reason}`;
 }
 
 function printResult(found: Found, asJson: boolean, terminal: Terminal): number {

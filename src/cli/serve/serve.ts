@@ -87,9 +87,9 @@ export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
       if (configuration.nodes.has(given.node ?? "")) {
         throw new UsageError(`NODE is missing: here --node names a source file, so write: paxos serve ${given.node}`);
       }
-      throw new UsageError(
-        "NODE is missing: name it, or set PAXOS_NODES and PAXOS_NODE_NAME; for a single node, use --dev",
-      );
+      const example = `name it, as in \`paxos serve ${[...configuration.nodes.keys()][0]}\``;
+      const others = "set PAXOS_NODES and PAXOS_NODE_NAME; for a single node, use --dev";
+      throw new UsageError(`NODE is missing: ${example}, or ${others}`);
     }
     if (given.dev && (given.join || given["state-dir"] !== undefined)) {
       throw new UsageError("--dev starts a new cluster with temporary state: leave out --join and --state-dir");

@@ -15,7 +15,7 @@ export function group(description: Group, synonyms: Synonyms = {}): Command {
     run([word = ""]) {
       const expected = `${name} must be followed by one of: ${verbs.join(", ")}`;
       if (/^--\w/.test(word)) throw new UsageError(`${expected}; write ${JSON.stringify(word)} after that`);
-      const hint = suggestSynonym(word, name, synonyms) ?? didYouMean(word, verbs);
+      const hint = suggestSynonym(word, name, synonyms) ?? didYouMean(word, verbs, `${name} `);
       throw new UsageError(hint ? `there is no command ${JSON.stringify(`${name} ${word}`)}: ${hint}` : expected);
     },
   };

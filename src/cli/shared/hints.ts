@@ -26,11 +26,11 @@ export function suggestSynonym(word: string, group: string, synonyms: Synonyms):
   return usage && `did you mean \`paxos ${group} ${usage}\`?`;
 }
 
-/** Returns an error handler for a command whose NODE may really be a key. */
-export function hintKey(verb: string, node: string | undefined): (error: unknown) => never {
+/** Returns an error handler for a command whose NODE may really be a key, unless `key` was given too. */
+export function hintKey(verb: string, node: string | undefined, key: string | undefined): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof ConfigurationError) || !error.message.startsWith("There is no node")) throw error;
-    if (error.message.includes(" Did you mean ")) throw error;
+    if (key !== undefined || error.message.includes(" Did you mean ")) throw error;
     const line = `paxos kv ${verb} ${asArgument(node ?? "")}${verb === "put" ? " VALUE" : ""}`;
     throw new ConfigurationError(`${error.message.replace(/ To use a key.*/, "")} If it is a key: ${line}`);
   };
@@ -46,7 +46,12 @@ export function hintPrefix(verb: string, key: string | undefined, terminal: Term
 }
 
 /** Notes the text if the node runs a keyed machine, whose users may take an ordinary key for one of its calls. */
-export async function hintMachine(client: PaxosClient, node: string, text: string, terminal: Terminal): Promise<void> {
+export async function hintIfKeyedMachine(
+  client: PaxosClient,
+  node: string,
+  text: string,
+  terminal: Terminal,
+): Promise<void> {
   const status = await client.status(node, { timeoutMs: 1000 }).catch(() => null);
   if (status?.machine && status.usage?.quota) terminal.note(asTyped(text));
 }

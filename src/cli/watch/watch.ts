@@ -6,7 +6,7 @@ import { isQuery } from "../../node/state/keyed/program.ts";
 import { integerInRange, refuseSeveral } from "../shared/arguments.ts";
 import { withClient } from "../shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT } from "../shared/command.ts";
-import { hintKey, hintMachine, hintPrefix } from "../shared/hints.ts";
+import { hintIfKeyedMachine, hintKey, hintPrefix } from "../shared/hints.ts";
 import { textField } from "../shared/listing.ts";
 import { MAX_OUTAGE, noteOutages, outageLimit } from "../shared/outages.ts";
 import { abortOnStopSignal } from "../shared/signals.ts";
@@ -62,7 +62,7 @@ export const watch: Command = command({
   return await withClient(terminal, given, async (client, { explained }) => {
     using _ = noteOutages(client, terminal, node);
     const advice = "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
-    if (!key || isQuery(key)) void hintMachine(client, node ?? client.preferredNode, advice, terminal);
+    if (!key || isQuery(key)) void hintIfKeyedMachine(client, node ?? client.preferredNode, advice, terminal);
     if (program.length > 0) {
       const handler = handlerOf(given, signal, terminal);
       return await new Runner({ client, handler, node, key, from: from ?? 0, signal, terminal }).run();
@@ -73,7 +73,7 @@ export const watch: Command = command({
     let next = await explained(watched.next());
     while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
     return EXIT.done;
-  }, limit).catch(hintKey("watch", node));
+  }, limit).catch(hintKey("watch", node, given.key));
 });
 
 /** Prints an event; returns `false` if that fails. */

@@ -1,7 +1,7 @@
 // Reads JSON that is too large for one string. It accepts what `parseJson` does.
 import { ConfigurationError } from "../../system/platform/errors.ts";
 import { isEmpty, nestedTooDeeply, notJson } from "../../system/config/json_document.ts";
-import { notUtf8 } from "../../system/config/text_file.ts";
+import { notUtf8Message } from "../../system/config/text_file.ts";
 
 /** The longest string or nested value. The largest value of a store fits, even if each character is escaped. */
 const MAX_UNITS = 13_000_000;
@@ -157,7 +157,7 @@ export class JsonScanner {
       chunk = this.chunks.next();
     } catch (error) {
       if (!(error instanceof UndecodableText)) throw error;
-      throw new ConfigurationError(notUtf8(this.source, this.line + error.linesBefore));
+      throw new ConfigurationError(notUtf8Message(this.source, this.line + error.linesBefore));
     }
     if (chunk.done) return false;
     this.#dropped += this.#at;

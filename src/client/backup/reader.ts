@@ -27,7 +27,7 @@ export const FIELDS: readonly string[] = [...TEXT_FIELDS, "instance", "quota", "
 const NO_INSTANCE = "is ignored, because it is no integer: fencing tokens and ETags may repeat";
 const NO_QUOTA = `is ignored, because it is no number of bytes from ${MIN_QUOTA_BYTES} to ${MAX_QUOTA_BYTES}`;
 const NOTE = 'is ignored: to restore it as a key, move it into "values"';
-const CHANGED = "unless you have edited it, it is damaged, so use another copy";
+const IF_DAMAGED = "unless you have edited it, it is damaged, so use another copy";
 const GARBLED = "garbled text would explain that, so verify it again after the repair";
 const REPEATED = "appears twice, and only the last one counts";
 const USE_STRING = "values are strings, so put it in double quotes, or remove the key";
@@ -52,7 +52,9 @@ export function readBackup(scanner: JsonScanner, { warn, onProgress }: ReadOptio
   }
   const { backup_checksum: saved } = origin;
   const isIntact = saved === undefined ? undefined : saved === checksumOf(origin, document.items());
-  if (isIntact === false) warn(`warning: ${source} does not match its checksum: ${isGarbled?.() ? GARBLED : CHANGED}`);
+  if (isIntact === false) {
+    warn(`warning: ${source} does not match its checksum: ${isGarbled?.() ? GARBLED : IF_DAMAGED}`);
+  }
   const kept = owned.move();
   return { source, origin, isIntact, count, items: () => document.items(), [Symbol.dispose]: () => kept.dispose() };
 }

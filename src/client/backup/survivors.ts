@@ -35,10 +35,10 @@ export function localSurvivors({ configuration: { cluster, nodes }, stateDir, wa
     if (typeof found !== "string") return found?.instanceNumber ? [survivorOf(path, found, [path])] : [];
     warn(`warning: ${path} is not used: ${found}`);
     return [];
-  }).sort((a, b) => b.instanceNumber - a.instanceNumber || votesOf(b) - votesOf(a));
+  }).sort((a, b) => b.instanceNumber - a.instanceNumber || acceptedNumberOf(b) - acceptedNumberOf(a));
 }
 
-function votesOf({ acceptor }: Survivor): number {
+function acceptedNumberOf({ acceptor }: Survivor): number {
   return acceptor?.acceptedId?.number ?? -1;
 }
 

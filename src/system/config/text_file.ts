@@ -49,11 +49,11 @@ export function decodeText(bytes: Uint8Array, source: string): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
     const text = new TextDecoder(encoding).decode(bytes);
-    throw new ConfigurationError(notUtf8(source, lineOf(text, text.indexOf("\ufffd"))), { cause: error });
+    throw new ConfigurationError(notUtf8Message(source, lineOf(text, text.indexOf("\ufffd"))), { cause: error });
   }
 }
 
-export function notUtf8(source: string, line: number): string {
+export function notUtf8Message(source: string, line: number): string {
   return `${source}:${line} has a character that is not UTF-8. Save the file as UTF-8.`;
 }
 

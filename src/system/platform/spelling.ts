@@ -11,8 +11,8 @@ export function editDistance(typed: string, meant: string): number {
   return row.at(-1)!;
 }
 
-/** Suggests the words that `typed` most likely misspells or abbreviates, if any. Ignores case and leading dashes. */
-export function didYouMean(typed: string, words: readonly string[]): string | undefined {
+/** Suggests the words that `typed` most likely misspells or abbreviates, if any. Ignores case and leading dashes. Each is shown after `prefix`. */
+export function didYouMean(typed: string, words: readonly string[], prefix = ""): string | undefined {
   const [text = "", ...known] = [typed, ...words].map((word) => word.replace(/^-+/, "").toLowerCase());
   // An abbreviation ranks between the word itself and a slip.
   const distances = known.map((word) =>
@@ -21,7 +21,7 @@ export function didYouMean(typed: string, words: readonly string[]): string | un
   // The shorter the text, the fewer slips it takes to match anything.
   const least = Math.min(...distances, text.length > 4 ? 2 : text.length > 1 ? 1 : 0.5);
   const meant = words.filter((_, index) => distances[index] === least);
-  return meant.length === 0 ? undefined : `did you mean ${meant.join(" or ")}?`;
+  return meant.length === 0 ? undefined : `did you mean ${meant.map((word) => prefix + word).join(" or ")}?`;
 }
 
 /** Like `editDistance`, but letters in the wrong order count as one slip. */

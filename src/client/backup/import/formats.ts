@@ -2,7 +2,7 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { isEmpty } from "../../../system/config/json_document.ts";
 import { JsonScanner, UndecodableText } from "../json_scanner.ts";
-import { lineOf, notUtf8 } from "../../../system/config/text_file.ts";
+import { lineOf, notUtf8Message } from "../../../system/config/text_file.ts";
 import { ConfigurationError } from "../../../system/platform/errors.ts";
 import { decodeChunks, type Input } from "../input.ts";
 import type { Backup, ReadOptions } from "../item.ts";
@@ -133,7 +133,7 @@ function joinChunks(chunks: Iterator<string>, units: number, source: string): st
     return text;
   } catch (error) {
     if (!(error instanceof UndecodableText)) throw error;
-    throw new ConfigurationError(notUtf8(source, lineOf(text, text.length) + error.linesBefore));
+    throw new ConfigurationError(notUtf8Message(source, lineOf(text, text.length) + error.linesBefore));
   }
 }
 

@@ -7,7 +7,7 @@ import { aliasOf, COLLECTION_NAME, isPlain, markedLine, parseYaml, unmarked, typ
 /** The size of a file, and roughly that of all its aliases' values together. */
 export const MAX_YAML_UNITS = 4_000_000;
 /** An alias of a short value takes time too. */
-const MIN_ALIAS_UNITS = 100;
+const MIN_ALIAS_COST = 100;
 const JSON_WORD = /^(true|false|-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?)$/;
 
 type Members = Map<string, { readonly line: number; readonly value: YamlNode }>;
@@ -99,7 +99,7 @@ class YamlFile {
     if ((json === "{}" || json === "[]") && !this.#written.has(alias.target)) {
       this.keys.refuse(alias.line, "the anchor of this alias has no value on its line: write the value here");
     }
-    this.#expandedUnits += Math.max(json.length, MIN_ALIAS_UNITS);
+    this.#expandedUnits += Math.max(json.length, MIN_ALIAS_COST);
     if (this.#expandedUnits > MAX_YAML_UNITS) {
       this.keys.refuse(this.#line, `the aliases expand beyond ${MAX_YAML_UNITS} characters: use fewer of them`);
     }

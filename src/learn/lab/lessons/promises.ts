@@ -21,7 +21,7 @@ export function chooseCoffee(run: Run): void {
 }
 
 /** Each node accepts its own value. All collect their promises first, so that none hears of another value. */
-function tie(run: Run): void {
+function splitVotes(run: Run): void {
   submit(run, "A", "tea");
   deliver(run, "A>B prepare");
   submit(run, "B", "juice");
@@ -37,7 +37,7 @@ export const CHANGE_OF_MIND: Lesson = {
   steps: [{
     caption: "Three nodes propose at once, and each says yes to its own drink. May each say yes only once?",
     start: { rule: "promise-ignored", byHand: true },
-    before: tie,
+    before: splitVotes,
     options: ask(
       wrong("Only once", "Then no drink ever gets a second yes. Nodes must be able to change their minds."),
       right("More than once", "Otherwise this tie lasts for ever. But it has a risk."),

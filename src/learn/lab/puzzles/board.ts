@@ -69,7 +69,7 @@ export class Board {
   describeRetry(side: Side): string {
     const [message, { repeats }] = [this.#graph.sentBy(this.position, `${side}+`), this.position];
     const what = message && "proposalId" in message ? `: ${message.type} ${formatProposalId(message.proposalId)}` : "";
-    return `${side} asks again${what} (${repeats} left)`;
+    return `${side} asks again${what} (${repeats} left in total)`;
   }
 
   /** Says why a puzzle can no longer be won; `null` while it can. The search must be complete. */
