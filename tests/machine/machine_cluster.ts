@@ -14,16 +14,17 @@ export const START_MS = 1.8e12;
 
 let [spentMs, allowedMs] = [0, Infinity];
 let afterwards: (() => void)[] = [];
+let isInterruptible = false;
 
 /** Calls `action` when the current run of the machine has ended, unless a crowded host has interrupted that. */
 export function afterRun(action: () => void): void {
   afterwards.push(action);
 }
 
-/** Lets a command take this much virtual time. Beyond the limit, it really loops until it is interrupted. */
+/** Lets a command take this much virtual time. Beyond the limit, it really loops until an `InterruptingCluster` stops it. */
 export function spend(ms: number): void {
   spentMs += ms;
-  while (spentMs > allowedMs);
+  while (isInterruptible && spentMs > allowedMs);
 }
 
 export class MachineCluster extends VirtualCluster {
@@ -36,20 +37,21 @@ export class MachineCluster extends VirtualCluster {
     this.restart(NAMES, more);
   }
 
+  /** Runs the machine's code. No real timer is set, so the speed of the host has no effect. */
+  protected call(run: () => void): void {
+    run();
+    assert(spentMs <= allowedMs, "a call has exceeded its time limit: use an InterruptingCluster");
+  }
+
   restart(names: readonly string[], more: Partial<NodeOptions> = {}): void {
     for (const name of names) {
       const { Machine } = this;
       const timed: NodeOptions["runWithin"] = (limitMs, run) => {
         [allowedMs, this.running] = [limitMs, name];
-        // Only an endless call needs the real timeout, and a crowded host may trigger that by itself.
-        for (let hasEnded = false; !hasEnded;) {
+        this.call(() => {
           [spentMs, afterwards] = [0, []];
-          runWithin(100, () => {
-            run(() => spentMs);
-            hasEnded = true;
-          });
-          hasEnded ||= spentMs > limitMs;
-        }
+          run(() => spentMs);
+        });
         allowedMs = Infinity;
         for (const action of afterwards.splice(0)) action();
         this.block(name, Math.min(spentMs, limitMs));
@@ -102,5 +104,23 @@ export class MachineCluster extends VirtualCluster {
   /** Returns the lines of the trace that contain a text. */
   logged(text: string): string[] {
     return this.trace.filter((line) => line.includes(text));
+  }
+}
+
+/** A cluster that really interrupts a call at the time limit. Each call takes 50 ms. */
+export class InterruptingCluster extends MachineCluster {
+  protected override call(run: () => void): void {
+    // A crowded host may trigger the timer by itself.
+    for (let [realMs, hasEnded] = [50, false]; !hasEnded; realMs *= 2) {
+      [spentMs, isInterruptible] = [0, true];
+      runWithin(realMs, () => {
+        run();
+        hasEnded = true;
+        // A plain `deno test` may not use the inspector. If the host paused it while this returned, the timer would end all tests.
+        while (true);
+      });
+      isInterruptible = false;
+      hasEnded ||= spentMs > allowedMs;
+    }
   }
 }

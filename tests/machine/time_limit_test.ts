@@ -6,7 +6,7 @@ import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
-import { afterRun, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 
 let onRun = () => {};
 
@@ -67,7 +67,7 @@ function load(cluster: MachineCluster, update: { key?: string; value: string }):
 for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Single })) {
   for (const [mode, nodeClass] of Object.entries(MODES)) {
     Deno.test(`a ${form} machine's endless command is refused by name, and no node runs it twice, ${mode}`, () => {
-      const cluster = new MachineCluster(Machine, { nodeClass });
+      const cluster = new InterruptingCluster(Machine, { nodeClass });
       const ran = runners(cluster);
       const calls = [0, 0, null, 0].map((ms) => cluster.submit({ value: JSON.stringify(["add", ms]) }));
       cluster.runUntil(() => calls.every(({ outcome }) => outcome));
@@ -82,7 +82,7 @@ for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Si
 
   Deno.test(`a ${form} machine's endless query runs on one node, and gets another try ever less often`, () => {
     const Quick = defineMachine({ ...Machine.definition, timeLimitMs: 300 } as typeof Keyed.definition);
-    const cluster = new MachineCluster(Quick);
+    const cluster = new InterruptingCluster(Quick);
     const ran = runners(cluster);
     const askAll = () => {
       for (const name of NAMES) {
@@ -146,7 +146,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
 }
 
 Deno.test("while a master runs an endless command, its successor keeps deciding other writes", () => {
-  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const cluster = new InterruptingCluster(Keyed, { nodeClass: MODES["with a master"] });
   const endless = cluster.submit({ value: '["add",null]' }, NAMES.indexOf(cluster.masters[0]!));
   cluster.run(3500);
   assertEquals([cluster.write({ key: "other", value: "1" }).outcome, endless.outcome], ["chosen", undefined]);
@@ -211,7 +211,7 @@ Deno.test("a node that catches up by a snapshot tells its peers that it has give
 });
 
 Deno.test("refusals without a run do not make a command count as quick", () => {
-  const cluster = new MachineCluster(Keyed, { nodeClass: MODES["with a master"] });
+  const cluster = new InterruptingCluster(Keyed, { nodeClass: MODES["with a master"] });
   for (let call = 0; call < 40; call++) cluster.command("add", null);
   const ran = runners(cluster);
   assertEquals([cluster.command("add", 3000).outcome, ran.length], ["chosen", 1]);
@@ -242,7 +242,7 @@ Deno.test("only a command that may be slow, under a high time limit, costs an in
 });
 
 Deno.test("a command that is overlong with argument after argument is suspended for a while", () => {
-  const cluster = new MachineCluster(defineMachine({ ...Keyed.definition, timeLimitMs: 300 }));
+  const cluster = new InterruptingCluster(defineMachine({ ...Keyed.definition, timeLimitMs: 300 }));
   const texts = [1001, 1002, 0, 1003, 1004, 0].map((ms) => cluster.command("add", ms).text?.split(" ")[3]);
   assertEquals(texts, ["was", "was", undefined, "was", "keeps", "keeps"]);
   const codes = () => cluster.node("B").health.status(null).refusals?.map(({ code }) => code);
@@ -321,7 +321,7 @@ Deno.test("an endless upgrade fails, and the previous version goes on", () => {
     [Single, defineMachine({ ...Single.definition, ...version, previous: Single, upgrade: () => work(null) as never })],
   ] as const;
   for (const [First, Second] of upgrades) {
-    const cluster = new MachineCluster(First);
+    const cluster = new InterruptingCluster(First);
     cluster.command("add", 0);
     cluster.Machine = Second;
     cluster.restart(NAMES);
@@ -333,7 +333,7 @@ Deno.test("an endless upgrade fails, and the previous version goes on", () => {
 
 Deno.test("a machine with everyNode has a time limit on queries only", () => {
   const Machine = defineMachine({ ...Keyed.definition, everyNode: true });
-  const cluster = new MachineCluster(Machine);
+  const cluster = new InterruptingCluster(Machine);
   const limits: number[] = [];
   cluster.restart(NAMES, { runWithin: (limitMs, run) => (limits.push(limitMs), run(() => 0), 0) });
   cluster.command("add", 0);

@@ -3,7 +3,7 @@ import { collection, defineMachine, setTime, type Timers } from "../../src/machi
 import { clientRequest } from "../../src/node/wire/client_shapes.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes, assertThrows } from "../assert.ts";
 import Seats from "./examples/seats.ts";
-import { MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
+import { InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 
 const Alarms = defineMachine({
   name: "alarms",
@@ -162,7 +162,7 @@ Deno.test("a cluster with a distant timer decides nothing meanwhile", () => {
 });
 
 Deno.test("timers that throw, loop or have lost their command in an upgrade are removed and logged", () => {
-  const cluster = new MachineCluster(Alarms);
+  const cluster = new InterruptingCluster(Alarms);
   for (const name of ["fail", "loop", "grow", "ring"]) cluster.command("set", [10_000, name, "a"]);
   const { grow: _, ...commands } = Alarms.definition.commands;
   cluster.Machine = defineMachine({ ...Alarms.definition, version: 2, previous: Alarms, commands });
@@ -219,7 +219,7 @@ Deno.test("a timer that fits soon passes those that still do not", () => {
 });
 
 Deno.test("a timer gets its own try although a client's identical command was overlong", () => {
-  const cluster = new MachineCluster(Alarms);
+  const cluster = new InterruptingCluster(Alarms);
   assertEquals(cluster.command("sweep").outcome, "not_chosen");
   cluster.command("ring", "a");
   cluster.command("set", [10, "sweep"]);
@@ -228,7 +228,7 @@ Deno.test("a timer gets its own try although a client's identical command was ov
 });
 
 Deno.test("a backlog of endless timers leaves the nodes and other timers most of the time", () => {
-  const cluster = new MachineCluster(Alarms);
+  const cluster = new InterruptingCluster(Alarms);
   cluster.write({ value: JSON.stringify(new Array(100).fill(["set", [10, "loop"]])) });
   cluster.command("set", [20, "ring", "a"]);
   assert(cluster.runUntil(() => cluster.node("A").state.read('["labels"]') !== "[]", 2000));
