@@ -7,7 +7,7 @@ import { CLIENT, MultiHostCluster, SERVERS } from "./multi_host_cluster.ts";
 
 const ROUND_TRIP_MS = 200;
 const COMMITS = 12;
-/** The packets of one commit on a fast network. Both modes skip phase 1 while a client keeps writing. */
+/** The packets of one commit at the leader on a fast network. Both modes skip phase 1 while a client keeps writing. */
 const PACKETS = 6;
 const MODES = [{ name: "without a master", flags: [] }, { name: "with a master", flags: ["--master"] }];
 
@@ -27,7 +27,9 @@ for (const { name, flags } of MODES) {
           found.timesMs[0]! >= ROUND_TRIP_MS && found.packets >= PACKETS,
           "packet delay or counting is not working",
         );
-        if (found.prepares === 0 && found.packets <= 2 * PACKETS) return;
+        // Periodic packets count for the commit's two round trips, but not for the time that a busy host adds.
+        const addedMs = Math.max(found.timesMs.reduce((sum, ms) => sum + ms) / COMMITS - 2 * ROUND_TRIP_MS, 0);
+        if (found.prepares === 0 && found.packets - addedMs * found.idleRate <= 2 * PACKETS) return;
         attempts.push(found);
       }
       throw new Error(JSON.stringify(attempts));

@@ -3,6 +3,7 @@
 import { PaxosClient } from "../../src/client/client.ts";
 import { leaderOf } from "../bench/etcd_cluster.ts";
 import { call, EtcdConnection, field } from "../bench/etcd_connection.ts";
+import { sleep } from "../support/until.ts";
 
 /** Measurements of a series of commits. */
 export interface Commits {
@@ -10,6 +11,8 @@ export interface Commits {
   readonly timesMs: readonly number[];
   /** IP packets per commit, summed over all hosts. */
   readonly packets: number;
+  /** IP packets per millisecond without writes: heartbeats and synchronization. */
+  readonly idleRate: number;
   /** The number of prepare phases, each of which costs a round trip. */
   readonly prepares: number;
 }
@@ -27,6 +30,11 @@ const [target, count, ...pids] = Deno.args;
 
 async function paxos(): Promise<Writer> {
   const client = await PaxosClient.fromConfig(target);
+  // Like etcd's writer, this one writes at the leader, which is whichever node has proposed last. A client stays with the node that has
+  // answered it, and a follower would add two packets to each commit.
+  await client.propose(VALUE, LONG_TIMEOUT);
+  const leader = (await client.status("A", LONG_TIMEOUT))!.promisedId!.node;
+  await client.propose(VALUE, { ...LONG_TIMEOUT, node: leader });
   return {
     async write() {
       const beganMs = performance.now();
@@ -34,7 +42,7 @@ async function paxos(): Promise<Writer> {
       if (result.outcome !== "chosen") throw new Error(result.reason);
       return performance.now() - beganMs;
     },
-    proposalNumber: async () => (await client.status("A", LONG_TIMEOUT))!.promisedId!.number,
+    proposalNumber: async () => (await client.status(leader, LONG_TIMEOUT))!.promisedId!.number,
     close: () => client.close(),
   };
 }
@@ -67,5 +75,8 @@ const timesMs: number[] = [];
 while (timesMs.length < Number(count)) timesMs.push(await writer.write());
 const packets = (sentPackets() - firstPacket) / timesMs.length;
 const prepares = await writer.proposalNumber() - firstNumber;
-console.log(JSON.stringify({ timesMs: timesMs.sort((a, b) => a - b), packets, prepares } satisfies Commits));
+const [idleSinceMs, idlePacket] = [performance.now(), sentPackets()];
+await sleep(2000);
+const idleRate = (sentPackets() - idlePacket) / (performance.now() - idleSinceMs);
+console.log(JSON.stringify({ timesMs: timesMs.sort((a, b) => a - b), packets, idleRate, prepares } satisfies Commits));
 writer.close();
