@@ -32,6 +32,11 @@ const SLOWEST = [
   "tests/promises/promises_test.ts",
   "tests/promises/store_test.ts",
 ];
+/**
+ * The long suite runs these files last, one at a time. They fail if a node misses one of its own deadlines, such as the 400 ms for which
+ * `/readyz` waits for the peers, so beside other files they would measure the host.
+ */
+const EXCLUSIVE = ["tests/server/consul/leaks_test.ts"];
 
 const isLong = Deno.args[0] === "--long";
 const args = Deno.args.slice(Number(isLong));
@@ -66,15 +71,13 @@ const reports: TestReport[] = [];
 const times: { file: string; seconds: number }[] = [];
 // Many tests wait for timers and child processes, so one job per core would leave the cores idle.
 const jobs = Math.ceil((isLong ? 1.5 : 2) * navigator.hardwareConcurrency);
-const queue = (isLong ? slowestFirst(files).map((file) => [file]) : batchesOf(files, jobs)).values();
+const exclusive = files.filter((file) => isLong && EXCLUSIVE.includes(file));
+const concurrent = files.filter((file) => !exclusive.includes(file));
+const queue = (isLong ? slowestFirst(concurrent).map((file) => [file]) : batchesOf(concurrent, jobs)).values();
 await Promise.all(Array.from({ length: jobs }, async () => {
-  for (const batch of queue) {
-    const filter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
-    const startMs = performance.now();
-    reports.push(await runTests(batch, ["-A", "--no-check", IMPORT_MAP, ...filter]));
-    times.push({ file: batch[0]!, seconds: Math.round((performance.now() - startMs) / 1000) });
-  }
+  for (const batch of queue) await runBatch(batch);
 }));
+for (const file of exclusive) await runBatch([file]);
 
 if (isLong && times.length > 1) {
   console.log("\nThe slowest files:");
@@ -100,6 +103,13 @@ const sum = (what: "passed" | "failed" | "ignored") => reports.reduce((sum, repo
 const summary = `${sum("passed")} passed | ${sum("failed")} failed | ${sum("ignored")} ignored`;
 console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${summary} (${Math.round(performance.now() / 1000)}s)`);
 Deno.exit(sum("failed") === 0 ? 0 : 1);
+
+async function runBatch(batch: string[]): Promise<void> {
+  const filter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
+  const startMs = performance.now();
+  reports.push(await runTests(batch, ["-A", "--no-check", IMPORT_MAP, ...filter]));
+  times.push({ file: batch[0]!, seconds: Math.round((performance.now() - startMs) / 1000) });
+}
 
 function testsIn(folder: string): string[] {
   return [...Deno.readDirSync(folder)].flatMap(({ name, isDirectory }) =>

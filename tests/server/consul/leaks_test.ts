@@ -6,12 +6,14 @@ import { instanceOf } from "../../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { runPaxos } from "../../support/paxos_process.ts";
-import { until } from "../../support/until.ts";
+import { sleep, until } from "../../support/until.ts";
 import { Caller, leakSockets, LockHolder, SLOW_DISK, type SocketLeak } from "./leaks.ts";
 import { Programs } from "./programs.ts";
 
 const MEGABYTE = "x".repeat(1_000_000);
 const POLLS = { count: MAX_LONG_POLLS + 20, repeats: true };
+/** The table of leases takes about 800 writes to fill. */
+const MAX_WRITES = 5000;
 
 interface Phase {
   readonly name: string;
@@ -75,29 +77,38 @@ class Scene {
       const prlimit = (...args: string[]) => this.programs.run("prlimit", `-p${this.cluster.pids.get(node)}`, ...args);
       const before = await prlimit("--nofile", "--output=SOFT", "--noheadings");
       await prlimit("--nofile=256:");
-      const stack = new AsyncDisposableStack();
+      await using stack = new AsyncDisposableStack();
       stack.defer(async () => void await prlimit(`--nofile=${before}:`));
       stack.use(await leak(node));
-      return stack;
+      return stack.move();
     };
   }
 
-  /** Writes until each size is refused. Disposal revokes the token's leases. */
+  /** Writes until each size is refused, and goes on trying the last. Disposal revokes the token's leases. */
   filling(sizes: readonly number[], write: (size: number) => [request: string, body: string]): Phase["leak"] {
     return async (node) => {
-      using caller = this.caller("a", node);
+      await using stack = new AsyncDisposableStack();
+      const caller = stack.use(this.caller("a", node));
+      stack.defer(async () => {
+        const beganMs = performance.now();
+        const { code, stderr } = await this.paxos("lease", "revoke", "--granted-by", "a");
+        assertEquals(code, 0, stderr);
+        console.log(`${stderr.trim()} in ${(performance.now() - beganMs).toFixed()} ms`);
+      });
       for (const size of sizes) {
-        const holds = ({ status }: { status: number }) => status === 507;
-        await until("the write is refused", () => caller.ask(...write(size)), { holds, intervalMs: 0 });
+        for (let writes = 1; (await caller.ask(...write(size))).status !== 507; writes++) {
+          assert(writes < MAX_WRITES, `none of ${writes} writes was refused`);
+        }
       }
-      return {
-        [Symbol.asyncDispose]: async () => {
-          const beganMs = performance.now();
-          const { code, stderr } = await this.paxos("lease", "revoke", "--granted-by", "a");
-          assertEquals(code, 0, stderr);
-          console.log(`${stderr.trim()} in ${(performance.now() - beganMs).toFixed()} ms`);
-        },
-      };
+      // A node reports a refusal for a minute, and a slow host may need longer to check every view.
+      let isOver = false;
+      const trickle = (async () => {
+        while (!isOver) await Promise.all([caller.ask(...write(sizes.at(-1)!)), sleep(500)]);
+      })();
+      // Disposal reports the error.
+      trickle.catch(() => {});
+      stack.defer(() => (isOver = true, trickle));
+      return stack.move();
     };
   }
 }
@@ -152,10 +163,12 @@ function phasesOf(scene: Scene, revision: number): Phase[] {
 /** Uses each resource once, on new connections. */
 async function actAsNewcomer(scene: Scene, node: string): Promise<void> {
   using caller = scene.caller("b", node);
-  const session = await caller.lock("b/newcomer");
+  // A newcomer that has failed still holds its lock.
+  const key = `b/newcomer/${crypto.randomUUID()}`;
+  const session = await caller.lock(key);
   assertStringIncludes(await caller.expect("GET /v1/session/list"), session);
-  const { index } = await caller.ask("GET /v1/kv/b/newcomer");
-  await caller.expect(`GET /v1/kv/b/newcomer?index=${index}&wait=100ms`);
+  const { index } = await caller.ask(`GET /v1/kv/${key}`);
+  await caller.expect(`GET /v1/kv/${key}?index=${index}&wait=100ms`);
   await caller.expect("PUT /values/b/big/0", MEGABYTE);
   assert(await caller.expect("GET /values/b/big/0") === MEGABYTE);
   assertEquals(JSON.parse(await caller.expect("GET /v1/kv/b/big/?recurse")).length, 3);
@@ -208,7 +221,8 @@ longTest("a lock holder sees no failure while another token leaks, and every vie
 
   for (const phase of phasesOf(scene, revision)) {
     await t.step(phase.name, async () => {
-      {
+      let tally;
+      try {
         await using _leak = await phase.leak(phase.node);
         const findings = await awaitFindings(scene, phase);
         assertStringIncludes(findings[0]!.text, "token a");
@@ -216,8 +230,11 @@ longTest("a lock holder sees no failure while another token leaks, and every vie
         await assertShownEverywhere(scene, phase.node, findings);
         await actAsNewcomer(scene, phase.node);
         console.log(findings[0]!.text);
+      } finally {
+        // Otherwise the next step would be blamed for the failures during this one.
+        tally = holder.takeTally();
       }
-      const { requests, slowestMs, failures } = holder.takeTally();
+      const { requests, slowestMs, failures } = tally;
       console.log(`token b and the probes: ${requests} requests, the slowest took ${slowestMs.toFixed()} ms`);
       assert(
         requests > 0 && failures.length === 0,
