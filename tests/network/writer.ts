@@ -70,7 +70,10 @@ function sentPackets(): number {
 const writer = await (target === "etcd" ? etcd() : paxos());
 // Warm up: open a session, find the master, and outlast the three seconds in which new peers also use TCP.
 for (const untilMs = performance.now() + 3000; performance.now() < untilMs;) await writer.write();
-const [firstNumber, firstPacket] = [await writer.proposalNumber(), sentPackets()];
+const firstNumber = await writer.proposalNumber();
+// That request has opened a TCP connection, whose packets belong to no commit.
+for (let write = 0; write < 3; write++) await writer.write();
+const firstPacket = sentPackets();
 const timesMs: number[] = [];
 while (timesMs.length < Number(count)) timesMs.push(await writer.write());
 const packets = (sentPackets() - firstPacket) / timesMs.length;
