@@ -116,7 +116,7 @@ export class InterruptingCluster extends MachineCluster {
       runWithin(realMs, () => {
         run();
         hasEnded = true;
-        // A plain `deno test` may not use the inspector. If the host paused it while this returned, the timer would end all tests.
+        // If the host paused the process while this returned, the timer would end all tests.
         while (true);
       });
       isInterruptible = false;
