@@ -1,4 +1,4 @@
-// Says how a command does what an option does in other commands.
+// Advice for a user who gives a command an option that only other commands have: how to get the same effect with this command.
 import { didYouMean } from "../system/platform/spelling.ts";
 import { DASH_ADVICE, optionsOf, SurplusArgument, type UnknownOption } from "./shared/arguments.ts";
 import type { Description } from "./shared/command.ts";

@@ -22,7 +22,10 @@ export function buildPackages(folder: string): void {
   }
 }
 
-/** The entry points of @paxos/client. `client.machine` takes its types from a user's file, which imports `machine`. */
+/**
+ * The entry points of @paxos/client. `machine` is one because users define their state machine with it, and `client.machine` takes its
+ * types from that definition.
+ */
 const ENTRIES = { client: "src/client/client", machine: "src/machine/machine", server: "src/embed/run_node" } as const;
 
 /** These modules select an implementation with top-level await, which CommonJS does not have. */

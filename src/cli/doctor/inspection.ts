@@ -103,7 +103,7 @@ function probeLock(path: string): boolean {
   }
 }
 
-/** Linux lists locks by the inode of the file, and shows the state of a process. */
+/** Returns the process that holds the lock file, and whether it is suspended. Works only on Linux, where /proc/locks lists the holder. */
 function processOf(lockPath: string): Inspection["process"] {
   if (Deno.build.os !== "linux") return null;
   const inode = Deno.statSync(lockPath).ino;

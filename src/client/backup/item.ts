@@ -38,9 +38,9 @@ export interface Backup extends Items, Disposable {
   /** The path, or another name for messages. */
   readonly source: string;
   readonly origin: Origin;
-  /** The other store whose export this is. */
+  /** The system that exported this file, if it was not paxos. */
   readonly peer?: "consul" | "etcd";
-  /** Whether a warning has said that keys are garbled, or that text was cut off. */
+  /** Whether an imported file seems to have garbled keys or cut-off text. If so, `--delete` refuses to use it. */
   readonly hasLostText?: boolean;
   /** Whether the checksum matches, if there is one. */
   readonly isIntact?: boolean | undefined;

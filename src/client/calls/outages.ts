@@ -39,7 +39,7 @@ export class OutageMonitor {
   /** The last check of each node. Observers share it, so many watches cost no more requests than a few. */
   readonly #checks = new Map<string | undefined, { readonly atMs: number; readonly result: Promise<Check> }>();
 
-  /** `survey` returns whether the node (by default, any) reaches a quorum. */
+  /** `survey` checks whether the given node reaches a quorum. Called with `undefined`, it checks whether any node does. */
   constructor(survey: (node: string | undefined) => Promise<boolean>, maxOutageMs: number) {
     this.#survey = survey;
     this.#maxOutageMs = maxOutageMs;

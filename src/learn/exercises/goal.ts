@@ -26,7 +26,7 @@ export interface Goal {
   compare?(runs: readonly Run[]): Problem | null;
   /** Adds what the goal knows about a violation of safety. */
   explain?(run: Run, violation: Problem): Problem;
-  /** Measures a run of a goal without storms. The verdict shows the highest cost of all runs. */
+  /** Measures a run, such as its duration, and formats the result. The verdict shows the highest cost. Goals with storms show none. */
   readonly cost?: { of(run: Run): number; describe(cost: number): string };
 }
 

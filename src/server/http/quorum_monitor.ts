@@ -52,7 +52,7 @@ export class QuorumMonitor {
   check(isObserved = false): void {
     this.#idleChecks = isObserved || this.#listeners.size > 0 ? 0 : this.#idleChecks + 1;
     const isWanted = this.#idleChecks < LINGERING_CHECKS;
-    // Only unanswered requests show an idle node that its own packets are lost.
+    // An idle node notices that its outgoing packets are lost only when a request goes unanswered, so make it poll its peers.
     if (isWanted) this.client.status(this.node.name, { reach: true, timeoutMs: CHECK_INTERVAL_MS }).catch(() => {});
     if (!isWanted || this.node.health.isInTouch) [this.#hasProbeFailed, this.#probedInstance] = [false, null];
     else if (!this.#isProbing) this.#probe();

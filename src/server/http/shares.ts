@@ -36,7 +36,7 @@ const RESOURCES = {
   lists: { limit: 32, what: "room for large lists", next: FIND_STALL },
   /** Each read of `/history` scans a whole change log, and may hold megabytes. */
   histories: { limit: 8, what: "room for reads of /history", next: FIND_LEAK },
-  /** Readers with and without values are counted apart, so that unnamed clients cannot lock the operator out. */
+  /** Readers of `/events` who may see values have their own pool, so that those who get redacted events cannot use up their places. */
   event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
   redacted_event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
 } as const;

@@ -111,7 +111,10 @@ function rendered<View>(
   return { outcome, revision, nodeInstanceNumber, view: render(found) };
 }
 
-/** With `isScanned`, a list that is too large for one read still yields its revision, because a client is waiting for that to change. */
+/**
+ * Reads a prefix. If the list is too large for one read, the view is `query.whenTooLarge`. With `isScanned`, the keys are then read page by
+ * page to find the list's revision, which a long poll needs to detect a change.
+ */
 async function readPrefix<View>(
   { client, name }: StoreOptions,
   query: KeyQuery<View>,

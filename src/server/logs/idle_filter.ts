@@ -24,7 +24,7 @@ export class IdleFilter {
   #master: string | null = null;
   /** Whether the latest change of the lease was a renewal. It is reported before the decision that caused it. */
   #isRenewed = false;
-  /** For the latest instances, whether all that was seen of them is a renewal. Once a message of a round is shown, the rest is too. */
+  /** For each recent instance, whether its messages are hidden. They are, until one shows that the instance is not just a lease renewal. */
   readonly #rounds = new Map<number, boolean>();
   /** The instance of the last snapshot that arrived, if it was hidden. */
   #hiddenSnapshot: number | null = null;

@@ -58,7 +58,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   } catch (error) {
     if (!(error instanceof Interruption)) throw error;
   }
-  // A replay runs the drills, instead of listing their events, only for a violation of this kind.
+  // Report a broken rule as a liveness violation, because a replay runs the drills again only for violations of that kind.
   const violation = world.violation as Violation | null;
   if (violation?.rule !== undefined) world.violation = { ...violation, kind: "liveness" };
 }

@@ -128,7 +128,7 @@ export function runOf(codes: readonly string[], bug: string | null): Run {
   return run;
 }
 
-/** Returns the moments from this one on. Messages that a move replaces disappear with the move. */
+/** Returns the moments from `index` on. A moment that drops a message is merged into the move before it, so both appear as one step. */
 export function shownFrom({ moments }: Run, index: number): readonly Moment[] {
   const shown: Moment[] = [moments[index]!];
   for (const moment of moments.slice(index + 1)) {

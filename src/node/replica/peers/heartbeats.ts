@@ -29,7 +29,7 @@ export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
  * @internal
  */
 export interface HeartbeatTopics {
-  /** Returns the fields for a peer, whose latest heartbeat is `known`. */
+  /** Returns the fields to add to a heartbeat for peer `to`. `known` is the latest heartbeat from that peer; `null` if none is current. */
   tell(to: string, known: Hello | null): Partial<Hello>;
   hear(from: string, hello: Hello): void;
 }

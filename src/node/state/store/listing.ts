@@ -105,10 +105,10 @@ function* selected(seek: Seek, { key, prefix, keysOnly, after, separator }: Sele
   }
 }
 
-/** Sorts rows in place, for `takeRows`. */
+/** Returns a `Seek` over these rows, for `takeRows`. Sorts the array in place first. */
 export function seekIn(rows: Row[]): Seek {
   rows.sort(([a], [b]) => compareKeys(a, b));
-  // A selection only moves forward.
+  // A selection asks for keys in ascending order, so each search continues where the previous one stopped.
   let at = 0;
   return function* (key) {
     while (at < rows.length && compareKeys(rows[at]![0], key) < 0) at++;

@@ -31,7 +31,10 @@ export interface Provisional {
 
 const EMPTY: StoreState = { leases: [], leasesRevision: 1, deletions: [], floor: 1 };
 
-/** The number of deletions to remember. Forgetting one only wakes readers of unrelated prefixes. */
+/**
+ * How many deletions are remembered. Dropping an older one raises `floor`, which at worst makes an unchanged key or prefix look changed to
+ * a waiting reader.
+ */
 const MAX_DELETIONS = 64;
 
 /** The keys and leases behind `Values`. Changes are provisional until `commit`, and cost nothing for other keys. */

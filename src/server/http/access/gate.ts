@@ -6,7 +6,7 @@ import type { Audit } from "./audit.ts";
 import type { TokenLimits } from "./token_limits.ts";
 
 export interface AccessRules {
-  /** Whether the service is bound to a loopback address, or trusts its network as much. */
+  /** Whether values may be served without TLS and a token: the address is loopback, or the option `trustsNetwork` is set. */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
   /** Without tokens, nobody is asked for one. */
