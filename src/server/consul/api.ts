@@ -9,10 +9,10 @@ import { refuseTenant } from "./protocol.ts";
 import { SESSION_ROUTES } from "./sessions.ts";
 import { transactionRoute } from "./transactions.ts";
 
-/** To Consul's clients, 401 means that ACLs are turned off. 500 is the only status that Patroni retries. */
+/** Statuses to replace: Consul's clients take 401 to mean that ACLs are turned off, and Patroni retries only after a 500. */
 const STATUSES: Readonly<Record<number, number>> = { 401: 403, 503: 500 };
 
-/** Consul asks for no token here, so health checks send none. */
+/** These routes need no token, because Consul requires none for them and so health checks send none. */
 function isPublic(path: string): boolean {
   return path === "/v1/status/leader" || path === "/v1/status/peers";
 }
@@ -38,7 +38,7 @@ const route: Route = (access, request, url) => {
   refuseTenant("X-Consul-Namespace", request.headers.get("x-consul-namespace"));
   refuseTenant("X-Consul-Partition", request.headers.get("x-consul-partition"));
   if (pathname === "/v1/kv" && request.method === "DELETE") {
-    // Consul deletes nothing here, and an empty variable in a script gives this path.
+    // Refuse instead of deleting every key: a script with an empty variable sends this path, and Consul deletes nothing for it.
     return text(400, "name a key or prefix; to delete every key, use /v1/kv/?recurse");
   }
   for (const [path, answer] of CONSUL_ROUTES) {

@@ -42,7 +42,7 @@ export const keyRoute: Route = (access, request, { pathname, searchParams: query
   if (path === null) return readAs(options, query, wait, readerOf(access, key, query));
   const cleanKey = path.startsWith(ROUTE) ? keyOf(path, prefix) : null;
   const mayRead = (key: string) => access.may("read", { key, prefix }) || (prefix && partsOf(access, key) !== null);
-  // The token may cover only one of the two names.
+  // The key has two possible names, from the literal path and from the clean one. The token may have the right to read only one.
   const mayReadClean = typeof cleanKey === "string" && mayRead(cleanKey);
   if (mayReadClean && !mayRead(key)) return redirectTo(path, request);
   const [literal, clean] = [readerOf(access, key, query), mayReadClean ? readerOf(access, cleanKey, query) : null];
@@ -57,7 +57,7 @@ function keyOf(pathname: string, prefix: boolean): string | RequestError {
   return invalid === null ? key : new RequestError(invalid);
 }
 
-/** Returns the token's prefixes, if it may list only those of a wider one. Consul then leaves the other keys out. */
+/** If the token may read only some prefixes below `key`, returns those; otherwise `null`. As in Consul, the list omits other keys. */
 function partsOf(access: Access, key: string): string[] | null {
   if (access.may("read", { key, prefix: true })) return null;
   const { read, write } = access.authenticate();
@@ -75,7 +75,7 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   // Consul accepts the misspelling too.
   const separator = query.get("separator") || query.get("seperator") || "";
   const isRaw = !prefix && query.has("raw");
-  // Consul has no empty key, and its clients cannot write one back. Several of the token's prefixes may share a folder.
+  // Skip the empty key, which Consul's clients cannot write back, and repeats of a folder that several of the token's prefixes share.
   const itemsOf = ({ entries }: KvListing, last = { name: "" }) =>
     entries.flatMap<unknown>((entry) => {
       const name = keysOnly ? folderOf(entry.key, key, separator) ?? entry.key : entry.key;
@@ -116,13 +116,13 @@ async function write(access: Access, key: string, request: HttpRequest, query: U
   if (verb === "delete-tree") return await deleteTree(access, key);
   const outcome = await execute(access, [operation]);
   if (outcome.outcome === "not_chosen" && outcome.failure === "no_lease" && verb === "lock") {
-    // Patroni looks for the first two words.
+    // Patroni recognizes this error by the words "invalid session".
     return text(500, `invalid session "${session}": it has expired or was destroyed`);
   }
   return booleanResponse(outcome.outcome === "chosen");
 }
 
-/** Consul's clients have no way to ask for batches, and must be able to empty a full store. `/v1/txn` stays atomic. */
+/** Deletes in batches if necessary, because Consul's clients cannot ask for that and must be able to empty a full store. */
 async function deleteTree(access: Access, key: string): Promise<HttpResponse> {
   const outcome = await access.write(
     validate<Step[]>("operation", steps, [{ op: "delete", key, prefix: true }]),

@@ -27,7 +27,7 @@ export class PriorState {
   readonly #rows = new Map<string, Row | undefined>();
   readonly #prefixes: string[] = [];
   readonly #clusterId: string | undefined;
-  /** The rows are current up to its position. */
+  /** `#rows` includes all changes up to this cursor's position. */
   readonly #cursor: ChangeCursor;
 
   /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
@@ -44,7 +44,7 @@ export class PriorState {
     if (found.outcome === "refused" && found.cause === "too_large") throw resultsTooLarge();
     if (found.outcome !== "value") throw notApplied(found.reason);
     const { entries, node, nodeInstanceNumber } = found;
-    // Nodes of 0.3 serve no changes. After the commit, it would be too late to find that out.
+    // Check now that the node serves changes, which release 0.3 does not. After the commit, it would be too late to refuse.
     const after = revisionAt(nodeInstanceNumber) - 1;
     const probe = await client.changes({ key: "", prefix: false, after, node, timeoutMs: PEER_TIMEOUT_MS });
     if (probe.outcome !== "value") throw notApplied(`node ${node} does not report changes`);

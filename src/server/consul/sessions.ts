@@ -19,7 +19,7 @@ const MAX_TTL_MS = 24 * 3_600_000;
 const MAX_LOCK_DELAY_MS = 60_000;
 /** Leases wake no watchers, so a blocking query on sessions reads again at this interval. */
 const POLL_MS = 1000;
-/** Consul's default check. A node's failure does not fail it here, but see `orphans.ts` for its removal. */
+/** Consul's default health check. It is accepted, but a node's failure ends no session here. Only its removal does: see `orphans.ts`. */
 const NODE_CHECK = "serfHealth";
 
 const noChecksBut = (...allowed: string[]): Shape =>
@@ -127,7 +127,7 @@ async function list(
   const { client, polls, stopping } = options;
   if (!local) await requireQuorum(options);
   const reader = local ? readLocalSessions : readSessions;
-  // Every read of leases has the same index, so waiting needs only the cheapest.
+  // Every read of leases returns the same index, so wait with the cheapest one, which asks for a single lease.
   const probe = reader(options, { lease: "-", viewer: access.viewer() });
   const [readId, read] = [`sessions index ${local}`, async () => (await probe())!];
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
@@ -164,7 +164,7 @@ function readSessions(
   };
 }
 
-/** The protocol has no local read of leases. */
+/** Reads the leases directly from this node's store, because the client protocol has no local read of leases. */
 function readLocalSessions(
   { node: { state } }: StoreOptions,
   { node, lease, viewer }: Filter,
@@ -172,7 +172,7 @@ function readLocalSessions(
   return () => {
     const { leases, leasesRevision } = state.store!;
     const all = Iterator.from(lease === undefined ? leases.withPrefix("") : [leases.get(lease) ?? []].flat());
-    // Only those that the caller sees count towards the limit.
+    // Only the leases that the caller may see count towards the size limit.
     const shown = all.flatMap((one) => one.delayedKeys ? [] : viewer.shown([one]));
     const { items, next } = take(shown, Infinity, MAX_LIST_BYTES);
     const live = items.sort((a, b) => a.createRevision - b.createRevision);

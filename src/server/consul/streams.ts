@@ -13,7 +13,7 @@ const encoder = new TextEncoder();
 export interface Source<Page> {
   readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
   readonly itemsOf: (page: Page) => readonly unknown[];
-  /** Returns an index that every change after the first page exceeds. */
+  /** Returns the index to report for the list. Every change made after the first page was read must have a higher one. */
   readonly indexOf: (first: Page & { readonly revision: number }) => number;
 }
 

@@ -52,7 +52,7 @@ export const transactionRoute: Route = async (access, request, { searchParams: q
 async function writeAll(access: Access, options: StoreOptions, operations: readonly Operation[]) {
   const hasGets = operations.some(({ verb }) => GETS.includes(verb));
   const { state } = options.node;
-  // Only the subclass knows what its writes do.
+  // A customized state machine may apply writes in its own way, so the results cannot be computed from the prior state.
   const isOpaque = isCustomized(state.machine);
   if (hasGets && isOpaque) {
     throw new RequestError("with a custom state machine, a transaction cannot both get and write: split it", 501);
@@ -60,7 +60,7 @@ async function writeAll(access: Access, options: StoreOptions, operations: reado
   const prior = isOpaque
     ? null
     : PriorState.fromCopy(options, operations) ?? (hasGets ? await PriorState.fromRead(options, operations) : null);
-  // Partial results give every written key the new index.
+  // Without the prior state, the results report the new index for every written key, so unchanged keys must get that index too.
   const keepsRevisions = prior !== null && state.rules.keepsRevisions;
   const outcome = await execute(access, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") {
@@ -83,7 +83,7 @@ function operationsOf(body: unknown): Operation[] {
       throw new RequestError("paxos supports only KV operations in transactions", 501);
     }
     if (kv === undefined || (!kv.key && !kv.verb.endsWith("-tree"))) throw new RequestError("Must provide key");
-    // The results may echo these flags, and must not fail after the commit.
+    // The results may echo these flags. Validate them now, because building the results must not fail after the commit.
     if (kv.verb === "get-or-empty") validate("Flags", flags, kv.flags ?? "0");
     try {
       return { key: "", flags: "0", index: 0, session: "", ...kv, value: Uint8Array.fromBase64(kv.value ?? "") };

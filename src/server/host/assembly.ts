@@ -186,7 +186,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const sender = { cluster, from: name, leaseWindowMs };
   const allowsMixedMode = (peer: string, message: PeerMessage) =>
     node.heartbeats.mixesWith(peer) ||
-    // A node must get the cluster ID from a snapshot before its heartbeats count.
+    // A node's heartbeats count only once it has the cluster ID, so let through the messages by which it gets that ID.
     (message.clusterId !== node.state.clusterId &&
       (message.type === "join" || message.type === "snapshot" || isTransfer(message) || !!flowOf(message))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a recovery.

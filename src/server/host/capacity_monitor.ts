@@ -7,7 +7,7 @@ import type { NodeEvent } from "./log.ts";
 const PROBE_INTERVAL_MS = 1000;
 /** A condition is logged again only after it was absent for this long, so a store at a threshold does not fill the log. */
 const QUIET_MS = 600_000;
-/** The end of a refusal is logged once it has lasted this long. */
+/** How long no write must have been refused for lack of room before the log says that the store can grow again. */
 const SETTLED_MS = 10_000;
 
 type Usage = Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals">;

@@ -3,7 +3,7 @@ import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
 const SILENT_INTERVALS = 6;
-/** A normal admission is over by then. */
+/** How long a node may lack its vote before the log says why. A normal admission takes less time. */
 const ADMISSION_MS = 5000;
 const CHECK_MS = 250;
 
@@ -28,7 +28,7 @@ export class ClusterLog {
   #differenceCode: Diagnostic["code"];
   readonly #reasonsToWait = new Set<string>();
   #troubles: readonly string[] = [];
-  /** The last uptime at which the node was empty and received the store. It cannot hear heartbeats until it has the cluster ID. */
+  /** The uptime at which this node was last seen in a refill. Peers' silence counts from then, because it could not hear them earlier. */
   #refilledAtMs = -Infinity;
   /** The storage ID of each member, and the uptime at which it was first listed. */
   #members = new Map<string, { readonly memory: string | null; readonly sinceMs: number }>();
@@ -94,7 +94,7 @@ export class ClusterLog {
     this.log("waiting", reason.text);
   }
 
-  /** A cloned node, or one with another state machine file, would otherwise not say why it takes no part. */
+  /** Logs new troubles about a clone of this node or a differing state machine file. Nothing else says why the node takes no part. */
   #checkTroubles(): void {
     const { copies, machines } = this.node;
     const troubles = [...copies.troubles, ...machines.code.troubles];

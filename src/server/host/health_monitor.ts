@@ -107,7 +107,7 @@ export class HealthMonitor {
     this.#recordDrop(peer, "other_configuration", peer, text, mayBeTransient);
   }
 
-  /** Only logs, because `status` recognizes a node of 0.1 by itself. */
+  /** Logs once that a peer runs release 0.1. It records no diagnostic, because `status` recognizes such a node by itself. */
   onOutdated(peer: string): void {
     if (!this.#outdated.has(peer)) this.warn(describeOutdated(peer));
     setBounded(this.#outdated, peer, true, MAX_RECORDS);

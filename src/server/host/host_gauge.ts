@@ -29,10 +29,10 @@ import { memoryLimit } from "./memory_limit.ts";
 const MIN_YOUNG_BYTES = 24 * 2 ** 20;
 /** The margins of `spareInHeap` already allow for this much of the young generation. */
 const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
-/** With more free space, the periodic check measures often enough. Listing the segments of a large store takes milliseconds. */
+/** Above this much free space, only the periodic check measures the disk, because listing a large store's segments takes milliseconds. */
 const AMPLE_BYTES = 1_000_000_000;
 
-/** The entry sizes that a node reports. They are few, because each change costs a heartbeat. */
+/** The limits on the size of an entry that a node may report. There are only a few, because each change of the limit costs a heartbeat. */
 const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
 /** The weight of the segments for the largest value: its change, and a page of twice that size. */
 const OVERWRITE_WEIGHT = 3_300_000;
@@ -44,7 +44,7 @@ const VOLATILE: Readonly<Record<number, string>> = {
   0x794c7630: "overlayfs",
 };
 
-/** Returns the type of the file system that holds a file, if it is one of those. */
+/** Returns the name of the file system that holds `path`, if it is listed in `VOLATILE`. */
 export function volatileFileSystemOf(path: string): string | undefined {
   return platform.os === "linux"
     ? VOLATILE[queryIfPermitted("statfs", () => statfsSync(path).type >>> 0) ?? 0]
@@ -99,7 +99,8 @@ export class HostGauge {
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
     const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
-    // V8 does not report that size. The new space is two thirds of it, and grows to its limit early when the store grows.
+    // V8 does not report the young generation's size. Estimate it from the new space, which is two thirds of it and reaches its limit early
+    // when the store grows.
     const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     this.#youngBytes = Math.max(this.#youngBytes, 1.5 * (newSpace?.space_size ?? 0));
     const memoryBytes = this.#memoryBytes;

@@ -69,7 +69,7 @@ export class InboundFilter {
     // Prevents a downgrade to unencrypted messages by an attacker who drops or replays traffic.
     if (sender !== null && !isClientName(sender) && isSigned(protection) && allEncrypt?.()) {
       drops.count("only a signature");
-      // Only release 0.1 cannot encrypt. Other messages may have been under way during its upgrade.
+      // Only release 0.1 cannot encrypt. Report it only for a join request: other messages may have been sent before its upgrade.
       const decoded = decodeDatagram(decoder.decode(payload));
       if (decoded.kind === "peer" && decoded.message.type === "join") monitor.onOutdated(sender);
       return [];
@@ -158,7 +158,10 @@ export class InboundFilter {
     return [];
   }
 
-  /** A host of another cluster must not become the route to the peer of its name, unless it asks to join. It gets a direct reply, so that it reports the conflict. */
+  /**
+   * Records how to reach the peer, unless the sender has another cluster ID and is not asking to join. Such a sender gets a direct reply to
+   * its sync instead, so that it can report the conflict.
+   */
   #recordRoute({ from: peer, message }: FromPeer, origin: Origin): void {
     const clusterId = this.options.clusterId?.();
     if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId || message.type === "join") {

@@ -60,7 +60,7 @@ export class Server {
     });
     ({ promise: this.finished, resolve: this.#finish } = Promise.withResolvers<Error | null>());
     parts.saver.resume = (run) => this.#step(run);
-    // A save may be under way, so the input waits for its end.
+    // A save may be in progress, so deliver the input in a microtask, after the save has returned.
     parts.saver.spaceChanged = () =>
       queueMicrotask(() => this.#step(() => this.#loop.push({ kind: "timer", name: ROOM_CHANGED })));
     parts.saver.failed = (error) => this.#shutDown(error);
@@ -123,7 +123,7 @@ export class Server {
     try {
       this.#parts.saver.verify();
     } catch (error) {
-      // Clients can use up all descriptors, which says nothing about the file. The next check tries again.
+      // Running out of file descriptors, which clients can cause, does not mean that the file is damaged. The next check tries again.
       if (!isOutOfDescriptors(asError(error).cause)) throw error;
     }
   }

@@ -65,7 +65,7 @@ export class StateSaver implements Store {
     };
   }
 
-  /** Names the segments of other state files. They are never deleted, because such a file may have been moved away to keep it. */
+  /** Returns a notice for each segment directory of another state file. These are never deleted: the operator may have kept that file. */
   notices(): string[] {
     return this.segments.otherDirectories(this.changeLog.directory).map((path) =>
       `${path} holds the keys of an earlier state file of node ${this.owner.name}, and is not in use: ` +
@@ -91,7 +91,7 @@ export class StateSaver implements Store {
     });
   }
 
-  /** Saves the node's last state, unless that would have to wait: its peers know all that is unsaved. Throws if the save fails. */
+  /** Saves the node's last state, or throws. Skips the save if it would have to wait, because the peers know everything that is unsaved. */
   saveAtShutdown(): void {
     if (!this.changeLog.isReady) return;
     this.save(this.node.save(), (error) => {

@@ -45,7 +45,7 @@ export class TcpCheck {
   async #test(name: string, signal: AbortSignal): Promise<void> {
     const addresses = this.addressesOf(name);
     if (addresses.length === 0) return;
-    // The address that datagrams come from is listed first, and may be a NAT's. Operators know the configured one.
+    // Report the last address, which is the configured one that operators know. The first is where datagrams come from, perhaps a NAT.
     const link = { name, address: formatAddress(addresses.at(-1)!) };
     this.#links.set(name, { ...link, connects: null });
     try {

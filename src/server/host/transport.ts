@@ -187,9 +187,9 @@ export class Transport {
       this.#connections.clearReconnectDelay(peer);
       sendOverTcp(drop);
     };
-    // A peer that has just restarted should not get its store in datagrams.
+    // Allow reconnecting at once, so that a peer that has just restarted gets its store over TCP and not in datagrams.
     if (tcpOnly) this.#connections.clearReconnectDelay(peer);
-    // If two hosts have the peer's name, the connection leads to only one of them.
+    // With several addresses, keep using UDP too: two hosts may have the peer's name, and the connection reaches only one of them.
     const avoidsUdp = tcpOnly && addresses.length === 1;
     for (const address of addresses) {
       if (!avoidsUdp && datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);

@@ -25,7 +25,7 @@ export function admitAsRead(request: HttpRequest): void {
   uploadShares.get(request)?.();
 }
 
-/** Charges a request to its user: its connection, its place among the requests, and the memory of large bodies, which take turns. */
+/** Counts the connection, the request and any large body towards the user's shares, then answers. Large bodies wait for free memory. */
 export async function admit(shares: Shares, exchange: Exchange, answer: Answer): Promise<HttpResponse> {
   const { user, method } = exchange;
   if (!exchange.carrier.link.assign(user)) return busyResponse("has too many connections");
@@ -72,7 +72,7 @@ function pace(user: string): Promise<void> | null {
   return pacers.get(user)!.admit(pacedUsers * TURN_BYTES / RESPONSES_PER_TURN);
 }
 
-/** Most bodies of unknown length are small. At the full limit, two of them would hold up all others. */
+/** Assumes `MAX_COMMAND_BYTES` for a body of unknown length. Most are small, and at the maximum size two would hold up all others. */
 function expectedBytes({ headers, body }: HttpRequest): number {
   if (body === null) return 0;
   return Math.min(parseInt(headers.get("content-length") ?? `${MAX_COMMAND_BYTES}`), MAX_UPDATE_BYTES);

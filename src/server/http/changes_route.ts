@@ -29,11 +29,11 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
   const { client, node, polls, stopping } = access.read({ key, prefix });
 
-  // Only a quorum can tell a node that is behind from a revision of another cluster.
+  // Read through a quorum. If `after` is ahead of this node, only that shows whether the node lags or `after` is from another cluster.
   if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {
     const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
     if (found.outcome !== "value") return readFailureResponse(found);
-    // A transfer shows that the peers have the version, and they answer meanwhile.
+    // Do not refuse during a transfer: it shows that the peers have the required version, and they answer in the meantime.
     if (node.state.version < CHANGES_VERSION && node.transfer.stage === null) {
       if (!node.voter.hasVote) return notJoined(node.name);
       const reason = `/changes needs protocol version ${CHANGES_VERSION} on node ${node.name}: see paxos status`;
@@ -52,7 +52,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
       // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
       // that save. Only within the node's step does `hasVoted` tell.
       const isFinal = isParked && !node.out.hasVoted;
-      // Another node may have a longer history, or more room for answers.
+      // Use the result only if it has changes. Otherwise ask through the client: another node may have a longer history, or more room.
       if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;
       wake();
     });
@@ -75,7 +75,7 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   if (polled === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
   if (polled === "cut_off") return readFailureResponse(CUT_OFF);
   if (polled === "timeout" && (signal.aborted || stopping.aborted)) return json(200, { revision: after, changes: [] });
-  // The revision of a quiet key must move on too, or it would fall out of the history.
+  // After a timeout, read again to give the client a newer revision. Its old one would otherwise fall out of the history.
   const found = polled === "timeout" ? await polls.read(readId, read) : polled;
   if (found.outcome === "gap") return gapResponse(after, NO_HISTORY, found.oldest);
   if (found.outcome !== "value") return readFailureResponse(found);

@@ -5,7 +5,7 @@ import type { HttpRequest, RequestHeaders } from "./requests.ts";
 /** Nearly all requests to one service name the same host, and checking it parses a URL. */
 const lastTrustedHost = new WeakMap<readonly string[], string>();
 
-/** Returns why the request is refused; `null` if no other site can misuse it. A browser has verified `certified` names. */
+/** Returns why the request is refused; `null` if no other site can misuse it. `certified` lists the certificate's host names. */
 export function crossSiteRefusal(
   request: HttpRequest,
   path: string,

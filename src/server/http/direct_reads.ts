@@ -7,7 +7,7 @@ import type { ClientRequest, ClientResponse, GetRequest, ListRequest } from "../
 import { encodeText } from "../../system/platform/bytes.ts";
 import { platform } from "../../system/platform/platform.ts";
 
-/** A read is late at the second check after its start. */
+/** The interval between checks for late reads. A read counts as late at the second check after it began. */
 const CHECK_MS = 50;
 /** After a late read, reads go for at least this long through the client, which knows the faster nodes. */
 const AVOID_MS = 2000;
@@ -65,7 +65,7 @@ export class DirectReads {
     for (const read of this.#waiting.values()) read.settle(null);
   }
 
-  /** The client prefers a master after a write. That node needs no poll, and already has the value. */
+  /** Reads go to this node only while the client prefers it. After a write it prefers the master, which can answer without a poll. */
   #mayAskNode(): boolean {
     if (this.client.preferredNode !== this.node.name || this.#waiting.size >= MAX_WAITING) return false;
     if (this.#avoidUntilMs === null) return true;
@@ -91,13 +91,13 @@ export class DirectReads {
     return new Promise((resolve, reject) => {
       let hasAskedClient = false;
       const settle = (response: ClientResponse | null) => {
-        // On a slow network, a late response is still the first.
+        // Keep waiting after a read is marked late (`null`): on a slow network, the node may still answer before the client does.
         if (response !== null) this.#waiting.delete(requestId);
         try {
           const value = response && valueOf(response);
           if (value !== null) return resolve(value);
         } catch (error) {
-          // The caller is the node's messenger, which must not fail with one request.
+          // Reject instead of throwing, because the node's messenger calls this function and must not fail because of one request.
           return reject(error);
         }
         if (!hasAskedClient) askClient().then(resolve, reject).finally(() => this.#waiting.delete(requestId));
@@ -128,7 +128,7 @@ function textOf(response: ClientResponse): GetOutcome | null {
 function listingOf(response: ClientResponse): KvReadOutcome<KvListing> | null {
   if (response.result !== "listed") return null;
   const { rows, revision, nodeInstanceNumber } = response;
-  // A buffer for each value would burden the garbage collector.
+  // `encodeText` avoids a separate buffer for each value, which would burden the garbage collector.
   const entries = rows.map((row) => entryWith(row, encodeText));
   return { outcome: "value", entries, revision, nodeInstanceNumber, node: response.node };
 }

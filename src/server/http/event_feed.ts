@@ -60,7 +60,7 @@ export class EventFeed implements NodeLog {
     else this.#publish(event.kind, eventFields(event));
   }
 
-  /** Publishes changes. Streams stay open without a quorum, because they serve to diagnose the node. */
+  /** Tells the readers when the quorum is lost or regained. Streams stay open without a quorum, because they help to diagnose the node. */
   reportQuorum(hasQuorum: boolean): void {
     if (hasQuorum !== this.#hasQuorum) this.#publish("cluster", hasQuorum ? QUORUM_REGAINED : QUORUM_LOST);
     this.#hasQuorum = hasQuorum;

@@ -47,7 +47,7 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
   }
 }
 
-/** Programs rely on this wording. Only values that a store without a quota could not hold are cut. */
+/** Describes an entry in wording that programs rely on. It cuts only values that are too long for a store without a quota. */
 function stableText(entry: Entry): string {
   const text = describeEntry(entry);
   return text.length > MAX_COMMAND_BYTES ? describeEntry(shortened(entry)) : text;

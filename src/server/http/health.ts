@@ -33,7 +33,7 @@ export class Health {
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer");
     const reasons = publicStatus(status).troubles.map(({ text }) => text);
-    // Peers ignore the probes of an empty node until it has the store.
+    // During a transfer, report that instead of a missing quorum: peers ignore the probes of an empty node until it has the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
@@ -50,13 +50,13 @@ export class Health {
     return status === null ? text(503, "the node does not answer: restart it") : text(200, "ok");
   }
 
-  /** Readiness, for load balancers and rolling restarts. Those stop the next node once it passes, so this one must vote. */
+  /** Readiness, for load balancers and rolling restarts. It requires a vote, because a rolling restart then stops the next node. */
   async readyz(isStopping: boolean): Promise<HttpResponse> {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#quorumStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
-    // While a majority is merely unknown, this node may be right, and failing would take every node out of service.
+    // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out of service.
     const isWrong = status.outvoted || status.troubles.some(isDivergence);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);

@@ -203,11 +203,11 @@ export class HttpService {
       ? { answer: adapter.route, ...(adapter.isPublic(path) && { audience: "public" }) }
       : routeOf(path);
     const secret = tokens ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
-    // Probes have a share of their own, because a load balancer would otherwise drop a node for one application's leak.
+    // Health probes count as a separate user. Otherwise one application's leak could starve them, and a load balancer would drop the node.
     const name = entry?.audience === "probe" || onlyProbes ? null : this.#gate.identify(secret)?.name;
     request.user = name ?? (entry?.audience === undefined ? OTHERS : MONITORING);
     const route = () => {
-      // Probes come under any host name, and the metrics address has nothing that another site could misuse.
+      // Skip the check at the metrics address: probes may use any host name, and it serves nothing that another site could misuse.
       const refusal = onlyProbes ? null : crossSiteRefusal(request, path, this.#hosts, certificate?.names);
       if (refusal !== null) return text(403, refusal);
       if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {

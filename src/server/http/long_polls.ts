@@ -19,7 +19,7 @@ export interface LongPoll<T> extends Target, Requester {
   /** Polls with the same ID share the results of `read`. */
   readonly readId: string;
   readonly read: () => Promise<T>;
-  /** Waits in place of a subscription to the key. Whenever it wakes the poll, `hasChanged` is true. */
+  /** Replaces the default subscription to the key. When it calls `wake`, `isNew` is called with `hasChanged` set to true. */
   readonly subscribe?: (wake: () => void) => (() => void) | null;
   /** Whether a result ends the poll. `hasChanged` is false if a change is merely possible, as after a snapshot. */
   readonly isNew: (result: T, hasChanged: boolean) => boolean;
@@ -118,7 +118,7 @@ export class LongPolls {
     }
   }
 
-  /** Counts a poll; `null` if there is no room. Calls `end` at shutdown, and after `onEvicted` if another user needs its place. */
+  /** Registers a poll; `null` if there is no room. `end` is called at shutdown, or after `onEvicted` if another user needs the place. */
   admit(user: string, end: () => void, onEvicted: () => void): Release | null {
     const release = this.pool.take(user, { idleSinceMs: Infinity, evict: () => (onEvicted(), end()) });
     if (release === null) return null;

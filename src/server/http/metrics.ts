@@ -152,7 +152,7 @@ function byLabel(label: string, values: readonly (readonly [string, number | boo
   return values.flatMap(([key, value]): Sample[] => value === null ? [] : [[{ [label]: key }, Number(value)]]);
 }
 
-/** A number is the only sample, without labels. */
+/** If `value` is a number, the family has that one sample, without labels. */
 function family(type: Family["type"], name: string, help: string, value: number | readonly Sample[]): Family {
   return { name, type, help, samples: typeof value === "number" ? [[{}, value]] : value };
 }

@@ -59,11 +59,11 @@ export class Monitoring {
 
   events(access: Access, { method, user }: HttpRequest): HttpResponse {
     const { feed, observed } = this.options;
-    // nginx would hold events back until its buffer is full.
+    // `x-accel-buffering` stops nginx from holding events back until its buffer is full.
     const headers = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
     if (method === "HEAD") return new HttpResponse(200, null, headers);
     const hasValues = access.may("read", EVERY_KEY);
-    // The stream ends when the token loses this right.
+    // Record the read, so that the stream ends if the token loses the right to it.
     if (hasValues) access.read(EVERY_KEY);
     const holder = { idleSinceMs: Infinity, evict: () => {} };
     const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);

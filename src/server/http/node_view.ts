@@ -38,7 +38,7 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly traffic: Readonly<Traffic>;
 }
 
-/** An empty node would report that no key exists, and an outvoted one has wrong values. Other nodes may answer for them. */
+/** Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong values. */
 export function hasCopy({ state, stateChecksums }: NodeView): boolean {
   return state.store !== null && !state.members.isFounding && stateChecksums.outvotedAt === undefined;
 }

@@ -13,7 +13,7 @@ const NAMES = {
   ttl: /^(ttl.*|tll|expir.*|maxage|[ep]x)$/,
   lease: /^(lease|laese|lesae)$/,
 };
-/** The features whose absence changes the result. On a read, `revision` or `ttl` can only be meant for a cache. */
+/** The features that must not be ignored, because they change the result. On a read, `revision` or `ttl` can only be meant for a cache. */
 const RELIED_ON = { read: ["prefix", "after"], write: ["cas", "ttl", "lease", "prefix"] } as const;
 
 /** Throws if the query has any other parameter, or repeats one. */
@@ -26,7 +26,7 @@ export function allowOnly(query: URLSearchParams, ...allowed: string[]): void {
 
 /** Refuses only what asks for a feature that the route lacks. Programs for 0.1 to 0.3 may send any other parameter. */
 export function allowHarmless(query: URLSearchParams, access: "read" | "write", ...allowed: string[]): void {
-  // Even an empty iterator is slow.
+  // This shortcut matters, because iterating over the parameters is slow even if there are none.
   if (query.size === 0) return;
   for (const [name, value] of query) {
     const word = name.toLowerCase().replace(/[-_]/g, "");

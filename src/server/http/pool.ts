@@ -1,6 +1,6 @@
-/** A claim that has made no progress for this long goes to whoever needs it. */
+/** A claim is an amount taken from a pool. If its holder has been idle for this long, it is stalled, and a full pool may end it. */
 export const STALL_MS = 10_000;
-/** Waiting claims are refused if no other has ended for this long. */
+/** Claims that wait for room are refused if no claim has been released for this long. */
 export const MAX_WAIT_MS = 5000;
 
 /** The holder of a claim. The pool calls `evict` when it takes the claim away. */
@@ -57,7 +57,7 @@ export class Pool {
     return this.#accounts.get(user)?.used ?? 0;
   }
 
-  /** Returns `null` if the user gets no more. */
+  /** Claims an amount, and returns the function that releases it; `null` if there is no room for this user. */
   take(user: string, holder: Holder | null = null, amount = 1): Release | null {
     return this.#take(this.#accountOf(user), holder, amount) ?? this.report();
   }
@@ -131,7 +131,7 @@ export class Pool {
     holder.evict();
   }
 
-  /** The smallest users go first. `isLastTry`: those that still do not fit are refused. */
+  /** Admits waiting claims, starting with the users that hold the least. With `isLastTry`, it refuses those that still do not fit. */
   #admitWaiting(isLastTry: boolean): void {
     clearTimeout(this.#waitTimer);
     this.#waitTimer = undefined;
@@ -156,7 +156,7 @@ export class Pool {
   }
 }
 
-/** Of claims that are not idle, it returns the oldest. */
+/** Returns the claim whose holder has been idle the longest. If none is idle, returns the oldest claim. */
 function idlestOf(claims: Iterable<Claim>): Claim | undefined {
   let idlest: Claim | undefined;
   for (const claim of claims) {

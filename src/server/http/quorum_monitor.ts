@@ -2,7 +2,7 @@ import type { PaxosClient } from "../../client/client.ts";
 import type { NodeView } from "./node_view.ts";
 
 export const CHECK_INTERVAL_MS = 1000;
-/** How long a node that is out of touch tries to read through any node. Shorter outages end no request. */
+/** How long a node without a quorum of its own tries to read through any other node. Shorter outages end no request. */
 const PROBE_MS = 3000;
 /** How many checks continue after the last waiting client has left, so that one that retries after an error fails fast too. */
 const LINGERING_CHECKS = 10;

@@ -35,7 +35,7 @@ export async function relayRoute(
   if (work !== "write") admitAsRead(http);
   const response = await relay(access, request, (store, checked) => forward(store, target, checked, http))
     .catch((error) => {
-      // A proxy may have sent this write before, when the token had other rights. A refusal would deny that.
+      // If the token's rights have changed, a proxy may have sent this write before, with success. Give no answer instead of a refusal.
       const hadOtherRights = (url.searchParams.get("rights") ?? rights) !== rights;
       if (work === "write" && hadOtherRights && error instanceof RequestError) return null;
       throw error;
@@ -46,13 +46,13 @@ export async function relayRoute(
   const reply: RelayReply = {
     via: name,
     members: node.state.members.names,
-    // With the same ID, the polls that one change wakes share the memory of their answer.
+    // A constant request ID makes the answers to the polls that one change wakes identical, so that they can share memory.
     response: response && { ...response, requestId: "-" },
     readable: [...read, ...write].sort()[0],
     rights,
     master: node.leaseStatus().master,
   };
-  // A TCP load balancer would keep sending the connection's requests to this node.
+  // If this node is cut off, close the connection. A TCP load balancer would otherwise keep sending its requests here.
   return json(200, reply, response === null && !node.health.isInTouch ? { connection: "close" } : {});
 }
 
@@ -64,13 +64,14 @@ async function forward(
 ): Promise<ClientResponse | null> {
   if (disconnected.aborted) return null;
   const member = target === name ? { name, address: "" } : node.state.members.find(target);
-  // Clients go on asking a removed member. To them it is a node that is down, not a fault of this one.
+  // Clients may go on asking a removed member. Let the request time out as if that node were down, instead of blaming this one.
   const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
     member ? client.relay(member, request, timeoutMs, signal) : waitForTimeout(timeoutMs, signal);
   if (!isLongPoll(request) || !("timeoutMs" in request)) {
-    // Behind a load balancer, the client's retry may reach a node that is not cut off.
+    // Give up at once if this node is cut off from the target. Behind a load balancer, the client's retry may reach one that is not.
     const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
-    // The audit log needs the outcome of a write whose client has left. Waiting for a dead peer would hold its memory.
+    // Wait for a write to this node even if the client leaves, because the audit log needs its outcome. Do not do so for a peer, which may
+    // be dead: the write would keep its memory until the timeout.
     const outlasts = request.operation === "propose" && target === name;
     return isOutOfReach
       ? null
@@ -84,7 +85,7 @@ async function forward(
   let hasGivenWay = false;
   const release = polls.admit(user, () => end.abort(), () => hasGivenWay = true);
   if (release === null) return busy;
-  // The target does not hear of a disconnect, and keeps the poll until its timeout.
+  // Limit the poll's timeout, because the target is not told when the client disconnects and keeps the poll until then.
   const timeoutMs = Math.min(request.timeoutMs, HOLD_MS);
   const response = await ask({ ...request, timeoutMs }, timeoutMs || HOLD_MS, end.signal).finally(release);
   return response ?? (hasGivenWay ? busy : null);

@@ -24,7 +24,7 @@ const RESOURCES = {
   /** Requests in progress, including long polls. */
   requests: { limit: 10_000, what: "room for requests", next: FIND_LEAK },
   polls: { limit: MAX_LONG_POLLS, preempts: true, what: "long polls", next: FIND_LEAK },
-  /** The node's own client sends this many at once, and would queue the others in their order of arrival. */
+  /** The limit is what the node's own client sends at once. It would queue further writes in order of arrival, regardless of the user. */
   writes: {
     limit: MAX_OUTSTANDING,
     what: "room for writes in progress",

@@ -56,7 +56,7 @@ export interface KeyQuery<View> {
   /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
   readonly viewId: string;
   readonly render: (listing: Omit<KvPage, "more" | "resumeRevision"> & { readonly more?: boolean }) => View;
-  /** Stands for a list that is too large for one read, which the caller will send in pages. Without it, that is refused. */
+  /** The view to return for a list that is too large for one read; the caller then sends it in pages. If absent, such a read is refused. */
   readonly whenTooLarge?: View;
 }
 

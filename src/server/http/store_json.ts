@@ -27,12 +27,12 @@ export function entryToJson(entry: KvEntry): Record<string, unknown> {
   return json;
 }
 
-/** A missing or deleted key has the fields of an entry. */
+/** Returns the JSON for a missing or deleted key, with the same fields as for an existing one. */
 export function absentToJson(key: string, revision: number): Record<string, unknown> {
   return { key, value: null, revision, ...Object.fromEntries(SHOWN.map(([, field]) => [field, null])) };
 }
 
-/** Scripts turn entries into steps, so a step may say that it has no flags in the way that an entry does. */
+/** Removes `flags: null` from steps. Entries show missing flags that way, and scripts turn entries into steps. */
 export function withoutNullFlags(steps: unknown): unknown {
   if (!Array.isArray(steps)) return steps;
   return steps.map((step) => {

@@ -178,7 +178,7 @@ export const jobsRoute: Route = async (access, _, { searchParams: query }) => {
   return withNextPage(text(200, body, { "content-type": "application/json" }), "/jobs", query, last);
 };
 
-/** `?after` already waits for a revision, so the key to continue after is `?cursor`. */
+/** Parses `?limit` and `?cursor`, the key to continue after. That parameter is not named `?after`, which waits for a revision. */
 function pageOf(query: URLSearchParams): Pick<KvListOptions, "limit" | "after"> {
   const limit = query.has("limit") ? parseNumber("?limit", query.get("limit")!) : undefined;
   if (limit === 0) throw new RequestError("?limit must be at least 1");

@@ -104,13 +104,14 @@ export class ValueService {
     const isAmbiguous = () => source.isLocal && source.key !== ALL_VALUES && after >= node.instanceNumber;
     let writtenAt = isAmbiguous() ? await this.#instanceOfRevision(source, after, await this.#sharedGet(source)) : null;
     if (writtenAt === null) {
-      // Leave time for the quorum read below.
+      // If `after` is ambiguous, end the wait early enough to leave time for the quorum read below.
       let found = await this.#waitForChange(source, after, requester, LONG_POLL_MS - (isAmbiguous() ? TIMEOUT_MS : 0));
       // A node that has yet to learn the key's creation would report a deletion.
       if (source.isLocal && isMissingBefore(after, found) && await this.#catchesUp(source, after, requester)) {
         found = await this.#waitForChange(source, after, requester);
       }
-      // After a 304 the client repeats its number. If the cluster has not reached it either, that hides every change.
+      // After a 304 the client polls with the same `after`. If the cluster has not reached that instance, the client would miss every
+      // change, so answer with the current value instead.
       if (
         found === "timeout" && isAmbiguous() && node.health.isInTouch && !requester.signal.aborted && !stopping.aborted
       ) {
@@ -121,7 +122,7 @@ export class ValueService {
       if (writtenAt === null) return found;
     }
     const found = await this.#waitForChange(source, writtenAt, requester);
-    // A replaced cluster's ETag may equal the revision by chance. A 304 would keep that client on its old value.
+    // Send the value instead of a 304: `after` may be a replaced cluster's ETag that equals the revision by chance.
     return found === "timeout" ? await this.#sharedGet(source) : found;
   }
 
@@ -168,11 +169,11 @@ export class ValueService {
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
     const { reads, node } = this.options;
     const wouldRunQuery = isQuery(key) && node.state.runner.program !== null;
-    // A text read of a binary value would be refused, and the log would show that. An override of `read` must still be asked.
+    // Skip the text read for a binary value, because its refusal would show in the log. A machine that overrides `read` is always asked.
     const isBinary = node.state.machine.read === Values.prototype.read &&
       attributesOf(node.state.store?.rows.get(key)).binary;
     const asText = format === "text" && !wouldRunQuery && !isBinary ? await reads.text(key, isLocal) : null;
-    // The state machine refuses to read a binary value as text. Its instance still serves for conditions.
+    // If the state machine refuses the text read, the value may be binary. Read the entry then, because conditions need its instance.
     if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
     const found = await reads.entry(key, isLocal);
     if (found.outcome !== "value") return asText ?? found;
@@ -200,7 +201,7 @@ export class ValueService {
         if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
         const { instanceNumber, nodeInstanceNumber } = found;
         const isForeign = mayBeForeign(after, nodeInstanceNumber, isLocal);
-        // A missing key may have been deleted in any instance, unless there has been none.
+        // A missing key does not show when it was deleted, so it counts as new unless no instance has been decided since `after`.
         if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },

@@ -30,7 +30,7 @@ export class IdleFilter {
   #hiddenSnapshot: number | null = null;
   /** The peers that have been silent since this node asked them for a snapshot. */
   readonly #silent = new Set<string>();
-  /** By peer, the hidden sync that was the last message to it, and the one that was the last message from it. */
+  /** For each direction and peer, the last message if it was a hidden sync. `takeCause` returns it if a snapshot answers it. */
   readonly #syncs = { sent: new Map<string, SyncMessage>(), received: new Map<string, SyncMessage>() };
   /** By peer, the instance of its last message. */
   readonly #positions = new Map<string, number>();
@@ -135,7 +135,7 @@ export class IdleFilter {
     }
   }
 
-  /** Clients ask for the status to see who is up, and repeat a watch until something changes. */
+  /** Hides routine calls: status requests, the HTTP service's quorum probe, and watches, except for answers that report a change. */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
     if ("keysOnly" in call && call.keysOnly && call.key === "" && !call.prefix) this.#probeId = call.requestId;
     if (call.requestId === this.#probeId) return true;
@@ -145,7 +145,7 @@ export class IdleFilter {
     return call.result === "updates" && call.updates.length === 0;
   }
 
-  /** A client that waits for a quorum or a master repeats its request several times a second. */
+  /** Returns whether this repeats the client's last request or redirect, as happens while it waits for a quorum or a master. */
   #isRetry(client: string, call: ClientRequest | ClientResponse): boolean {
     const waiting = this.#waiting.get(client);
     if ("operation" in call) {
@@ -175,7 +175,10 @@ export class IdleFilter {
     }
   }
 
-  /** A heartbeat that crosses the decision of a renewal is answered with a snapshot. `position` is the instance of its receiver. */
+  /**
+   * Returns whether a snapshot takes its receiver, which is at instance `position`, past nothing but hidden renewals. Such a snapshot
+   * answers a heartbeat that was sent just as a renewal was decided.
+   */
   #skipsOnlyRenewals({ instanceNumber, answers, lease, slice }: SnapshotMessage, position: number): boolean {
     if (answers !== null || typeof lease !== "object" || lease.node !== this.#master) return false;
     if (slice?.page !== undefined || slice?.changes.some(([, { length }]) => length > 0)) return false;

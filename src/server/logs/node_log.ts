@@ -144,7 +144,7 @@ function fullText(message: Message): string {
   return `${name} ${JSON.stringify(rest)}`;
 }
 
-/** Says more than a simulator's story, which names the client's operation on a line of its own. */
+/** Describes a request in more detail than `describeRequest`, which the simulator uses after a line that names the operation. */
 function requestText(request: ClientRequest): string {
   switch (request.operation) {
     case "get":

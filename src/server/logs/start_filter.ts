@@ -3,17 +3,17 @@ import type { Message } from "../host/log.ts";
 /** Printed in place of the hidden messages. */
 export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
 
-/** An admission takes less than this. */
+/** How long messages stay hidden. A normal admission takes less time. */
 const SETTLE_MS = 5000;
 /** Limits the messages of phase 1 that are kept. */
 const MAX_HELD = 16;
 
 /** Hides the dozens of messages with which new nodes admit each other, so that the first proposal stands out. */
 export class StartFilter {
-  /** `null` if the node is not new, or clients have begun to use the cluster. */
+  /** Until when messages are hidden; `null` if the node is not new, or clients have begun to use the cluster. */
   #untilMs: number | null = null;
   readonly #peers = new Set<string>();
-  /** The latest phase 1. Only its accept tells a follower whether it served a client. */
+  /** Recent messages of phase 1, held back because only the later accept shows whether the round serves a client and should be printed. */
   #held: { readonly instanceNumber: number; readonly print: () => void }[] = [];
 
   constructor(private readonly now: () => number) {}
@@ -23,12 +23,12 @@ export class StartFilter {
     this.#untilMs = this.now() + SETTLE_MS;
   }
 
-  /** While this node is not admitted, `ClusterLog` says why. The repeated messages would push that off the screen. */
+  /** Keeps hiding while this node asks to join. `ClusterLog` says why it waits, and repeated messages would push that off the screen. */
   sent(message: Message): void {
     if (this.#untilMs !== null && "type" in message && message.type === "join" && !message.for) this.begin();
   }
 
-  /** Call this for every message that arrives, even a hidden one. A peer that starts later is admitted then. */
+  /** Call this for every message that arrives, even a hidden one. A new peer's first message restarts the hiding, for its admission. */
   received(from: string, message: Message): void {
     if (this.#untilMs === null || !("type" in message) || this.#peers.has(from)) return;
     this.#peers.add(from);

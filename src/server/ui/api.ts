@@ -44,7 +44,7 @@ export class Api {
     const { ok, status, headers } = response;
     const [text, type] = [await response.text().catch(fail), headers.get("content-type") ?? ""];
     if (status === 401) this.onUnauthorized();
-    // Only a proxy answers with a page.
+    // An HTML response comes from a proxy, never from the node, so treat it as no answer.
     if (type.startsWith("text/html")) fail();
     const body = type.startsWith("application/json") ? JSON.parse(text) : text;
     if (!ok) throw new ApiError(status, body.reason ?? (body === text && text.trim() || `HTTP status ${status}`));

@@ -52,13 +52,13 @@ export class KeyBrowser {
           h("div", { class: "browser" }, this.#listView(place, list), selected?.view() ?? note(HINT)),
         );
       show();
-      // The link may be far from the value, as on a phone or in the list of jobs.
+      // Scroll to a newly selected key's value, which may be far from the link, as on a phone or in the list of jobs.
       if (key !== this.#shownKey) document.querySelector("#versions h3 + *")?.scrollIntoView({ block: "nearest" });
       this.#shownKey = key;
       if (local !== null) return;
       await selected?.readHistory().then(show);
       if (selected?.lacksHistory) return;
-      // Only the first change is fetched, so a busy store costs one list per pause. That list also reports any failure.
+      // Wait for the first change only, so a busy store costs one list per pause. Ignore errors here, because the next list reports them.
       const after = list.headers.get("resume-revision");
       await api.get("changes", { prefix, after }, POLL_TIMEOUT_MS).catch(() => {});
     });

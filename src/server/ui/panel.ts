@@ -23,7 +23,7 @@ export class Panel {
         await refresh();
       } catch (error) {
         if (signal.aborted) return;
-        // A refusal would only be repeated, and fill the audit log.
+        // Stop after a refusal. Retrying would be refused again, and would fill the audit log.
         const isFinal = error instanceof ApiError && [400, 403].includes(error.status);
         if (isFinal || this.#content.textContent === "Loading…") this.show();
         this.#problem.textContent = (error as Error).message;

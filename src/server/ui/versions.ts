@@ -16,7 +16,7 @@ type History = Readonly<{ since: number; more: boolean; versions: readonly Versi
 
 export class SelectedKey {
   #value: { readonly tag: string | null; readonly entry?: Version | undefined } = { tag: null };
-  /** `tag` is that of the value for which it was read, and `reach` says where it ends. */
+  /** `tag` is the ETag that the value had when the history was read. `reach` tells the viewer how far back the history goes. */
   #history: { tag: string | null; versions: readonly Version[]; reach: string } = {
     tag: null,
     versions: [],

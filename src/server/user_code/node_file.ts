@@ -46,7 +46,7 @@ function hasMethods(value: unknown, names: readonly string[]): boolean {
   return typeof prototype === "object" && prototype !== null && names.every((name) => name in prototype);
 }
 
-/** A plain definition needs no imports, so it works where the library is not installed. */
+/** Recognizes a plain object for `defineMachine`. A file that exports one needs no imports, so it works without the library. */
 function isDefinition(value: unknown): value is Parameters<typeof defineMachine>[0] {
   return typeof value === "object" && value !== null && "name" in value && "commands" in value &&
     ("initial" in value || "collections" in value);

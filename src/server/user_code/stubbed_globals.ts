@@ -8,7 +8,7 @@ export const TIMERS: readonly string[] = ["setTimeout", "setInterval", "setImmed
 
 /** Calls `run` with the global timers replaced by functions that schedule nothing. Reports each call to `onUse`. */
 export function withStubbedTimers<T>(run: () => T, onUse: (what: string) => void = () => {}): T {
-  // The caller may clear or unref the handle.
+  // The stubs return a real handle of a cancelled timer, because the caller may clear or unref it.
   const handle = setTimeout(() => {});
   clearTimeout(handle);
   const stub = (name: string) => () => {

@@ -112,7 +112,7 @@ function placeOf(error: unknown, path: string): Place | null {
   for (const cause of causesOf(error).reverse()) {
     const place = cause instanceof Error ? userFrame(cause, path) : null;
     if (place !== null) return place;
-    // A string has no stack, but it probably appears in the statement that threw it.
+    // A thrown string has no stack, so search the user's files for a `throw` statement that contains it.
     if (typeof cause === "string" && cause !== "") {
       return findInSources(path, (line) => /\bthrow\b/.test(line) && line.includes(cause));
     }

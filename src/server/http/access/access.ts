@@ -23,7 +23,7 @@ export type Route = (access: Access, request: HttpRequest, url: RequestTarget) =
 export interface Caller extends Pick<AuditRecord, "from" | "path"> {
   /** The token as it was sent. */
   readonly secret: string | null;
-  /** Whether it may have waited out a pause of this process. As a write, it could then overwrite a later one. */
+  /** Whether the request may have been queued while this process was paused. Such a write is refused, as it could overwrite a later one. */
   readonly mayBeStale: boolean;
   readonly requester?: Requester;
 }
@@ -61,10 +61,10 @@ export class Access {
   #generation = -1;
   /** The name under which the request began, for the log. */
   #name: string | null = null;
-  /** What has been allowed so far. */
+  /** The keys and prefixes that this request has been allowed to read. They are checked again when the tokens change. */
   #reads: readonly Target[] = NO_TARGETS;
   #isWriting = false;
-  /** Once the client may have got a refusal, nothing must be written. */
+  /** The first refusal of this request. All later checks throw it too, so that nothing is written after the client was refused. */
   #refusal: RequestError | null = null;
 
   constructor(gate: Gate, caller: Caller) {
@@ -72,7 +72,7 @@ export class Access {
     this.#caller = caller;
   }
 
-  /** Returns the caller's current rights. This alone suffices to monitor the node. */
+  /** Returns the caller's token with its current rights, or throws. Routes that only monitor the node need no other check. */
   authenticate(): Token {
     if (this.#refusal !== null) throw this.#refusal;
     if (this.#generation !== this.#gate.generation) {
@@ -83,7 +83,7 @@ export class Access {
     return this.#token ?? this.#refuse(unauthorized(this.#caller.secret));
   }
 
-  /** Who is charged for what the request holds. */
+  /** The user whose share of the node's resources this request counts towards. */
   get user(): string {
     return this.authenticate().name ?? OTHERS;
   }
@@ -96,14 +96,14 @@ export class Access {
     return store;
   }
 
-  /** For an answer that leaves out what the caller may not read. */
+  /** Returns whether the caller has the right, without refusing the request. Use it to leave out what the caller may not read. */
   may(right: Right, target: Target): boolean {
     const token = this.authenticate();
     if (this.#gate.closedBecause !== null) return false;
     return covers(token, right, EVERY_KEY) || (covers(token, right, target) && !this.#isOpaque);
   }
 
-  /** Returns a filter for leases. It keeps the present rights, because other requests may share its result. */
+  /** Returns a filter for leases. It is fixed to the caller's present rights, because other requests may share its result. */
   viewer(): LeaseViewer {
     const token = this.authenticate();
     if (this.may("read", EVERY_KEY)) return { id: "", shown: (leases) => leases };
@@ -149,7 +149,7 @@ export class Access {
     }
   }
 
-  /** Checks and logs a write. `send` must do no more than the steps that it is given, whose grants name their owner. */
+  /** Checks and logs a write. `send` must write only the steps passed to it, in which each grant of a lease names the caller's token. */
   async write<T extends Written>(
     steps: readonly Step[],
     send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
@@ -176,7 +176,7 @@ export class Access {
       if (turn instanceof Promise) this.#requireKeys(steps);
       // The client may have retried elsewhere, and this copy could overwrite a later write.
       if (signal?.aborted) throw new NotSent("the client disconnected", 503);
-      // Only running a command shows what it writes.
+      // Token limits cannot be checked for a command, because its writes are unknown until it runs.
       if (!isCall) release = this.#gate.rules.limits?.admit(this.authenticate(), checked);
       this.#isWriting = true;
       written = await send(this.#gate.store, checked);
@@ -199,7 +199,7 @@ export class Access {
     const id = {};
     const review = (): void => {
       try {
-        // A refusal would claim that the write has no effect.
+        // Do not end a request whose write has been sent: a refusal would tell the client that the write had no effect.
         if (this.#isWriting) return;
         this.authenticate();
         for (const target of this.#reads) this.#require("read", target);
@@ -215,7 +215,7 @@ export class Access {
   /** Refuses the request: the token "may not `what`". */
   forbid(what: string, why: string, step: AuditedStep): never {
     const who = this.#name === null ? "an HTTP client" : `token ${this.#name}`;
-    // Consul's clients look for the first two words.
+    // Consul's clients recognize this error by the words "Permission denied".
     return this.#refuse(new RequestError(`Permission denied: ${who} may not ${what}; ${why}`, 403), [step]);
   }
 
@@ -245,7 +245,7 @@ export class Access {
     this.expectWrite();
   }
 
-  /** Checks the steps up to the first whose lease does not exist, and returns that one. */
+  /** Checks that the caller may use each step's lease. Stops at the first step whose lease does not exist, and returns that step. */
   async #requireLeases(steps: readonly Step[]): Promise<LeaseStep | null> {
     const granted = new Set<string>();
     for (const step of steps.filter(namesLease)) {

@@ -9,7 +9,7 @@ export interface AccessRules {
   /** Whether values may be served without TLS and a token: the address is loopback, or the option `trustsNetwork` is set. */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
-  /** Without tokens, nobody is asked for one. */
+  /** The valid tokens. If absent, requests need no token. */
   readonly tokens?: TokenSource | undefined;
   readonly limits?: TokenLimits | null;
   /** Whether a client without a token may write. */
@@ -21,7 +21,7 @@ export interface AccessRules {
 export class Gate {
   /** Counts the changes of the tokens. */
   generation = 0;
-  /** Each one checks an open request again after such a change. */
+  /** One callback for each open request, which checks its rights again when the tokens change. */
   readonly reviews: InFlightMap<object, () => void> = new InFlightMap();
   readonly #anonymous: Token;
 
@@ -33,7 +33,7 @@ export class Gate {
     });
   }
 
-  /** Why nobody gets values at this address; `null` if callers do. */
+  /** The reason why this address serves no values to anyone; `null` if it serves them. */
   get closedBecause(): string | null {
     const { isLocal, isEncrypted, tokens } = this.rules;
     if (isLocal || (isEncrypted && tokens)) return null;

@@ -22,14 +22,14 @@ export function zeroAmounts(): Amounts {
 export interface Account {
   /** The keys that the token may write, and the leases that it has granted. */
   readonly stored: Amounts;
-  /** What it has added while the store was beyond a threshold. */
+  /** How much the token has added while the store was above the threshold at which a reserve begins. */
   readonly fromReserve: Amounts;
 }
 
 /** The accounts for one copy of the store and one set of tokens. */
 export class Ledger {
   readonly accounts: ReadonlyMap<string, Account>;
-  /** Those of the whole store. */
+  /** The amounts for the whole store. */
   readonly totals: Amounts = zeroAmounts();
   #thresholds: Readonly<Amounts> = zeroAmounts();
   readonly #byPrefix = new Map<string, Account[]>();

@@ -27,7 +27,7 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
     case "get": {
       const { key = "" } = request;
       const response = await send(access.get(key), request);
-      // A lagging node may still run a single-object version, which takes any key for the name of a query.
+      // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer from a limited token.
       const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
       return isComputed && !isQuery(key) && !access.may("read", EVERY_KEY) ? null : response;
     }
@@ -75,7 +75,8 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
     return response?.result === "proposed" ? { ...response, text: reason } : response;
   } catch (error) {
     if (!(error instanceof NotSent)) throw error;
-    // An earlier copy may have been admitted. Its session decides between that one and a step that is sure to fail.
+    // An earlier copy of this update may have been sent. So send a step that is sure to fail under the same session tag: the session then
+    // returns the earlier copy's outcome if there is one, and the failure otherwise.
     const { response } = await forward(access.cluster(), [{ op: "renew", lease: missingLease() }]);
     if (response?.result !== "proposed" || response.outcome !== "not_chosen") return response;
     const { failedStep: _step, failure: _failure, ...refusal } = response;
@@ -83,7 +84,7 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   }
 }
 
-/** Whoever could name another client's session would get its last result, and could have its next update skipped. */
+/** Makes the session ID specific to the token. Otherwise a caller could read another's last result, or have its next update skipped. */
 async function sessionOf(name: string | null, [openedAt, id, sequence]: SessionTag): Promise<SessionTag> {
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify([name, id])));
   return [openedAt, new Uint8Array(digest, 0, 12).toBase64({ alphabet: "base64url" }), sequence];
@@ -94,7 +95,7 @@ async function leases(access: Access, request: LeasesRequest, send: Send): Promi
   const response = await shownLeasePage(access.viewer(), request, read);
   if (response?.result !== "leases") return response;
   const { name } = access.authenticate();
-  // A client gets back the note that it gave.
+  // Remove the token's name from the notes of the caller's own leases, so that it gets back the note that it gave.
   const leases = response.leases.map((lease) => {
     const { note: stored, ...rest } = lease;
     const { owner, note } = splitNote(stored);

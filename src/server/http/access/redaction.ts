@@ -17,7 +17,7 @@ export function shownStatus<T extends StatusResult>(access: Access, status: T): 
   return access.may("read", EVERY_KEY) ? status : publicStatus(status);
 }
 
-/** The error that a custom state machine throws in its migration can quote its state. */
+/** Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state. */
 export function publicStatus<T extends StatusResult>(status: T): T {
   const troubles = status.troubles.map((trouble) => ({
     ...trouble,
@@ -26,7 +26,7 @@ export function publicStatus<T extends StatusResult>(status: T): T {
   return { ...status, value: null, troubles };
 }
 
-/** Reads on until the page has a lease or is the last, because the client continues after the last one that it got. */
+/** Reads pages until one has a lease that the viewer may see, or none is left. A client could not continue after an empty page. */
 export async function shownLeasePage<T extends object | null>(
   viewer: LeaseViewer,
   page: { readonly limit?: number; readonly after?: string },

@@ -17,7 +17,7 @@ const RESERVE_SHARE = 1 / 4;
 /** The last part of the table of leases is a reserve too, because a lock needs a lease. */
 const LEASE_RESERVE = 1 / 50;
 
-/** Refuses a write before it is sent, in the form of its outcome. */
+/** Thrown for a write that is refused before it is sent. The response body has the form of a `not_chosen` outcome. */
 export class NotSent extends RequestError {
   constructor(readonly reason: string, status: number, headers: Readonly<Record<string, string>> = {}) {
     const body = { outcome: "not_chosen", instance_number: null, value: null, node: null, reason };
@@ -88,7 +88,7 @@ export class TokenLimits {
     }
     const { from, size } = this.#reserves();
     for (const measure of mayUseReserve ? MEASURES.filter((measure) => growth[measure] > 0) : []) {
-      // The other nodes may have as much in flight.
+      // Assume that each other node has as much in flight for this token as this one.
       const demand = growth[measure] + inFlight[measure] * (this.node.peers.length + 1);
       const beyond = ledger!.totals[measure] - from[measure];
       const taken = Math.min(account.fromReserve[measure], Math.max(beyond, 0));
@@ -128,7 +128,7 @@ export class TokenLimits {
   }
 }
 
-/** Assumes that all steps succeed. It counts the keys of a deleted prefix only until they make up for the rest. */
+/** Estimates the growth if all steps succeed. Keys under a deleted prefix are subtracted only until the growth in bytes is cancelled. */
 function growthOf(steps: readonly Step[], store: Store): Amounts {
   const growth = zeroAmounts();
   const written = new Map<string, Step>();

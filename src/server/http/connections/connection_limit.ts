@@ -35,7 +35,7 @@ export class ConnectionLimit {
   makeRoom(): boolean {
     const [size, nowMs] = [this.pool.used + this.#new.size, this.now()];
     if (size < NEW_CONNECTIONS) return true;
-    // A measurement ages, because the rest of the node opens and closes files too.
+    // Measure again periodically, because the rest of the node opens and closes files too.
     if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.pool.limit && !this.#isExact)) {
       const spare = this.freeFiles(RESERVED_FILES + MAX_GROWTH_PER_MEASUREMENT) - RESERVED_FILES;
       this.pool.limit = Math.max(size + spare, NEW_CONNECTIONS);
@@ -62,7 +62,7 @@ export class ConnectionLimit {
         release?.();
         release = this.pool.take(user, link);
         owner = release && user;
-        // One that is refused must still be counted, in case its client does not read the refusal.
+        // A refused connection still counts as a new one, because its client may not read the refusal and keep it open.
         if (release === null) this.#new.set(link, this.#new.get(link) ?? this.now());
         else this.#new.delete(link);
         return release !== null;

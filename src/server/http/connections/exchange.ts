@@ -10,7 +10,7 @@ const PIECE_BYTES = 65_536;
 /** Shared, because thousands of long polls can end at once, and each default reason would capture a stack. */
 const OVER = new Error("the exchange is over");
 
-/** Never rejects. */
+/** Answers a request. It must never reject. */
 export type Handler = (exchange: Exchange) => HttpResponse | Promise<HttpResponse>;
 
 /** A client's connection, as the protocol sees it. */
@@ -27,7 +27,7 @@ export interface Link {
 /** What an exchange needs of its protocol. */
 export interface Carrier {
   readonly link: Link;
-  /** Has `Exchange.disconnected` called when the client leaves. */
+  /** Starts watching the connection, so that `Exchange.disconnected` is called when the client leaves. */
   watch?(): void;
   /** Breaks the exchange off. */
   reset(): void;
@@ -49,7 +49,7 @@ export class Exchange implements HttpRequest, Holder {
     readonly carrier: Carrier,
   ) {}
 
-  /** Only long polls and late uploads need it, so it is created on demand. */
+  /** Aborts when the exchange is over. It is created on demand, because only long polls and slow uploads need it. */
   get signal(): AbortSignal {
     if (this.#abort === null) {
       this.#abort = new AbortController();

@@ -8,7 +8,7 @@ import type { HttpResponse } from "../responses.ts";
 import { type Carrier, currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
 import { Fields, malformed, parseHead, type RequestHead, statusLine } from "./http1_head.ts";
 
-/** Also the most that is read ahead, such as behind a long poll. */
+/** The maximum size of a request's head. It also limits how much input is read ahead, such as during a long poll. */
 const MAX_HEAD_BYTES = 65_536;
 /** Closing a connection with unread input resets it, and the client may lose the response. So this much of a body is skipped. */
 const MAX_SKIPPED_BYTES = 16_000_000;
@@ -63,7 +63,7 @@ export class Http1Connection implements Carrier {
     this.stream.close();
   }
 
-  /** Only a pending read shows that the client has left. */
+  /** Keeps reading while the request is watched, because only a pending read can detect that the client has disconnected. */
   async watch(): Promise<void> {
     const exchange = this.#exchange;
     while (exchange?.isWatched && this.#unread.length < MAX_HEAD_BYTES) await this.#read();
@@ -115,7 +115,7 @@ export class Http1Connection implements Carrier {
 
   #take(count: number): Uint8Array {
     const taken = this.#unread.subarray(0, count);
-    // An empty view would keep its whole buffer.
+    // Use `NOTHING` instead of an empty view, which would keep its whole buffer in memory.
     this.#unread = count >= this.#unread.length ? NOTHING : this.#unread.subarray(count);
     return taken;
   }
@@ -130,7 +130,7 @@ export class Http1Connection implements Carrier {
       if (unread[at] !== LF || unread[unread[at + 1] === CR ? at + 2 : at + 1] !== LF) continue;
       return latin1(this.#take(unread[at + 1] === CR ? at + 3 : at + 2).subarray(start, at)).split("\n");
     }
-    // A client that speaks TLS would wait for ever.
+    // A control byte here suggests a TLS handshake. Refuse it, or the client would wait forever.
     if (unread[start]! < 32) malformed("it is not HTTP: use http:// for this port");
     return end < MAX_HEAD_BYTES ? null : malformed(`its head exceeds ${MAX_HEAD_BYTES} bytes`);
   }

@@ -55,7 +55,7 @@ export function parseHead(lines: readonly string[]): RequestHead {
   };
 }
 
-/** `trim` would also remove the byte 0xa0. */
+/** Returns the line from `start` on, without surrounding whitespace. `String.trim` would also remove the byte 0xa0. */
 function trimmed(line: string, start: number): string {
   let end = line.length;
   while (line.charCodeAt(start) <= 32) start++;
@@ -63,7 +63,7 @@ function trimmed(line: string, start: number): string {
   return line.slice(start, end);
 }
 
-/** Clients such as curl send a path in UTF-8 without escapes. Returns `null` if it is not that. */
+/** Decodes unescaped UTF-8 in a path, as clients such as curl send it. Returns `null` if the bytes are not valid UTF-8. */
 export function decodeTarget(target: string): string | null {
   if (!/[\x80-\xff]/.test(target)) return target;
   return ignoreErrors(() => new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(target, "latin1")));

@@ -26,14 +26,14 @@ export async function serveHttp2(
   const { promise, resolve } = Promise.withResolvers<void>();
   const end = (): void => resolve();
   const open = new Set<Exchange>();
-  // `node:http2` ignores the socket's backpressure, so reads and responses wait for this instead.
+  // Resolves when the latest write is sent. Reads and responses wait for it, because `node:http2` ignores the socket's backpressure.
   let sent: Promise<unknown> = Promise.resolve();
   let turn: Promise<unknown> | null = null;
   const socket = new Duplex({
     // Copy the bytes, because the read buffer is reused.
     read: () => void sent.then(() => input.next()).then(({ value }) => value ? socket.push(value.slice()) : end(), end),
     write(bytes, _, done) {
-      // Frames that leave apart would meet Nagle's algorithm, which `Deno.TlsConn` cannot turn off.
+      // Write the frames of one turn together. Nagle's algorithm, which `Deno.TlsConn` cannot turn off, would delay separate writes.
       turn ??= nextTurn().then(() => turn = null);
       sent = turn.then(() => stream.write(bytes)).catch(end);
       done();
@@ -55,7 +55,7 @@ export async function serveHttp2(
   socket.on("error", end).on("close", end).on("finish", end);
   session.on("error", end).on("stream", async (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
     request.on("error", () => {});
-    // Nor may anything be sent from within nghttp2's callbacks, in which Deno runs microtasks too.
+    // Leave nghttp2's callback first, because nothing may be sent from within it. A microtask is not enough: Deno runs those there too.
     await nextTurn();
     const exchange = exchangeOf(request, headers, link);
     if (exchange === null) return;
@@ -98,7 +98,7 @@ async function* partsOf(request: ServerHttp2Stream, exchange: Exchange): AsyncGe
   try {
     if (exchange.headers.get("expect")?.toLowerCase() === "100-continue") request.additionalHeaders({ ":status": 100 });
     for (let part; (part = (await exchange.awaitClient(parts.next())).value);) yield part;
-    // A stream that is reset ends like a complete one.
+    // The input also ends without an error when the stream is reset, so the body is complete only if the stream is still open.
     if (!request.closed) return;
   } catch {
     // A failed connection is reported as a disconnect too.
@@ -118,7 +118,7 @@ async function answer(
   if (exchange.body !== null) await nextTurn();
   const { status, headers } = response;
   if (request.closed || request.destroyed) return response.discard();
-  // The client may not read the response before it has sent everything.
+  // Discard the rest of the request's body, because the client may not read the response until it has sent everything.
   request.resume();
   const body = typeof response.body === "string" ? encodeText(response.body) : response.body;
   if (headers.get("connection") === "close") exchange.carrier.link.drain();

@@ -68,7 +68,7 @@ export class HttpListener {
         this.#open(accepted);
       } catch (error) {
         if (isNamed(error, "BadResource", "Interrupted")) return;
-        // Otherwise the client has left already.
+        // Any error other than a lack of descriptors means that the client has already disconnected.
         if (!isOutOfDescriptors(error)) continue;
         this.limit.makeRoom();
         await pause();
