@@ -106,16 +106,16 @@ export interface WatchOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Returns the options of the read that belongs to a write, which checks the others. */
+/** Returns the options for the read that accompanies a write. Only `node`, `key` and `local` are passed on. */
 export function readOptions({ node, key, local }: GetOptions, timeoutMs: number): GetOptions {
   return { timeoutMs, ...(node !== undefined && { node }), ...(key !== undefined && { key }), ...(local && { local }) };
 }
 
-/** Conditions of this API and of similar ones. `null` and `false` are conditions too. */
+/** Matches the option names for conditions in this API and in similar ones. Even the values `null` and `false` make a condition. */
 const CONDITION =
   /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
 const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
-/** Anchored, because `cacheTtl` or `throttle` is the program's own setting, and `lease` belongs to other calls. */
+/** Matches whole names only, because `cacheTtl` or `throttle` is the program's own setting. `lease` alone belongs to other calls. */
 const LOCK_EXPIRY =
   /^(?!leases?$)(lease|(lease|lock)?(ttl|expir(e|es|y|ation)))(at|in|after|ttl|time|duration)?(m?s|millis|(milli)?sec(ond)?s?|min(ute)?s?)?$/i;
 
@@ -157,7 +157,7 @@ export function refuseIgnored(
   }
 }
 
-/** Like `refuseIgnored`, for `acquire` and `terms`. Conditions are meant for other calls, and so is any expiry beside `ttlMs`. */
+/** Throws if an option of `acquire` or `terms` looks like a misspelt `ttlMs`. Beside `ttlMs`, it is assumed to be for another call. */
 export function refuseMisspeltTtl(method: string, options: { readonly ttlMs?: number }): void {
   if (options.ttlMs !== undefined) return;
   for (const [name, value] of Object.entries(options)) {

@@ -23,7 +23,7 @@ export interface Origin {
   readonly prefix?: string;
   /** The name of the keyed machine whose keys are among the items. In other clusters, the same keys are ordinary ones. */
   readonly backup_machine?: string;
-  /** Covers the other fields and the items. Applications' JSON, which an import must tell apart, may have a plain `checksum`. */
+  /** A checksum of the other fields and the items. It is not named `checksum`, which other JSON that is imported may contain too. */
   readonly backup_checksum?: string;
 }
 

@@ -1,7 +1,7 @@
 // Keeps a keyed machine closed while its items are compared and written.
 //
-// Its header is `comparing ID` until the first write, and then `restoring ID`. Only the first may be opened without finishing the
-// restore. Each transaction requires the ID, so a later restore fences an earlier one.
+// While it is closed, its header is `comparing ID` until the first write, and `restoring ID` after that. Only in the first phase may it be
+// reopened without finishing. Each transaction requires the header to have its ID, so a later restore stops an earlier one.
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client.ts";
 import { RESTORES } from "../calls/writes.ts";
 import { headerOf, MACHINE_PREFIX as key } from "../../node/state/keyed/program.ts";

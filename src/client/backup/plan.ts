@@ -30,7 +30,10 @@ export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conf
 
 export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
 
-/** A key that the input lacks has the empty value. The revision is that of the stored key, which may become a lock before the write. */
+/**
+ * What to do with one key. The item's value is empty if the input lacks the key. The revision is that of the stored key, and serves as the
+ * write's condition, because the key may become a lock before the write.
+ */
 export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
 
 export interface PlanOptions extends CallOptions {
@@ -165,7 +168,7 @@ function actionFor(item: Item, old: StoredItem | undefined, overwrite: boolean):
   if (old === undefined) return namesHolder(item) ? "held" : "create";
   const isSame = old.value === item.value && isSameContent(old, item);
   if (isHeld(item) || (isHeld(old) && !isFinishedJob(old))) return old.value === item.value ? "same" : "held";
-  // An equal value that has got a lease since the backup would expire.
+  // Overwrite an equal value too if it has got a lease since the backup, because it would otherwise expire.
   if (isSame && (old.lease === undefined || !overwrite)) return "same";
   return !overwrite ? "conflict" : sizeOf(item) < sizeOf(old) ? "shrink" : "replace";
 }

@@ -118,7 +118,7 @@ class BackupDocument {
       } else if (name === "value") {
         if (value !== null && typeof value !== "string") this.#refuse(name, line, excerpt(value), USE_STRING);
       } else if (object === undefined) {
-        // The other sections came with the cluster ID. In a file that has one, they are damaged if they are no objects.
+        // A section that is not an object is ignored in old files, which have no cluster ID and only `values`. Otherwise it is damage.
         if (name !== "values" && !this.#fields.has("cluster_id")) ignore(NOTE);
         else this.#refuse(name, line, excerpt(value), "use a JSON object");
       }

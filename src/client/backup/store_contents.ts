@@ -59,7 +59,7 @@ export async function readPage(
   const pages = client.kv.pages(prefix, { ...options, ...(after !== undefined && { after }) });
   const found = (await pages.next()).value!;
   await pages.return();
-  // Text reads would silently miss binary values, so they are no fallback for other failures.
+  // Fall back to text reads only if lists are unsupported. After any other failure, they would silently miss binary values.
   if (after === undefined && found.outcome === "refused" && found.unsupported) {
     return await readTexts(client, prefix, options);
   }
@@ -96,7 +96,7 @@ export async function describeStore(
   return status;
 }
 
-/** Begins to look up these items. A token that may not read every key lists only the prefix that they share with `prefix`. */
+/** Reads the first page and returns a lookup for these items. With a limited token, only their common prefix with `prefix` is listed. */
 export async function lookUp(
   client: PaxosClient,
   items: Iterable<Item>,

@@ -86,7 +86,7 @@ class Copier {
     const cursor = new ChangeCursor(client, { key: prefix, prefix: true }, revisionAt(page.instance) - 1);
     const { usage, machine } = await describeStore(client, page, options);
     const hasMachine = machine !== undefined && MACHINE_PREFIX.startsWith(prefix);
-    // A machine that has written nothing has no header yet. A stored one replaces this.
+    // Add the machine's header, because a machine that has written nothing has not stored one yet. A stored header replaces this one.
     if (hasMachine) this.#add(MACHINE_PREFIX, { key: MACHINE_PREFIX, value: headerOf(machine) });
     const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
@@ -146,7 +146,7 @@ class Copier {
     this.#pendingBytes = 0;
   }
 
-  /** Adds what has changed between two pages in the keys up to the end of the first. The others are read later. */
+  /** Records the changes made between two page reads, for the keys up to the end of the earlier page. Later keys are yet to be read. */
   async #follow(cursor: ChangeCursor, { instance: from, items }: StorePage, page: StorePage): Promise<void> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options;
     const call = { timeoutMs, retryMs: timeoutMs, ...(node !== undefined && { node }) };
@@ -176,7 +176,7 @@ class Copier {
     for await (const page of kv.leasePages(options)) {
       for (const { id, behavior } of orThrow(page).leases) releases.set(id, behavior === "release");
     }
-    // A lease that has ended since the last page tells nothing, so look at what became of its keys.
+    // If a lease has ended since the last page, its behaviour is unknown, so check whether its keys still exist.
     const survivors = new Set<string>();
     for (const [key, , { lease, createRevision } = {}] of this.records.latest()) {
       if (lease === undefined || releases.has(lease)) continue;

@@ -53,7 +53,7 @@ function damageOf(found: Found, search: Search): string | null {
   const { path, log } = found;
   const damage = unlessDamaged(path, () => segmentsOf(found, "checking", search).forEach(() => {}));
   if (typeof damage !== "string") return null;
-  // A running node deletes segments. That is no damage, and `recover` will refuse for a better reason.
+  // A running node deletes old segments. If the log has moved on, report no damage: `recover` will refuse for a better reason.
   const now = unlessDamaged(path, () => readState(path)?.state.log);
   return typeof now === "object" && (now.first !== log?.first || now.generation !== log.generation) ? null : damage;
 }

@@ -8,7 +8,7 @@ import { Buffer } from "node:buffer";
 import { type Item, type Origin, TEXT_ATTRIBUTES } from "./item.ts";
 import { type ContentAttributes, pickContent } from "../../node/state/store/row.ts";
 
-/** Lines are passed on once they are this long together. */
+/** Lines are buffered until they total this many units, and then passed to `write`. */
 const CHUNK_UNITS = 100_000;
 
 /**

@@ -32,7 +32,7 @@ export function outageText(outageMs: number, node: string | undefined, cause: Ou
  * @internal
  */
 export class OutageMonitor {
-  /** Called after a failed check. A final cause ends the wait as `maxOutageMs` does. Only the commands set it. */
+  /** Called after a failed check to find its cause. A final cause ends the wait as `maxOutageMs` does. Only the CLI sets this. */
   findCause: (() => Promise<OutageCause | null>) | undefined;
   readonly #survey: (node: string | undefined) => Promise<boolean>;
   readonly #maxOutageMs: number;
@@ -117,7 +117,7 @@ export class OutageMonitor {
   #check(node: string | undefined): Promise<Check> {
     const [last, atMs] = [this.#checks.get(node), performance.now()];
     if (last !== undefined && atMs - last.atMs < CHECK_MS / 2) return last.result;
-    // The calls themselves report errors such as an unknown node.
+    // Treat an error, such as an unknown node, as a failed check. The waiting calls report it themselves.
     const result = this.#survey(node).catch(() => false).then(async (isLive) => ({
       isLive,
       cause: isLive ? null : await this.findCause?.().catch(() => null) ?? null,

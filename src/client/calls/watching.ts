@@ -36,14 +36,14 @@ export async function* watchEvents(
     const ask = (request: Question, forMs: number) =>
       router.ask(nodes.candidates(node), request, performance.now() + forMs, judge, signal);
     let found = await ask(request, WATCH_MS);
-    // A node reports a gap, as after a refill. The others may have been silent because they know that nothing has changed.
+    // One node has reported a gap, as after a refill. Ask again without waiting: the others may be silent only because nothing changed.
     if (found?.kind === "inconclusive" && epoch === tracker.epoch) {
       const other = await ask({ ...request, timeoutMs: 0 }, RECHECK_MS);
       if (other?.kind === "final") found = other;
     }
     if (found === null || epoch !== tracker.epoch) continue;
     const batch = found.value;
-    // One node had no room, and the others were silent because nothing has changed.
+    // One node was too busy for the watch, and the others were silent because nothing has changed. That is no refusal, so ask again.
     if (typeof batch === "string" && isBusy && !found.allRefused) continue;
     if (typeof batch === "string") throw new WatchRefusedError(`The value cannot be watched: ${batch}.`);
     if (isReplaced) yield { kind: "gap", from: 0, to: Math.max(batch.from - 1, 0) };

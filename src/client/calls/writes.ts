@@ -55,13 +55,13 @@ export async function proposeUpdate(
       const opened = await router.ask(nodes, open, untilMs, judgeOpened);
       if (opened === null) return timeoutOutcome(nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
       const { value: tag, allRefused } = opened;
-      // A node that has not answered may accept a retry.
+      // Unless all nodes have refused, report `busy`, because a node that has not answered may accept a retry.
       if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
-    // A node of 0.1 cannot receive so large a request, so it could not refuse it either.
+    // Check the node's version first if the request is large: a node of 0.1 cannot receive it, and so could not even refuse it.
     const mayBeTooLarge = largeBytes > MAX_COMMAND_BYTES && router.tracker.id === undefined;
-    // After a redirect, the update would cross the link a second time.
+    // Find the master before sending a large update, because after a redirect it would cross the link a second time.
     const mayBeRedirected = largeBytes >= LARGE_BYTES &&
       ![router.lastWriter, router.exchange.options.local?.name].includes(nodes[0]);
     const status = mayBeTooLarge || mayBeRedirected ? await firstStatus(router, nodes, untilMs) : null;

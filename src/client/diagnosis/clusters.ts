@@ -54,7 +54,7 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
   // Recovery admits its first member far above every instance of the old cluster.
   const firstAdmission = ([{ members }]: Cluster) => Math.min(...members.map(({ since }) => since));
   if (maySpanRecovery(stray[0].nodeInstanceNumber, firstAdmission(kept)) && stray.every((node) => !seat(kept, node))) {
-    // The later recovery is no successor of a cluster that has never had its nodes.
+    // If both clusters were recovered and neither lists the other's nodes, neither succeeds the other.
     if (maySpanRecovery(0, firstAdmission(stray)) && kept.every((node) => !seat(stray, node))) {
       return { text: `the clusters of ${bad} and of ${good} were recovered separately`, next: COMPARE_CLUSTERS };
     }
@@ -66,7 +66,7 @@ function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
   return null;
 }
 
-/** Nodes that know of no admitted member belong to no cluster yet. */
+/** Groups the answers by cluster. Nodes that know of no admitted member belong to none yet, and are left out. */
 function clustersOf(answers: readonly Cluster[0][]): Cluster[] {
   const clusters: [Cluster[0], ...Cluster[0][]][] = [];
   for (const answer of answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber)) {
@@ -78,7 +78,7 @@ function clustersOf(answers: readonly Cluster[0][]): Cluster[] {
   return clusters;
 }
 
-/** A storage ID belongs to one cluster, so it identifies those that have not chosen a cluster ID yet. */
+/** Returns whether two nodes are in the same cluster. Without cluster IDs, a storage ID that both member lists have shows that. */
 function areTogether(a: Cluster[0], b: Cluster[0]): boolean {
   if (a.clusterId !== undefined && b.clusterId !== undefined) return a.clusterId === b.clusterId;
   return a.members.some(({ memory }) => memory !== null && b.members.some((member) => member.memory === memory));

@@ -1,4 +1,4 @@
-// Makes the findings about replicas that differ without a majority give one piece of advice.
+// When replicas differ and no state has a majority, merges the nodes' findings about that into one, with one piece of advice.
 import { isDivergence } from "../../node/protocol/diagnostic.ts";
 import { diagnosticsOf } from "./diagnostics.ts";
 import type { NodeReport } from "./reports.ts";
@@ -17,7 +17,7 @@ export function withDivergence<F extends Record<"kind" | "text" | "next", string
   if (cause === undefined) return findings;
   const [text = "", ...advice] = cause.text.split(": ");
   const next = advice.join(": ");
-  // Replicas can differ although they agree on every entry, so this is no reason to report a bug.
+  // Replace the advice to report a bug, because replicas can differ although they agree on every entry.
   const advised = findings.map((finding) => finding.kind === "agreement_broken" ? { ...finding, next } : finding);
   if (!isDivergence(cause)) return advised;
   // One recovery repairs all differences, and advice that counts on a majority would contradict it.

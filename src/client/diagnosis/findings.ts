@@ -99,7 +99,7 @@ export function findingsOf(
     )
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
-    // Peers ignore the probes of an empty node until it has the store, and with it the cluster ID.
+    // Skip nodes in a transfer: peers ignore an empty node's probes until it has the store and the cluster ID, which is no broken link.
     ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
     ...shortageFindingsOf(answersOf(reports), "warning"),
   ]);
@@ -158,7 +158,7 @@ function disagreements(answers: readonly Answer[]): Finding[] {
 /** Reports the nodes that do not support the cluster's protocol version. Their peers ignore them. */
 function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
   const names = outdatedNames(reports);
-  // An outdated node has not reached the cluster's version, so only the others can tell it. They may only have voted for it.
+  // Take the cluster's protocol version from the nodes that are not outdated. It is still 1 if they have only voted for a later one.
   const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version ?? 1;
   const used = version === 1 ? "a later protocol version" : `protocol version ${version}`;
   return [...names].map((name) => ({
@@ -222,7 +222,7 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions,
     const { about, text, by } = problem;
     const kind = isStall(problem) ? "stalled" : problem.kind;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
-    // A node may wait for several reasons, and only it reports them.
+    // A node that receives the store may wait for several reasons, which only it reports, so keep one finding for each text.
     const subject = kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text;
     const key = `${kind} ${subject} ${kind === "other" && problem.code}`;
     if (!found.has(key)) {

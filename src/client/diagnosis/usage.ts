@@ -14,7 +14,7 @@ function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
 /** Describes the store, unless it is empty. A custom state machine has no keys to count. */
 export function usageSummary(answers: readonly Answer[]): string[] {
   const { bytes = 0, maxBytes = 1, keys = 0, leases = 0 } = usageOf(answers) ?? {};
-  // The line above this one is then about the master's lease.
+  // In master mode say "key lease", because the line printed above this one is about the master's lease.
   const lease = answers.some(({ mode }) => mode === "master") ? "key lease" : "lease";
   const counts = keys + leases === 0 ? "" : `, ${counted(keys, "key")}, ${counted(leases, lease)}`;
   return bytes + leases === 0 ? [] : [`store: ${fullness(bytes, maxBytes)}${counts}`];

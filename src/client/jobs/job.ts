@@ -198,7 +198,7 @@ export class Job implements Contender {
     this.#lastRead = { instanceNumber, record, status, isOtherJob, isService, atMs: nowMs };
     if (isService && !before?.isService) log(keyOfServiceNotice(key, value!), true);
     if (status.kind === "done") {
-      // Releases up to 0.4 leave no fingerprint.
+      // Without a fingerprint, which releases up to 0.4 do not write, the record may belong to a different job.
       const isDoubtful = isNameAmbiguous && claim?.fingerprint === undefined && record!.name !== name;
       if (isOtherJob) log(otherJobNotice("was skipped", record!.name, this.options), true);
       else log(`${record!.name} has the job${isDoubtful ? `, or a different one. ${keyAdvice}` : ""}`, false);

@@ -2,7 +2,7 @@ import type { ContenderOptions } from "./contender.ts";
 import type { ClassifierOptions } from "./run_classifier.ts";
 
 export interface JobOptions extends ContenderOptions, ClassifierOptions {
-  /** Whether `waitMs` is only a default, so that the command may still start once a dead holder's longer ttl has passed. */
+  /** Whether `waitMs` is only the default. If so, the command may still start after it, once a dead holder's longer ttl has passed. */
   readonly stretchesWait?: boolean;
   readonly name: string;
   /** The same on all hosts of a job, and different for other jobs. Only its fingerprint is stored. */

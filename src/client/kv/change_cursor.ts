@@ -51,7 +51,7 @@ export class ChangeCursor {
     this.#clusterId = source.clusterId;
   }
 
-  /** Another cluster may use the same revisions for other changes. */
+  /** Returns whether the cluster has been replaced. The position is then meaningless, because the new one may reuse revisions. */
   isReplaced(): boolean {
     return (this.#clusterId ??= this.source.clusterId) !== this.source.clusterId;
   }
@@ -61,7 +61,7 @@ export class ChangeCursor {
     const [after, waits] = [this.position, waitMs > 0];
     const first = await this.#ask(waits ? { ...call, waits, timeoutMs: waitMs } : call);
     const isRefused = first.kind === "refused" || (first.kind === "stalled" && !isTimeout(first));
-    // Other nodes may have been silent because they know that nothing has changed.
+    // After a refusal or a gap, ask again without waiting. Other nodes may have been silent only because nothing has changed.
     const found = waits && (isRefused || first.kind === "gap") ? await this.#ask(call) : first;
     if (found.kind !== "changes" && found.kind !== "stalled") return found;
     const changes = found.kind === "changes" ? found.changes : [];

@@ -30,7 +30,7 @@ export type ChangesOutcome =
   | Omit<GapResult, "result"> & { readonly outcome: "gap" }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
-/** Returns a judge for one call. Another node may have a longer history, so a gap is inconclusive, and names the longest. */
+/** Returns a judge for one call. A gap is inconclusive, as another node's history may be longer; it keeps the lowest `oldest` seen. */
 export function changesJudge(): (response: ClientResponse) => Verdict<ChangesOutcome> {
   const gap = { outcome: "gap" as const, oldest: Infinity };
   return (response) => {

@@ -21,7 +21,7 @@ export interface HistoryOptions {
   /** Only the versions between these revisions are read. */
   readonly after?: number;
   readonly before?: number;
-  /** Counts for each request. */
+  /** The timeout of each request, not of the whole read. */
   readonly timeoutMs: number;
 }
 

@@ -85,7 +85,7 @@ export function createKvClient(transport: Transport): KvClient {
   );
   const leases = new LeaseLists(lists);
 
-  /** Nodes of 0.1 and 0.2 ignore the requests of the store, so sending one would end as "unknown" instead of a clear refusal. */
+  /** Runs `call` once the cluster is known to support the store. Nodes of 0.1 and 0.2 would ignore it, and it would end as "unknown". */
   async function ifSupported<T>(
     options: Kv.KvReadOptions,
     call: (timeoutMs: number) => Promise<T>,
@@ -176,7 +176,7 @@ export function createKvClient(transport: Transport): KvClient {
     async delete(key, options = {}) {
       refuseIgnored("write", "kv.delete", options, USE_CONDITIONS, "prefix", ...CONDITIONS);
       const [call, { atomic = true, ...fields }] = split(options);
-      // Anything else goes into the step, which refuses it.
+      // Delete in batches only for a plain prefix deletion. Any further option goes into the step, where validation refuses it.
       if (!atomic && fields.prefix === true && Object.keys(fields).length === 1) {
         return await deleteInBatches(kv, key, call);
       }

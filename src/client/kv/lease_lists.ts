@@ -32,7 +32,7 @@ export class LeaseLists {
     for await (const page of this.pages(timed)) {
       if (page.outcome !== "value") return page;
       for (const lease of page.leases) leases.push(lease);
-      // With the first revision, a change between two pages makes the next read look newer.
+      // Report the first page's revision, so that a change between two pages makes the next read look newer.
       all ??= { outcome: "value", leases, revision: page.revision, node: page.node };
     }
     leases.sort((a, b) => a.createRevision - b.createRevision);
@@ -67,7 +67,7 @@ export class LeaseLists {
         const leases = found.leases.map((lease) => ({ ...lease, keys: lease.keys!.toSorted(compareKeys) }));
         return { ...found, leases };
       }
-      // A cluster of 0.3 may have replaced this one.
+      // If `maxKeys` is refused as unknown, a cluster of 0.3 has replaced this one. Fall back to scanning the keys.
       if (!found.reason.includes(".maxKeys is unknown")) return found;
     }
     const found = await this.#ask(selection, options);

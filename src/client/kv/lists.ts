@@ -135,7 +135,7 @@ export class Lists {
         return isPartial && !isPaged ? { ...found, ...cut(found) } : found;
       }
       if (found.outcome === "unknown") return found;
-      // The store has got a quota since the last answer, or a cluster of 0.3 has replaced this one.
+      // Switch between paged and whole reads once: the store has got a quota since the last answer, or a cluster of 0.3 has replaced it.
       if (isPartial && !hasSwitched && (isPaged ? /\.\w+ is unknown/.test(found.reason) : isTooLarge(found))) {
         [this.hasQuota, hasSwitched] = [!isPaged, true];
       } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {
@@ -179,7 +179,7 @@ function selectionOf(key: string, { limit, after, separator, within }: Kv.KvList
   return { key, prefix: true, ...page };
 }
 
-/** Makes a given timeout count for all requests together. The default one counts for each. */
+/** Makes an explicit `timeoutMs` cover all requests of a call together. The default timeout applies to each request separately. */
 export function withDeadline<Given extends CallOptions>(options: Given): Given {
   if (options.timeoutMs === undefined) return options;
   const untilMs = performance.now() + options.timeoutMs;

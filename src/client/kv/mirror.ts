@@ -30,7 +30,7 @@ export class Mirror {
       if (merged !== undefined) return merged;
       const all = merge(entries, pending.slice(0, length));
       if (pending === this.#pending) [this.#entries, this.#pending] = [all, pending.slice(length)];
-      // The caller may sort its array.
+      // Return a copy, because the caller may sort its array.
       return merged = all.slice();
     };
   }

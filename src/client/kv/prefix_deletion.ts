@@ -8,7 +8,7 @@ interface Keys {
   txn(steps: readonly KvStep[], options: CallOptions): Promise<KvWriteOutcome>;
 }
 
-/** Keeps the nodes' pause short. The size of a page bounds a batch of long keys. */
+/** Keeps each batch small, so that applying it blocks the nodes only briefly. With long keys, the size of a page is the limit. */
 const BATCH_KEYS = 1000;
 /** Clients that keep writing could otherwise keep the deletion going forever. */
 const MAX_PASSES = 3;
@@ -24,9 +24,9 @@ export async function deleteInBatches(
   onBatch: (deleted: number) => void = () => {},
 ): Promise<KvWriteOutcome> {
   let deleted = 0;
-  // Another client may have deleted some keys of a batch first. A missing count makes this NaN.
+  // The sum of the nodes' counts, which is below `deleted` if another client deleted some keys first. It is NaN if a count is missing.
   let exactCount = 0;
-  // `not_chosen` would promise that nothing has changed.
+  // A failure partway is reported as `unknown`, because `not_chosen` would promise that nothing has changed.
   const interrupted = ({ reason }: { readonly reason: string }): KvWriteOutcome => ({
     outcome: "unknown",
     reason: `stopped after deleting ${deleted} keys: ${reason}; repeat the deletion for the others`,

@@ -117,7 +117,7 @@ export class KvWatch {
   /** Merges these updates and all that have been chosen since. */
   async #skipToLatest(mirror: Mirror, received: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
     const before = mirror.view()();
-    // If a gap interrupts this, the mirror must still be what the caller has seen.
+    // Receive all updates before applying any. If a gap interrupts this, the mirror must still be what the caller has seen.
     const updates = received.concat(await this.#receiveUpTo(await this.#lastRevision()));
     if (updates.length === 1) return changeOf(mirror, updates[0]!, this.#cursor.position + 1);
     for (const update of updates) mirror.apply(update);
@@ -139,7 +139,7 @@ export class KvWatch {
     while (true) {
       try {
         const mirror = await this.#retry(() => this.#readPages());
-        // The first node to answer may be left over from an earlier cluster.
+        // Make sure that the cluster is surveyed, because the first node to answer may be left over from an earlier cluster.
         if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
         return mirror;
       } catch (error) {
@@ -148,7 +148,7 @@ export class KvWatch {
     }
   }
 
-  /** The changes since the first page make the pages consistent. They are read after each page, before they leave the history. */
+  /** Reads all pages, and applies the changes made meanwhile. Those are fetched after each page, before they leave the history. */
   async #readPages(): Promise<Mirror | ReadFailure> {
     const { key, lists } = this;
     this.#cursor = this.#newCursor();
@@ -179,7 +179,7 @@ export class KvWatch {
     });
   }
 
-  /** A node that is behind may not know the version yet, so the others are asked too. */
+  /** Returns whether the cluster's protocol version can serve changes. A lagging node may not know it yet, so others are asked too. */
   #hasChanges(): Promise<boolean> {
     const judge = (response: ClientResponse): Verdict<boolean | ReadFailure> => {
       if (response.result !== "status") return refusedRead(response);

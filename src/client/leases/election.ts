@@ -188,7 +188,7 @@ export class Election {
    * left, a dead holder would keep the key forever.
    */
   mustOutstay(untilMs: number, nowMs: number): boolean {
-    // A healthy lock of the library may be silent for hours.
+    // Stay for a lock of the library only if it has missed a renewal, because a healthy one may be silent for hours.
     if (this.#seen?.isLibrary && !this.isSuspect) return false;
     const { holderTtlMs, ttlMs } = this;
     return holderTtlMs > ttlMs && this.#seen!.sinceMs + ttlMs < untilMs && nowMs < untilMs + 2 * holderTtlMs;
@@ -239,7 +239,7 @@ export class Election {
       case "chosen": {
         const { instanceNumber } = outcome;
         if (hasExpired || nowMs >= sentAtMs + stopMs) {
-          // Nobody else has written since, so another write may follow at once.
+          // The write succeeded too late to give a lease. Nobody else has written since, so this host may claim again at once.
           this.lose();
           return this.observed(instanceNumber, nowMs, true);
         }

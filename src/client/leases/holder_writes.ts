@@ -8,7 +8,7 @@ import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor } from "./claim
 
 export { ELECTION_FLAGS };
 
-/** A subclass of `Values` may take only plain writes. After this many in a row, no more time is spent on transactions. */
+/** After this many fallbacks to plain writes in a row, transactions are no longer tried. A subclass of `Values` may refuse them all. */
 const MAX_FALLBACKS = 3;
 const MAX_LAST_READS = 1000;
 
@@ -55,7 +55,7 @@ export class HolderWrites implements ValueCalls {
     return this.client.clusterId;
   }
 
-  /** Takes a second read for each new write, because only a plain read works in every cluster. */
+  /** Reads the key, and for each new write also its claim. That takes a second read, because only the plain one works in every cluster. */
   async get(options: GetOptions): Promise<ClaimRead> {
     const left = countDown(options);
     const found = await this.client.get(options);
@@ -66,13 +66,13 @@ export class HolderWrites implements ValueCalls {
     const last = lastReads.get(key) ?? null;
     if (this.#isVersionAt(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
     const row = await kv?.get(key, { keysOnly: true, ...left() });
-    // Going on without an answer could cut the holder's ttl short.
+    // Fail the whole read if the second one fails. Without the claim, this contender might wait less than the holder's ttl.
     if (row?.outcome === "unknown" || (row?.outcome === "refused" && (row.cause === "busy" || row.denied))) return row;
-    // If this is a later write, a takeover from the earlier one fails whatever its ttl.
+    // The row may be from a later write than `found`. That is safe: a takeover conditional on the earlier write then fails anyway.
     const entry = row?.outcome === "value" ? row.entry : null;
     const holder = `${entry?.createRevision} ${value}`;
     let claim = claimOf(value, entry ?? {});
-    // Revoking the key lease erases the ttl, but the holder may still rely on it.
+    // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still rely on it.
     const isErased = last?.holder === holder && (claim === undefined || claim.isAssumed);
     if (isErased && (last.claim?.ttlMs ?? 0) > (claim?.ttlMs ?? 0)) claim = last.claim;
     lastReads.set(key, { instanceNumber, clusterId, holder, claim, sinceMs: performance.now() });
@@ -102,7 +102,7 @@ export class HolderWrites implements ValueCalls {
     const exceedsAssumed = (claim?.ttlMs ?? 0) > (claimOf(value, {})?.ttlMs ?? 0);
     if (this.#isPublished && !outcome.isPublished && exceedsAssumed) this.warn?.(UNPUBLISHED_TTL_WARNING);
     this.#isPublished = outcome.isPublished ?? false;
-    // Revisions came with transactions, so this also notices an upgrade.
+    // Only clusters with transactions report a revision, so this also detects an upgrade.
     this.#hasTransactions = outcome.revision !== undefined;
     this.#fallbacks = marked === "rejected" && !outcome.isPublished ? this.#fallbacks + 1 : 0;
     return outcome;

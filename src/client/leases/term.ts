@@ -247,7 +247,7 @@ export class Term {
       if (expectInstance !== null) await this.#calls.propose(null, { key: this.key, expectInstance, timeoutMs });
     };
     await deleteLast();
-    // A write that is confirmed even later would block the others for a ttl.
+    // If the write is confirmed only after that wait, delete the key then. It would otherwise block other contenders for a ttl.
     written.then(deleteLast).catch(() => {});
   }
 }

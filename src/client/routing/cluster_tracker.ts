@@ -7,7 +7,10 @@ import type { BestResponse, Verdict } from "../transport/failover.ts";
 import type { NodeList } from "./node_list.ts";
 import { hasQuorum } from "../transport/quorum.ts";
 
-/** Timeout of a survey, and the minimum pause between two. The first one waits too, so one-shot commands need none. */
+/**
+ * A survey asks the nodes which cluster has a quorum. This is its timeout, and the minimum pause between two. The first survey waits for
+ * that pause too, so short-lived commands send none.
+ */
 export const SURVEY_MS = 2000;
 /** How often a client in use refreshes the members' addresses without a reason for doubt. */
 const REFRESH_MS = 30_000;
@@ -45,7 +48,7 @@ export class ClusterTracker {
   /** Returns whether a response may come from the tracked cluster. */
   accepts(response: ClientResponse): boolean {
     const { result, clusterId } = response;
-    // These come from any node, also from a leftover of an earlier cluster.
+    // Do not take the cluster ID from these responses, because a node left over from an earlier cluster can send them too.
     const provesNothing = result === "status" || result === "refused" || (result === "opened" && response.stale);
     if (!provesNothing) this.id ??= clusterId;
     if (result === "refused") {

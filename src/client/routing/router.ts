@@ -35,7 +35,7 @@ export class Router {
   readonly tracker: ClusterTracker;
   /** Discarded when the cluster is replaced. */
   readonly sessions: SessionPool = new SessionPool();
-  /** The node that has last reported an update as chosen. It will hardly redirect the next one. */
+  /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
   #returnAtMs = 0;
   #task: LongTask | null = null;
@@ -159,7 +159,7 @@ export class Router {
       const found = await this.ask(nodes, request, untilMs, (response) => {
         if (response.result !== "refused" || response.reason !== OVER_BUDGET) return judge(response);
         isThrottled = true;
-        // Another node may be down, and this one will soon answer.
+        // Wait only briefly for the other nodes: they may be down, and this one will soon have budget again.
         return { ...judge(response), graceMs: 2 * BUDGET_MS };
       }, signal);
       if (!isThrottled || found?.kind !== "refusal" || untilMs - performance.now() < 4 * BUDGET_MS) return found;

@@ -29,7 +29,7 @@ export class Downloads {
     const beganMs = this.#active.get(connection)?.beganMs ?? nowMs;
     this.#active.set(connection, { beganMs, untilMs: Math.min(nowMs, beganMs + bytes / MIN_BYTES_PER_MS) + STALL_MS });
     if (this.#active.size === 1 || nowMs - beganMs < SHORT_MS) return;
-    // A watch waits on all nodes, and all of them answer it. Only closing its connection stops a node.
+    // Close this connection if all its requests are being answered elsewhere. All nodes answer a watch, and only closing stops one.
     for (const pending of this.pending.values()) {
       if (pending.connection === connection && !this.isAnsweredElsewhere(pending, beganMs)) return;
     }

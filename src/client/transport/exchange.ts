@@ -97,7 +97,7 @@ export class Exchange {
           };
           return;
         }
-        // Watches are silent by design, and surveys must not cause further surveys.
+        // A late answer triggers a survey, except for long polls, which are silent by design, and status requests, which surveys use.
         const isLate = nowMs - beganMs >= LATE_MS && !isLongPoll(request) &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();

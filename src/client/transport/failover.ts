@@ -99,7 +99,7 @@ export function askWithFailover<T>(
       }
       // All requests share one deadline, so one timeout ends the call.
       if (response === null) {
-        // A watch is not answered while nothing changes.
+        // Do not count a long poll's silence against a node, because it is not answered while nothing changes.
         const isLate = !isLongPoll(request) && !signal?.aborted;
         for (const [name, state] of states) if (isLate && state === "in_flight") exchange.timing.unanswered(name);
         return finish();

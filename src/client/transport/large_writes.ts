@@ -2,7 +2,7 @@
 import { jsonBytes } from "../../node/state/limits.ts";
 import { DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 
-/** A smaller write crosses a link of 5 Mbit/s before it would be repeated. */
+/** The size from which a write counts as large. A smaller one crosses a link of 5 Mbit/s before it would be retransmitted. */
 export const LARGE_BYTES = 30_000;
 /** At 5 Mbit/s, 1 MB takes up to 3 s to reach a node, if it is binary and encrypted, and twice that to reach the node's peers. */
 const SLOWEST_BYTES_PER_MS = 100;

@@ -58,7 +58,7 @@ export interface Pending {
   connection: Connection | null;
 }
 
-/** Returns the request as it is sent, so that a node of another cluster refuses it. */
+/** Returns the request with the tracked cluster's ID, so that a node of another cluster refuses it. */
 export function withClusterId({ request, isRelayed }: Pending, { tracker: { id } }: ExchangeOptions): ClientRequest {
   return id === undefined || isRelayed || request.operation === "status" ? request : { ...request, clusterId: id };
 }

@@ -8,7 +8,7 @@ const LATE_ANSWERS = 4;
 /** Cap on a first sample that needed retransmission, since it may include the node's startup time. */
 const MAX_GUESS_MS = 1000;
 
-/** A node that replicates less than 1 MB a second must show that it is still working. */
+/** The replication speed that is assumed for a write, 1 MB a second. Failover waits that much longer for a large one. */
 const SIZE_PER_MS = 1000;
 
 /** The quorum operation that a node performs before it responds. */

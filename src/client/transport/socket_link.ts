@@ -131,7 +131,7 @@ export class SocketLink implements Link {
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#authFailures.delete(pending.node);
       if (!this.exchange.accepts(pending, response)) {
-        // Ignore the route too: the node of the right cluster may be at another address.
+        // The response is from another cluster. Forget its connection too, because the right cluster's node may be at another address.
         pending.connection = null;
         if (isConnected && response.result !== "status") pending.resume?.();
         continue;
@@ -144,7 +144,7 @@ export class SocketLink implements Link {
         this.#transmitter.switchToTcp(pending, () => pending.finish({ ...response, ...why }));
         continue;
       }
-      // Sending later updates both ways at once would fetch their results twice.
+      // Do not prefer TCP because of an update's large result. Later updates would go over both transports, and fetch their results twice.
       if (response.result !== "proposed" || !pending.onNoTcp) {
         this.#transmitter.answered(pending.node, bytes, from, isConnected);
       }

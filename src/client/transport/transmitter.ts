@@ -24,7 +24,7 @@ const UDP_WATCH_MS = 2000;
 /** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
 const SIGNED_MS = 10_000;
 
-/** The limit from which a request for a page starts over TCP, if the last large response came that way. */
+/** A request for a page with at least this `limit` goes over TCP from the start, if the last large response came that way. */
 const LONG_PAGE = 500;
 
 export interface SocketOptions extends ExchangeOptions {
@@ -50,7 +50,7 @@ function asDatagram(request: ClientRequest): ClientRequest {
     : request;
 }
 
-/** Guards against queueing a large request repeatedly on a slow connection. */
+/** Whether the request is already on a connection, or waiting for one. A large request must not be queued again on a slow link. */
 export function isInFlightOverTcp({ isConnecting = false, isPosted = false, connection }: Pending): boolean {
   return isConnecting || isPosted || (connection !== null && !connection.isClosed);
 }

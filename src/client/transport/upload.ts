@@ -44,10 +44,10 @@ export class Upload {
         const { master, members, mode, requestId } = status;
         const address = members.find(({ name }) => name === master)?.address ?? "";
         if (master !== null) return { result: "redirected", master, address, node, requestId };
-        // It would redirect to the winner of the election, or once more to a peer that has a quorum.
+        // Postpone the write if the node would only redirect it: to the winner of a pending election, or again to a peer with a quorum.
         if (hasQuorum(status) ? mode === "master" : this.#asked.has(node)) return "later";
       }
-      // The silence of the earlier nodes may have been an outage of the client's own link.
+      // Probe the stalled copies again before sending another, because their silence may have been an outage of the client's own link.
       const probeMs = 2 * this.exchange.timing.retryDelayMs(node, "nothing");
       await Promise.all(
         this.copies.filter(({ isStalled }) => isStalled).map((copy) => this.#checkProgress(copy, probeMs)),

@@ -12,9 +12,9 @@ const CODE_PAGES: readonly string[] = [
   "АБВГДЕЖЗИЙКЛМНОПРСТУФХЦЧШЩЪЫЬЭЮЯабвгдежзийклмноп░▒▓│┤╡╢╖╕╣║╗╝╜╛┐" +
   "└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀рстуфхцчшщъыьэюяЁёЄєЇїЎў°∙·√№¤■\xa0",
 ];
-/** Words such as ÍÑIGO and рад are UTF-8 by chance. Garbled text mixes cases and symbols. */
+/** Matches the letter case of a real word. Words such as ÍÑIGO and рад decode as UTF-8 by chance, but garbled text mixes cases. */
 const WORD = /^\p{Lu}*$|^\p{Lu}?\p{Ll}*$/u;
-/** The other code pages have the same characters for the first byte of an accented Latin letter. */
+/** Recognizes garbled accented Latin letters in unlisted code pages too, because their first byte maps to the same characters. */
 const GARBLED_LATIN = /^[├─┼][^\s\u2500-\u25ff]/;
 
 /** Encoding the text with the same code page yields the program's bytes again. */
@@ -23,9 +23,9 @@ export const MAY_BE_GARBLED = "PowerShell's > may have garbled the text beyond A
 
 /** Judges by the first runs of characters beyond ASCII, because PowerShell garbles all of them. */
 export function looksGarbled(text: string): boolean {
-  // Twelve bytes are a whole number of characters of any one length.
+  // Test at most twelve characters of a run. Twelve bytes hold a whole number of UTF-8 sequences, whether of two, three or four bytes.
   return text.matchAll(/([\x80-\uffff]{2,12})[\x80-\uffff]*/g).take(100).some(([, run = ""]) => {
-    // 255 never occurs in UTF-8.
+    // A character that the code page lacks becomes 255, which is never valid in UTF-8.
     const bytesIn = (page: string) => Uint8Array.from(run, (one) => page.includes(one) ? 128 + page.indexOf(one) : 255);
     return !WORD.test(run) && (GARBLED_LATIN.test(run) || CODE_PAGES.map(bytesIn).some(isUtf8));
   });

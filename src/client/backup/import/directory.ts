@@ -6,7 +6,7 @@ import { MAX_UPDATE_BYTES } from "../../../node/state/limits.ts";
 import type { OnProgress } from "../item.ts";
 import type { Collector } from "./collector.ts";
 
-/** Version control, editors and file managers leave these. So does Kubernetes, beside the links to a ConfigMap's files. */
+/** Names of files that version control, editors and file managers leave behind, or that Kubernetes puts beside a ConfigMap's files. */
 const IGNORED_NAME = /^\.|~$|^#.*#$|^~\$|^(Thumbs\.db|desktop\.ini|__MACOSX)$|:Zone\.Identifier$/i;
 
 /** Follows symbolic links. */
@@ -23,7 +23,7 @@ export function readDirectory(root: string, keys: Collector, onProgress?: OnProg
         keys.warn(0, `${key} is left out, because it is hidden or temporary`);
         continue;
       }
-      // The runtime has replaced the invalid bytes.
+      // The runtime replaces invalid bytes in a name with U+FFFD.
       if (name.includes("\ufffd")) keys.refuse(0, `the name of ${key} is not UTF-8: rename it`);
       const { isFile, isDirectory, size } = attempt(path, Deno.statSync);
       if (isDirectory) visit(path, `${key}/`, [...parents, real]);

@@ -3,10 +3,10 @@
 // No message shows a value, because these files hold secrets.
 import type { Collector } from "./collector.ts";
 
-/** The size of a file, and of all its expansions together. */
+/** The maximum size of a file, and also of all its variable expansions together. */
 export const MAX_ENV_UNITS = 16_000_000;
 
-/** Reading ends after this many, because the input is something else. */
+/** Reading stops after this many errors, because the input is then not a .env file. */
 const MAX_ERRORS = 1000;
 
 // An unbounded name could overflow the stack of the regular expression engine.
@@ -47,9 +47,9 @@ class EnvFile {
   /** The number of lines that were read. */
   #line = 0;
   readonly #values = new Map<string, Assignment>();
-  /** By line. */
+  /** The error messages, by line number. */
   readonly #errors = new Map<number, string>();
-  /** What may surprise the author of the current value. */
+  /** Warnings about the value being read, for behaviour that may surprise its author. */
   readonly #remarks = new Set<string>();
   /** The last line where Node's dotenv could close a value in backticks. */
   readonly #lastBacktick: number;
@@ -78,7 +78,7 @@ class EnvFile {
     for (const [name, { line, value }] of this.#values) this.keys.add(line, name, value);
   }
 
-  /** Gives one error instead of one for each line. A list of words would even pass for an empty .env file. */
+  /** Refuses a file that is not .env with one error, not one per line. Otherwise a list of words would even pass for an empty file. */
   #refuseOtherFormat(): void {
     const lines = this.lines.map((text) => text.trimStart());
     const isContent = (text: string) => text !== "" && !text.startsWith("#");
@@ -122,7 +122,7 @@ class EnvFile {
     }
     if (!isQuoted) return text.replace(VARIABLE, (found) => this.#expand(found, text));
     const escapes = Array.from(text.replaceAll("\\r\\n", "\\n").matchAll(ESCAPE), ([found]) => found[1]).join("");
-    // Beside a backslash that may stand for itself, as in "\\nas\reports", a pair may be meant as two.
+    // Refuse escapes that programs read differently. Next to an unknown escape, as in "\\nas\reports", `\\` may mean two backslashes.
     if (/[abftv0']/.test(escapes) || (/[^n"\\$]/.test(escapes) && /["\\$]/.test(escapes))) {
       throw new BadValue("has a \\ that is no escape in some programs: use single quotes", text);
     }
@@ -172,12 +172,13 @@ class EnvFile {
     // The literal value ends before a comment, but not at a quote that opens an inner string, as in "{"a": " #b"}".
     const literalEnd = first.search(new RegExp(String.raw`${quote}\s*$|(?<![:=,[] ?)${quote}\s+#`));
     if (literalEnd === -1) throw new BadValue(problem);
-    // Such as "C:\dir\" or "{"a": 1}". Going back stays linear, because the search ends at the next opening quote.
+    // The value is one such as "C:\dir\" or "{"a": 1}". Resume after its first line. That stays linear, because the search for a closing
+    // quote ends at the next opening one.
     this.#line = line;
     throw new BadValue(problem, first.slice(0, literalEnd));
   }
 
-  /** The importing shell's environment is not the application's, so only the file counts. */
+  /** Expands a variable from earlier lines of the file only, because the importing shell's environment is not the application's. */
   #expand(variable: string, within: string): string {
     const earlier = variable.endsWith("}") ? this.#values.get(variable.slice(2, -1)) : undefined;
     if (earlier === undefined || this.options.literal) {

@@ -69,7 +69,7 @@ function* entriesOf(scanner: JsonScanner, keys: Collector, advice: string): Gene
   }
 }
 
-/** One object of the list. Its numbers may have 64 bits, so the fields stay JSON. */
+/** One object of the list. Its fields are kept as JSON text, because its 64-bit numbers would lose precision if parsed. */
 class Entry {
   readonly #fields = new Map<string, string>();
 

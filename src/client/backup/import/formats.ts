@@ -176,7 +176,7 @@ function outlineOf(head: string, source: string): Outline {
       if (scanner.json().includes('"raft_term":') && name === "header") outline.add("kvs", "[");
     }
   } catch (error) {
-    // The head ends anywhere, and the reader of the format reports real errors.
+    // Ignore syntax errors: the head may be cut off anywhere, and the format's reader reports real errors later.
     if (!(error instanceof ConfigurationError)) throw error;
   }
   return outline;

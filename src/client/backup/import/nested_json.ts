@@ -15,7 +15,7 @@ export function readNestedJson(
   }
   const readObject = (path: string): boolean => {
     let hasMembers = false;
-    // JSON parsers keep only the last of two objects with one name, and merging them would differ.
+    // Refuse two objects with the same name: JSON parsers keep only the last one, whereas this reader would merge them.
     const objects = new Map<string, number>();
     for (const [name, line] of scanner.members()) {
       const [key, first] = [path + name, scanner.peek()];
@@ -23,7 +23,7 @@ export function readNestedJson(
       if (path === "") onMember?.(name, first);
       if (first === '"') keys.add(line, key, scanner.value() as string);
       else if (first === "{") {
-        // This also bounds the depth.
+        // Limiting the key's length also limits the depth of the recursion.
         const tooLong = keyError(`${key}/`);
         if (tooLong !== null) keys.refuse(line, `${excerpt(key)} cannot begin a key: ${tooLong}`);
         if (objects.has(name)) keys.refuse(line, `${key} is also on line ${objects.get(name)}: merge the two`);

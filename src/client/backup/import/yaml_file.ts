@@ -6,7 +6,7 @@ import { aliasOf, COLLECTION_NAME, isPlain, markedLine, parseYaml, unmarked, typ
 
 /** The size of a file, and roughly that of all its aliases' values together. */
 export const MAX_YAML_UNITS = 4_000_000;
-/** An alias of a short value takes time too. */
+/** The least that an alias counts towards `MAX_YAML_UNITS`, because expanding even a short value takes time. */
 const MIN_ALIAS_COST = 100;
 const JSON_WORD = /^(true|false|-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?)$/;
 
@@ -45,7 +45,7 @@ class YamlFile {
     }
   }
 
-  /** The scanner allows a comma after the last element. */
+  /** Appends the node as JSON, followed by `separator`. A comma after the last element is fine, because the scanner allows it. */
   #write(written: YamlNode, separator: string): void {
     const node = this.#resolve(written);
     if (node instanceof Object) this.#written.add(node);
@@ -93,9 +93,9 @@ class YamlFile {
   #resolve(node: YamlNode): YamlNode {
     const alias = aliasOf(node);
     if (alias === null) return node;
-    // The aliases within it are counted when they are resolved.
+    // Measure the target without the aliases inside it. Those are counted when they are resolved.
     const json = JSON.stringify(alias.target, (_, inner) => aliasOf(inner) ? null : inner);
-    // The parser also makes these up if an anchor has no value, or has text or brackets on a later line.
+    // The parser also yields an empty map or list if an anchor has no value, or has text or brackets on a later line. Refuse those.
     if ((json === "{}" || json === "[]") && !this.#written.has(alias.target)) {
       this.keys.refuse(alias.line, "the anchor of this alias has no value on its line: write the value here");
     }

@@ -14,7 +14,7 @@ export { Endpoints };
 const STALL_MS = 1000;
 /** How long an answer that is no longer needed may take. Cancelling it costs the connection, and so a TLS handshake. */
 const LINGER_MS = 250;
-/** A new token does not reach all nodes at once, and a load balancer hides how many there are. */
+/** How often to try before a refused token is final. A new token reaches the nodes one by one, and a load balancer hides their number. */
 const MIN_TOKEN_TRIES = 4;
 const TOKEN_RETRY_MS = 50;
 
@@ -100,7 +100,7 @@ export class HttpLink implements Link {
       if (!this.#deliveries.has(pending)) return null;
       this.#countCopies(pending, 1);
       delivery.dueMs = performance.now() + usualMs + patienceMs;
-      // A long poll that outlasts its call would have to be cancelled.
+      // Limit a long poll to the time that its call has left. Otherwise it would have to be cancelled, which costs the connection.
       const leftMs = Math.max(Math.ceil(pending.deadlineMs - performance.now()), 1);
       const limit = isLongPoll(request) && "timeoutMs" in request && { timeoutMs: Math.min(request.timeoutMs, leftMs) };
       return JSON.stringify({ ...withClusterId(pending, exchange.options), ...limit });
@@ -124,7 +124,7 @@ export class HttpLink implements Link {
     if ("via" in result) this.#laneOf(node).answered();
     if (!this.#deliveries.has(pending)) return;
     if ("kind" in result) {
-      // A proxy may have repeated the request, so only a refusal that every repetition gets rules this copy out.
+      // Count this copy as not applied only if any node would refuse it, because a proxy may have repeated it on another node.
       if (isAboutRequest(result)) this.#countCopies(pending, -1);
       const isFinal = isAboutRequest(result) ||
         (result.kind === "unauthorized" && delivery.tried.length >= Math.max(endpoints.urls.length, MIN_TOKEN_TRIES));
@@ -156,7 +156,7 @@ export class HttpLink implements Link {
   }
 }
 
-/** More connections would cost more in handshakes than they gain. */
+/** The maximum number of open requests for one node. More connections would cost more in handshakes than they gain. */
 const MAX_ACTIVE = 32;
 const RECENT_ANSWER_MS = 250;
 

@@ -81,7 +81,7 @@ function interpret(url: string, token: string | undefined, status: number, body:
     const reply: unknown = JSON.parse(body);
     if (relayReply(reply) === null) return reply as RelayReply;
   }
-  // A proxy may send a whole page.
+  // Quote only the first line up to any HTML, because a proxy may send a whole page.
   const line = /^[^<\r\n]{0,2000}/.exec(body)![0];
   const failure = (kind: Failure["kind"], text: string = line): Failure => ({
     kind,
@@ -111,7 +111,7 @@ function failureOf(url: string, error: Error, ca: string | undefined): Failure {
   if (isNamed(error, "NotCapable")) return { kind: "misconfigured", reason: `Deno does not allow this: ${text}` };
   if (/CERT_|certificate\b/.test(code + text)) {
     const issuer = ca ? "that the CA file has its issuer" : "name its issuer with caFile or --ca-file";
-    // That is what `openssl req -x509` makes. Deno's `node:tls` would accept it, but is unsafe: see node_platform.ts.
+    // `openssl req -x509` marks its certificate as a CA. Deno's `node:tls` would accept that, but is unsafe: see node_platform.ts.
     const advice = /CaUsedAsEndEntity/.test(text)
       ? "a node's certificate must not be marked as a CA, so make it with openssl's -addext basicConstraints=CA:FALSE"
       : `check its names and dates, and ${issuer}`;
