@@ -8,7 +8,7 @@ export const childNode: Command = command({
   parameters: ["-- ARGUMENTS..."],
 }, (given, terminal) => {
   terminal.readInput(0).then(() => Deno.exit());
-  // The variables describe the user's own cluster.
+  // Hide the PAXOS_ variables, which describe the user's own cluster and not this temporary one.
   const env = (name: string) => name.startsWith("PAXOS_") ? undefined : terminal.env(name);
   // The parent shows this output to the user, so use the interactive log format.
   return serve.run(given.ARGUMENTS, { ...terminal, env, isInteractive: true, hasTemporaryState: true });

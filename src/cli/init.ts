@@ -104,7 +104,7 @@ export const init: Command = command({
   return EXIT.done;
 });
 
-/** Edits the text, to keep its comments and layout. */
+/** Sets "join" in the configuration file. It edits the text in place, to keep comments and layout. */
 function setJoin(terminal: Terminal): number {
   const text = readText(FILE, "the configuration file", "Run this in its directory");
   const joins = (text: string): boolean => parseConfiguration(text, FILE).join;

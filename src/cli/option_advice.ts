@@ -47,7 +47,7 @@ const CONNECTION: Advice = [
 
 const ADVICE: Readonly<Record<string, Advice>> = {
   "--prefix": PREFIX,
-  // These are no spellings of --prefix, because they suggest a folder, and the prefix `app` also matches `app2/`.
+  // These get advice instead of being aliases of --prefix: they suggest a folder, but the prefix `app` also matches `app2/`.
   "--recurse": PREFIX,
   "--recursive": PREFIX,
   "--all": [
@@ -133,7 +133,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--ca-file": CONNECTION,
 };
 
-/** What an argument is in other commands, for those that take it as an option. */
+/** Advice for a surplus argument, for commands that take it as an option although similar commands take it as an argument. */
 const ARGUMENTS: Advice = [
   [/^kv export$/, "To write a file, use --output FILE"],
   [/^(backup|restore)$/, "To select keys, use --prefix PREFIX"],

@@ -10,7 +10,7 @@ export const MIN_DENO = "2.9.0";
 
 export async function main(): Promise<never> {
   if (Deno.pid === 1) (await import("./shared/signals.ts")).exitOnUnhandledSignals();
-  // Only these need many connections. The commands of `elect` and `watch` keep the limit that their user has set.
+  // Only `serve` and `bench` need many connections. The commands that `elect` and `watch` run keep the limit that their user has set.
   if (Deno.build.standalone && ["serve", "bench"].includes(Deno.args[0] ?? "")) {
     (await import("./shared/file_limit.ts")).raiseFileLimit();
   }
@@ -63,7 +63,7 @@ function isOlder(version: string, min: string): boolean {
 
 function reportError(error: unknown, command: Command | null, terminal: Terminal): number {
   if (error instanceof ReportedError) {
-    // In any other error, a newline comes from the input and must be escaped.
+    // Only a `UserFileError` has several lines. In any other error, a newline comes from the input and must be escaped.
     const [reason, ...source] = isNamed(error, "UserFileError") ? error.message.split("\n") : [error.message];
     for (const line of [asTyped(`error: ${reason}`), ...source]) terminal.note(escapeForTerminal(line));
     if (error instanceof UsageError) {

@@ -36,7 +36,7 @@ export const status: Command = command({
     const timeoutMs = statusTimeoutMs(given.timeout);
     const reports = await askNodes(client, { timeoutMs, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
-    // Scripts wait for a healthy status, which a filling store must not hold up.
+    // Findings about space leave the status healthy, because scripts wait for that and a filling store must not hold them up.
     const isHealthy = findings.every(isAboutSpace);
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
     const print = (text: string, paint = (text: string) => text) => {
@@ -58,7 +58,7 @@ export const status: Command = command({
     for (const one of findings) print(isAboutSpace(one) ? `${one.text}; ${one.next}` : one.text, colour.red);
     for (const { text, next } of noticesOf(reports)) print(`notice: ${text}; ${next}`);
     if (names === undefined) { for (const advice of adviceOf(reports, configuration)) print(advice); }
-    // `doctor` has nothing to add to these findings.
+    // For these findings, give their own advice instead of suggesting `doctor`, which has nothing to add.
     const next = findings.find(({ kind }) => ["majority_lost", "separate_clusters", "diverged"].includes(kind))?.next ??
       commandLine("doctor", { config: given.config });
     if (!isHealthy) print(`what to do: ${configuration.http ? "run paxos doctor on the host of a node" : next}`);
@@ -75,7 +75,7 @@ async function toJson(reports: readonly NodeReport[], client: PaxosClient, timeo
   return JSON.stringify(nodes);
 }
 
-/** This is no column, because scripts count the columns of the table, and the last one may contain spaces. */
+/** Lists the nodes' versions on a line of its own. A new column would break scripts that count the table's columns. */
 function versionsLine(reports: readonly NodeReport[]): string {
   const names = answersOf(reports).map(({ name }) => name);
   const groups = Map.groupBy(names, (name) => programOf(name, reports) ?? "0.4 or older");

@@ -46,7 +46,7 @@ export class Deletion {
     if (this.prefix !== this.#covered) this.#checkCopy(plan);
     else if (saved) this.#checkExport(plan, saved);
     this.#checkNeighbours(plan);
-    // The reader has warned of this.
+    // The reader has already warned that the checksum does not match, so a script gets no second message.
     if (isIntact === false) {
       this.#refuseIfAttended(
         plannedKeys(plan, "delete"),
@@ -59,10 +59,10 @@ export class Deletion {
     }
   }
 
-  /** A copy neither empties its target nor removes its originals. */
+  /** Checks an import under another prefix. Refuses it if it would empty the target, or delete the keys that it copies. */
   #checkCopy(plan: Plan): void {
     const [from, to] = [this.#covered, this.prefix];
-    // A mirror of an empty folder is empty. Without --strip-prefix, a misspelled folder also misses the target.
+    // An empty export may empty the target, with a warning. Without --strip-prefix, a misspelled folder is misspelled in the target too.
     if (this.file.count === 0 && from !== "" && this.selection.strip === "") {
       const warning = `warning: ${this.file.source} has no keys in ${from}, so --delete empties ${to}`;
       return void (plan.counts.delete > 0 && this.options.warn(warning));
@@ -77,19 +77,19 @@ export class Deletion {
     }
   }
 
-  /** An export whose keys were renamed does not remove their originals. */
+  /** Checks an export that has keys outside its prefix. If they look renamed, it refuses to delete their originals. */
   #checkExport(plan: Plan, saved: string): void {
     const { file } = this;
     const folder = lacksSeparator(saved) ? `${saved}/` : saved;
     const outside = (prefix: string) => Iterator.from(file.items()).filter(({ key }) => !key.startsWith(prefix));
     const [other] = plan.counts.delete > 0 ? outside(folder) : [];
     const isEdited = other !== undefined && !outside(saved).next().done;
-    // An unedited export of db may have db.host, which can only have been renamed from a key in db/.
+    // An unedited export of `db` may contain `db.host`. That can look like a rename only if a key in `db/` would be deleted.
     if (!other || !(isEdited || plannedKeys(plan, "delete").some((key) => key.startsWith(folder)))) return;
     const problem = `${file.source} is an export of ${saved}, but has ${other.key || "the unnamed value"}`;
     function* suspects(): Generator<Item, void> {
       yield* outside(saved);
-      // An unedited export of prod may have prod-eu/a. Unless it has been moved since, so has the cluster.
+      // An unedited export of `prod` may contain `prod-eu/a`. Such a key is a suspect only if the cluster lacks it or has another value.
       for (const [, item] of plan.select("create", "replace", "shrink", "conflict")) {
         if (item.key.startsWith(saved) && !item.key.startsWith(folder)) yield item;
       }
@@ -105,7 +105,7 @@ export class Deletion {
     this.options.warn(`warning: ${problem}, and --delete removes ${describe(plannedKeys(plan, "delete"))}`);
   }
 
-  /** A file of one folder says nothing about the others, unless it is a backup, which shows that they did not exist. */
+  /** Checks deletions outside the file's only folder. Just a real backup shows that other folders did not exist; other files do not. */
   #checkNeighbours(plan: Plan): void {
     const { prefix, source, file: { source: name, origin } } = this;
     if (prefix !== "" && !lacksSeparator(prefix)) return;
@@ -128,7 +128,7 @@ export class Deletion {
     if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
   }
 
-  /** Names only what must change in the command line, so that the user keeps the other options. */
+  /** Returns the options that limit the command to `folder`. It names only those that must change, so that the user keeps the others. */
   #optionsFor(folder: string): string {
     const isRenamed = this.prefix !== this.#covered;
     const inFile = quoted(isRenamed ? `${this.#covered}/` : folder);

@@ -89,7 +89,8 @@ export class LoadCommand implements ReadOptions, Disposable {
           for (const change of plan.select(...WRITES)) report.settled(change);
         } else {
           this.#progress.clear();
-          // An import replaces no cluster, but a machine's items may hold the IDs of its commands.
+          // An import has no instance, but a machine's items may hold IDs of its commands, so the instance number must advance for them
+          // too.
           const { instance = machine.isClosed ? 0 : undefined, cluster_id: clusterId } = origin;
           const isPast = (machine.isClosed || wording.verb === "restored") &&
             await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs);

@@ -73,14 +73,16 @@ function syncName(path: string): void {
   ignoreErrors(() => syncDirectory(REAL_HOST, dirname(path)));
 }
 
-/** Whoever copies the file elsewhere must still be able to read it. A file that everybody could read was not set up for secrets. */
+/**
+ * Copies the old file's owner and mode, so that its readers keep access. A mode open to everybody is not copied, as it may expose secrets.
+ */
 function keepAccess({ uid, gid, mode }: Deno.FileInfo, path: string): void {
   if (uid === null || mode === null) return;
   try {
     Deno.chownSync(path, uid, gid);
     if ((mode & 0o007) === 0) Deno.chmodSync(path, mode & 0o660);
   } catch {
-    // Only root can give a file away. It stays private then.
+    // Only root can change a file's owner. If that fails, the file stays private.
   }
 }
 

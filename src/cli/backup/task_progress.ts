@@ -1,7 +1,7 @@
 import { Progress } from "../shared/progress.ts";
 import type { OnProgress } from "../../client/backup/item.ts";
 
-/** Most stores are small, and a bar would only flicker. */
+/** How long to wait before showing the bar. Most stores are small, and it would only flicker. */
 const DELAY_MS = 300;
 
 export class TaskProgress extends Progress {

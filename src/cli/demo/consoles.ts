@@ -21,7 +21,7 @@ export class Consoles {
 
   /** Records a line that a node has printed. Pass this as `LocalOptions.printed`. */
   readonly add = (node: string, text: string): void => {
-    // The notices name a flag that the demo lacks.
+    // Drop these notices, because they mention --verbose, which the demo does not have.
     if (text === HIDDEN_NOTICE || text === START_NOTICE) return;
     if (this.#lines.push({ node, text }) > MAX_LINES) this.#lines.shift();
     this.#lastAtMs = performance.now();

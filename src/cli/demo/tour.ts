@@ -15,7 +15,7 @@ export async function runTour(tour: Tour): Promise<void> {
   try {
     await runSteps(tour);
   } catch (error) {
-    // The nodes may have said why.
+    // Print the nodes' last lines, which may explain the failure.
     printNews(tour);
     throw error;
   }

@@ -107,14 +107,14 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
         : `if it has run before, find its state first: ${doctor} --state-dir DIR; ${
           evidence.join ? backupSteps(reports[0]?.name ?? name, options) : `a new cluster starts with: ${start}`
         }`;
-      // An address that can be bound here does not prove that the node lives here.
+      // The node may belong on another host, even though its address can be bound here.
       if (probe.isNew && members.some((member) => member.name === name && member.memory !== null)) {
         return ["not_running", `node ${name} is not running`, `on its own host, ${next}`];
       }
       return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
     case "damaged": {
-      // Without its state file, the node starts a new segment directory.
+      // If a segment is damaged, moving the state file away is enough, because the node then starts a new segment directory.
       const what = why?.includes("segment") ? `the state file ${name}.json, not the segment,` : "the file";
       return ["damaged_state", `${file} is damaged: ${why}`, `move ${what} away, and the others readmit it: ${start}`];
     }
@@ -130,7 +130,7 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
 }
 
 function serveCommand({ name, hasLease }: NodeProbe, { reports, options }: Evidence): string {
-  // A lease in the state file may be from before the master was switched off.
+  // Prefer the running nodes' mode. A lease in the state file may be from before master mode was switched off.
   const answers = answersOf(reports);
   const hasMaster = answers.length === 0 ? hasLease : answers.some(({ mode }) => mode === "master");
   return `${commandLine(`serve ${name}`, options)}${hasMaster ? " --master" : ""}`;

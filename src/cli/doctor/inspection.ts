@@ -69,7 +69,7 @@ function nearestExistingDirectory(path: string): string {
 export function probeWrite(directory: string): { readonly code: string | null; readonly reason: string } | null {
   const path = join(nearestExistingDirectory(directory), `.probe-${crypto.randomUUID()}`);
   try {
-    // The size of a large state file.
+    // Write as much as a large state file takes.
     Deno.writeFileSync(path, new Uint8Array(128 * 1024), { createNew: true, mode: 0o600 });
     return null;
   } catch (error) {

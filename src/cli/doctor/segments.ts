@@ -18,7 +18,7 @@ export function checkSegments(statePath: string, log: LogState, readMs: number =
   const untilMs = performance.now() + readMs;
   let unread = 0;
   for (const name of segmentNames(log)) {
-    // Reading a missing segment throws the same error as a start would.
+    // Once the time is up, only check that a segment exists. A missing one is still read, to throw the error that a start would.
     if (performance.now() >= untilMs && exists(REAL_HOST, store.pathOf(log.directory, name))) unread++;
     else store.read(log.directory, name);
   }

@@ -63,7 +63,7 @@ export async function tcpNotices(
   const book = new AddressBook((node) => known.filter(({ name }) => name === node).map(({ address }) => address));
   const names = answersOf(reports).filter(({ rules, tcp }) => rules && tcp?.listens !== false).map(({ name }) => name);
   for (const { name } of reports) book.allAddressesOf(name);
-  // A long status may itself need TCP.
+  // A node without a status may be up, because a long status needs TCP. Try a small read, which fits in a datagram.
   const smallReads = reports.filter(({ status }) => status === null).map(async ({ name: node }) => {
     const { outcome } = await client.get({ node, key: "-", local: true, timeoutMs: LOOKUP_MS });
     if (outcome === "value") names.push(node);

@@ -98,7 +98,7 @@ export class Candidacy {
     this.#wakeup.resolve(null);
   }
 
-  /** With a token that is refused, the lease can be neither renewed nor released. */
+  /** Stops the command after the token was refused, since the lease can be neither renewed nor released. Returns the exit code. */
   async #giveUp(reason: string): Promise<number> {
     const last = this.#lastCommand;
     this.options.log(`giving up: ${reason}${last ? ". Another host may run the command again" : ""}`, true);
@@ -138,7 +138,7 @@ export class Candidacy {
       if (outcome !== null) return outcome;
       this.#wakeup = Promise.withResolvers();
     } while (this.#command !== null && !(this.#wasInterrupted && this.#ended !== null));
-    // The release of a lease must name its last renewal, so that gets more time.
+    // Wait longer if the command was running, because releasing the lease needs the instance of its last renewal.
     const graceMs = this.#command === null ? LAST_WRITE_MS : RELEASE_MS;
     return await within(graceMs, written) ?? null;
   }

@@ -83,7 +83,7 @@ export const elect: Command = command({
     throw new UsageError("--timeout is for jobs: add --once, or use --wait to limit the wait for the lease");
   }
   const timeoutMs = given.timeout === undefined ? null : duration("--timeout", given.timeout, 0.001, MAX_ONCE_SECONDS);
-  // No other host repeats a job that has succeeded, and restarting a daemon may be its purpose.
+  // A successful job keeps its daemons: no other host repeats it, and restarting a daemon may be its purpose.
   const keepsDaemons = given["keep-daemons"] ? "always" : isJob ? "on-success" : "never";
   const limit = outageLimit(given["max-outage"]);
   if (isJob && "maxOutageMs" in limit) throw new UsageError("--max-outage is for services: for a job, use --wait");
@@ -154,7 +154,7 @@ export const elect: Command = command({
   }, limit);
 });
 
-/** In `etcdctl lock` and `consul lock`, the first word names the lock, and people expect that here. */
+/** Returns advice on --key. Users may take NAME for the lock's name, because that is the first word of `etcdctl lock` and `consul lock`. */
 function adviceOnKey(key: string | undefined, name: string | undefined): string {
   const advice = "Give each job or service its own --key, and use that same key on all its hosts";
   if (key !== undefined) return advice;
@@ -205,7 +205,7 @@ function unnamedValueWarning(value: string): string {
 function keyWarning(target: StartOptions, isJob: boolean): Warning {
   return (_value, { unclaimedRevision: revision }) => {
     if (revision === undefined) return null;
-    // A rollback refuses to replace the record of a job.
+    // For a job, the key must be deleted first, because a rollback refuses to replace a job's record.
     const undo = [...isJob ? ["kv del"] : [], `kv rollback --revision ${revision}`];
     return "--key holds an ordinary value, which elect will overwrite unless another elect renews it. To keep it, " +
       "stop elect now and choose another key. To get it back later, while it is in the history, run: " +

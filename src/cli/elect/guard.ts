@@ -140,7 +140,7 @@ class Guard {
     this.parent.send(JSON.stringify(daemons));
   }
 
-  /** The kernel knows of children that no scan shows, because /proc hides them or they keep forking. */
+  /** Waits until the kernel reports no more children. A scan can miss some, because /proc hides them or they keep forking. */
   async #awaitUnlisted(all: Descendants, hasChildren: () => boolean): Promise<void> {
     for (let round = 0; hasChildren(); round++) {
       if (round === 2) {

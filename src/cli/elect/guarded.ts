@@ -20,7 +20,7 @@ export interface CommandLimits {
 export const TAKES_ORDERS = "orders";
 /** The line that tells the guard to stop the command, while the lease is still renewed. */
 export const TERMINATE = "terminate";
-/** The line with which the guard says that it will kill itself. Its deadline can pass first, as after a suspend. */
+/** The line that the guard sends when its deadline has passed and it will kill itself. It may notice first, as after a suspend. */
 export const EXPIRED = "expired";
 
 /** Runs the command under a guard process. Both processes enforce the lease deadline, in case one dies or hangs. */
@@ -109,7 +109,7 @@ export class GuardedCommand {
     for await (const connection of this.#listener) {
       const lines = linesOf(connection.readable);
       const [token, guardMs, ability] = ((await lines.next()).value || "").split(" ");
-      // Without a deadline, the guard never starts the command.
+      // After a signal, close the connection too. The guard then gets no deadline, and so never starts the command.
       if (token !== this.#token || this.#wasSignalled) {
         connection.close();
         continue;

@@ -181,7 +181,7 @@ function parsePorts(text: string = DEFAULT_PORTS): ReadonlyMap<string, number> {
   throw new UsageError(`--ports is ${JSON.stringify(text)}: use three different ports, such as 2001,2002,2003`);
 }
 
-/** Only one process can bind a port, so two never share a state file. */
+/** Opens the node's socket. Only one process can bind the port, which also keeps two from sharing a state file. */
 function listen(port: number, name: string): ReturnType<typeof openSocket> {
   try {
     return openSocket({ hostname: HOSTNAME, port });
@@ -195,7 +195,7 @@ function decode(bytes: Uint8Array): unknown {
   return tryParse(new TextDecoder().decode(bytes));
 }
 
-/** Returns `null` if there is no file yet, and clears the way for saves. */
+/** Returns the saved state, or `null` if there is none yet. Also creates its directory and removes a leftover temporary file. */
 function readState(path: string): State | null {
   makeDirectory(MACHINE, dirname(path));
   step("remove", temporaryPath(path), () => absentAsNull(() => Deno.removeSync(temporaryPath(path))));

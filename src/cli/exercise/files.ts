@@ -14,7 +14,7 @@ import { findInSources, formatPlace } from "../../server/user_code/user_sources.
 
 /** Matches comments and strings. */
 const NOT_CODE = /\/\/.*|\/\*[^]*?\*\/|(["'`]).*?\1/g;
-/** Loading takes milliseconds. */
+/** A generous limit on loading an answer, which normally takes milliseconds. */
 const LOAD_TIMEOUT_MS = 60_000;
 
 const DEFAULT_DIRECTORY = "paxos-exercises";
@@ -31,7 +31,7 @@ export const LIBRARY: string = import.meta.url.startsWith("file:") ? "@paxos/pax
 export function answerDirectory(given: string | undefined): string {
   if (given !== undefined) return given;
   const hasAnswers = EXERCISES.some((exercise) => exists(answerPath(".", exercise)));
-  // Release 0.4 wrote a nested folder when it ran among the answers.
+  // If both this folder and one inside it have the default name, release 0.4 created the inner one. Prefer the answers here.
   if (exists(DEFAULT_DIRECTORY)) return hasAnswers && hasDefaultName(".") ? "." : DEFAULT_DIRECTORY;
   return hasDefaultName(".") || exists(TYPES_DIRECTORY) || hasAnswers ? "." : DEFAULT_DIRECTORY;
 }
@@ -113,7 +113,7 @@ export async function loadAnswer(exercise: Exercise, path: string): Promise<Answ
   }
 }
 
-/** Code that waits for a promise would run after the simulation has ended, and so would its errors. */
+/** Throws if an answer uses `async` or `.then`. Such code would run after the simulation has ended, and so would its errors. */
 function refuseDeferredCode(functions: readonly unknown[], path: string): void {
   const isDeferred = (source: string) => /\basync\b\s*[\w#(*]|\.then\(/.test(source.replace(NOT_CODE, ""));
   if (!functions.some((one) => typeof one === "function" && isDeferred(String(one)))) return;

@@ -12,7 +12,7 @@ const ROLE_FILE = /\/(acceptor|proposer|learner)\.ts$/;
 /** In formatted code, a method ends at the first brace with the same indentation. */
 const METHOD = /^( {2}(?!constructor)\w.*\(.*\{)$[^]*?^ {2}\}/gm;
 
-/** Never replaces a configuration, or hides one from the user's other code. Returns what to tell the user. */
+/** Writes the types and any missing configuration, without replacing or shadowing the user's own. Returns the lines to print. */
 export async function writeProject(directory: string): Promise<string[]> {
   const isNew = !exists(join(directory, TYPES_DIRECTORY));
   if (isNew && !isDedicated(directory)) {
@@ -55,7 +55,7 @@ function hasDenoConfiguration(directory: string): boolean {
 function typeFiles(sources: readonly Excerpt[]): Map<string, string> {
   const files = new Map(sources.map(({ path, text }) => [
     path.replace(/^src\//, ""),
-    // "Go to definition" must not lead to an answer.
+    // Strip the method bodies of the three roles, so that "Go to definition" does not reveal an answer.
     ROLE_FILE.test(path) ? text.replace(METHOD, '$1\n    throw new Error("This copy has only the types");\n  }') : text,
   ]));
   const exported = [...files.keys()].filter((path) => !path.startsWith("paxos/instance/"));

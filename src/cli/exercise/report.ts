@@ -41,7 +41,7 @@ function storyLines({ events, verdict }: Story, goal: Goal | null, colour: Colou
   const shown = events.filter((event) => {
     if (event.kind === "crash") down.add(event.node);
     if (event.kind === "restart") down.delete(event.node);
-    // The lab also shows the messages that changed nothing.
+    // Leave out most messages that changed nothing. Only the lab shows all of them.
     if (event.kind !== "message" || event.isCause || event.effect !== "") return true;
     return event.isLost
       ? !down.has(event.node) && !/^(accepted|sync)/.test(event.label)

@@ -10,7 +10,7 @@ import { withoutRealTime } from "../../server/user_code/user_file.ts";
 import { confine } from "./confine.ts";
 import { type Answer, blame, partsOf } from "./files.ts";
 
-/** The slowest goal takes a second or two. */
+/** The CPU time that one goal may take. The slowest goal normally takes a second or two. */
 const GOAL_CPU_MS = 30_000;
 /** Limits what one event of a story shows of the answer's own output. */
 const [MAX_PRINTED_LINES, MAX_PRINTED_LENGTH] = [3, 100];
@@ -18,7 +18,7 @@ const [MAX_PRINTED_LINES, MAX_PRINTED_LENGTH] = [3, 100];
 const SLACK = 1.25;
 /** Bounds how much longer the next attempt may take. */
 const MAX_GROWTH = 8;
-/** With less than this share of a core, the process was suspended. If that happens twice, it is blocked. */
+/** An attempt that gets less than this share of a core counts as suspended. After two such attempts, the code counts as blocked. */
 const IDLE_SHARE = 0.005;
 
 export interface GoalResult {

@@ -88,7 +88,7 @@ function mergeAcceptors(best: Decision, decisions: readonly Decision[]): Decisio
 
 async function readTrace(path: string, number: number, terminal: Terminal): Promise<Found> {
   const advice = "Name a file that `paxos sim --trace` wrote";
-  // `sim --trace -` writes a file of that name.
+  // `-` means standard input unless a file has that name, as it does after `sim --trace -`.
   const isInput = STANDARD_INPUT.includes(path) && !(path === "-" && isFile(path));
   const text = isInput
     ? decodeText(await readInput(terminal, "the trace", MAX_TRACE_BYTES), "standard input")
@@ -111,7 +111,7 @@ async function readTrace(path: string, number: number, terminal: Terminal): Prom
 function unexplainedReason(number: number, reached: number, otherwise: string): string {
   if (number < reached) return `instance ${number} is decided, but ${otherwise}`;
   const reason = `instance ${number} is not decided yet: the nodes are at instance ${reached}`;
-  // Only a hint, because a script may be waiting for this instance, and must not get another one's explanation.
+  // The number may be a revision. Only suggest its instance: a script may be waiting for this one, and must not get another's explanation.
   const instance = instanceOf(number);
   if (instance < 0 || instance >= reached) return reason;
   return `if ${number} is a revision, instance ${instance} chose it: try \`explain ${instance}\`. Otherwise, ${reason}`;

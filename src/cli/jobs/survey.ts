@@ -28,7 +28,7 @@ export async function findElected(
   }
 }
 
-/** A key outlives a dead holder and has no timestamp, so only a renewal proves life. Throws a `ReadError`. */
+/** Marks each holder as running or silent, by watching for a renewal: a key alone outlives a dead holder. Throws a `ReadError`. */
 export async function awaitRenewals(
   client: PaxosClient,
   found: readonly Found[],
@@ -50,7 +50,7 @@ export async function awaitRenewals(
       const old = all[index]!;
       const item = await readAgain(client, old.item, options);
       const isSame = item?.value === old.item.value && item.revision === old.item.revision;
-      // The end of a key lease changes the revision too.
+      // The end of a key lease also changes the revision, but is no renewal.
       const isRevoked = item?.value === old.item.value && old.item.lease !== undefined && item.lease === undefined;
       if (!isSame && !isRevoked) all[index] = item && decode(item, "running");
       else all[index] = { ...old, item, state: isLast ? "silent" : "claimed" };

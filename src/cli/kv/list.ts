@@ -100,7 +100,7 @@ export const list: Command = command({
   }, { taskTimeoutMs: options.timeoutMs });
 });
 
-/** A key that cannot be printed as it is cannot be pasted either, and no argument can contain NUL or a lone surrogate. */
+/** Returns the option that continues after this key. It uses JSON if the key cannot be printed and pasted as it is, as with a NUL. */
 function afterOption(key: string): string {
   if (escapeForTerminal(key) === key) return `--after=${quoted(key)}`;
   return `--after-json=${quoted(escapeForTerminal(JSON.stringify(key)))}`;

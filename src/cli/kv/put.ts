@@ -86,7 +86,9 @@ function expiryOf(given: Given<{ options: typeof EXPIRY }>): KvPutOptions {
   return keepLease ? { keepLease, ifExists: true } : {};
 }
 
-/** The library would store text that is too large as bytes, which most commands cannot read. */
+/**
+ * Returns the input as text if it is UTF-8. Refuses oversized text, which the library would store as bytes that most commands cannot read.
+ */
 function textIfAny(input: Uint8Array): string | Uint8Array {
   const text = textOf(input);
   if (text === null || jsonBytes(text) <= MAX_UPDATE_BYTES) return text ?? input;

@@ -74,7 +74,7 @@ async function follow(
   }
 }
 
-/** `fetch` would send even loopback requests to HTTP_PROXY, which cannot reach the nodes on this host. */
+/** Returns a client that connects to loopback nodes directly. `fetch` would send even those requests to HTTP_PROXY. */
 function clientFor({ protocol, hostname, port }: URL, ca: string | undefined): Deno.HttpClient {
   // HTTPS follows HTTPS_PROXY and NO_PROXY, even on loopback.
   if (protocol === "https:") return Deno.createHttpClient(ca === undefined ? {} : { caCerts: [ca] });

@@ -51,7 +51,7 @@ async function loadSite(isCheckout: boolean, published: string | null): Promise<
   const text = (name: string) => new TextDecoder().decode(page.get(name));
   if (isCheckout) site.set("lab.js", await bundleScript(new URL(ENTRY, ROOT)));
   else if (HAS_SOURCES) {
-    // Deno would have to download its bundler, so the modules stay apart. Web servers take .ts for video.
+    // Write each module separately, because Deno would have to download its bundler. Rename .ts, which web servers take for video, to .js.
     for (const [name, script] of (await loadModules(ENTRY)).set("lab.js", text("lab.js"))) {
       site.set(name.replace(/\.ts$/, ".js"), script.replace(/((?:from|import) "\.[^"]+)\.ts";/g, '$1.js";'));
     }

@@ -30,7 +30,7 @@ export function leaseLines(lease: Lease, isTerminal: boolean): string[] {
   ];
 }
 
-/** Whether the node was too old to tell. */
+/** Whether the lease has a TTL but no remaining time, because the answering node is too old to report one. */
 export function lacksRemainingTime({ ttlMs, remainingMs }: Lease): boolean {
   return ttlMs !== undefined && remainingMs === undefined;
 }

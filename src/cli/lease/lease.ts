@@ -9,7 +9,7 @@ const subcommands: Readonly<Record<string, Loader>> = {
   revoke: () => import("./writes.ts").then(({ revoke }) => revoke),
 };
 
-/** The words of etcdctl and of Consul's sessions. */
+/** The names that etcdctl and Consul's sessions use for these commands. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   "show ID": ["timetolive", "info"],
   "renew ID --keep-alive": ["keep-alive"],

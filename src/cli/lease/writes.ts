@@ -13,7 +13,7 @@ import type { Terminal } from "../shared/terminal.ts";
 import { keepAlive } from "./keep_alive.ts";
 
 const MAX_NAME_UNITS = 200;
-/** Each revocation's timeout runs while it waits for its turn in the client. */
+/** Limits concurrent revocations, because each one's timeout would keep running while it is queued in the client. */
 const CONCURRENT_REVOCATIONS = 64;
 
 export const grant: Command = command({
@@ -34,7 +34,7 @@ export const grant: Command = command({
   return withClient(terminal, given, async (client, { explained }) => {
     const outcome = await awaitWrite(explained(client.kv.grant(settings, options)));
     if (given.json) terminal.print(writeJson(outcome));
-    // A script must not take a failure for an ID.
+    // Print a failure to standard error, so that a script does not take it for an ID.
     else if (outcome.outcome !== "chosen") terminal.note(failureText(outcome));
     else if (!terminal.print(outcome.lease!)) return EXIT.unknown;
     return WRITE_EXIT[outcome.outcome];

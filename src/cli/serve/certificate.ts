@@ -8,7 +8,7 @@ import type { CredentialFormat } from "./credential_file.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_WARNING_MS = 30 * DAY_MS;
-/** A fixed period would always warn of a short-lived certificate, even though its renewal is not due. */
+/** Warn only in this last share of a certificate's lifetime. A fixed period would warn of a short-lived one before renewal is due. */
 const WARNING_SHARE = 0.1;
 
 export interface DatedCertificate extends Certificate {
@@ -30,7 +30,7 @@ export function certificateFormat(
   const hostname = spareHost(host);
   const validate = (cert: string, keys: string): DatedCertificate => {
     try {
-      // Of several keys, `node:tls` would take the first. This is the order of `Deno.serve`.
+      // If the file has several keys, choose in the order that `Deno.serve` uses. `node:tls` would take the first.
       const key = ["RSA ", "", "EC "].map((type) => firstBlock(keys, `${type}PRIVATE KEY`)).find(Boolean) ?? keys;
       // This checks the whole chain and the key, before a handshake can fail on them.
       if (hostname !== undefined) Deno.listenTls({ hostname, port: 0, cert, key }).close();
@@ -50,12 +50,12 @@ export function certificateFormat(
   return {
     name: "certificate",
     paths: [certPath, keyPath],
-    // A chain that ends after its first certificate looks complete.
+    // Wait until the files stop changing, because a partly copied chain that ends after its first certificate looks complete.
     mustSettle: true,
     read: (path) => readText(path, path === certPath ? "the certificate" : "the key", "Name a readable PEM file"),
     parse([cert, key], current) {
       const next = validate(cert!, key!);
-      // A node starts with any dates, because the cluster needs its vote.
+      // At startup, accept a certificate whatever its dates, because the cluster needs this node's vote.
       if (current === null) return next;
       if (wallMs() > next.untilMs) refuse(`it expired at ${timeText(next.untilMs)}. Renew it`);
       if (wallMs() < next.fromMs) refuse(`it is not valid before ${timeText(next.fromMs)}, and will be used from then`);

@@ -33,7 +33,7 @@ export class Credentials {
   ) {
     const { "http-tokens": named, "http-token": single, "http-cert": cert, "http-key": key, http = "0" } = given;
     const now = () => clocks.monotonicMs();
-    // A token that is in both files gets the narrower rights.
+    // Named tokens come first, so that a token that is in both files gets the narrower rights.
     const formats = [
       ...named === undefined ? [] : [namedTokens(named)],
       ...single === undefined ? [] : [singleToken(single)],
@@ -61,7 +61,7 @@ export class Credentials {
     this.#expiry = expiry;
   }
 
-  /** Every token may see this, so it leaves out the errors, which can quote the files. */
+  /** Returns the credentials' part of the status. Every token may see it, so it leaves out the errors, which can quote the files. */
   report(name: string): NonNullable<StatusResult["credentials"]> {
     const warnings = [...this.#tokenFiles, this.#certificateFile].filter((file) => file?.problem).map((file) => ({
       text: `node ${name} keeps its previous ${file!.format.name}, because it cannot use the new file`,

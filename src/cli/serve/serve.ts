@@ -70,7 +70,7 @@ export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
   // A node that has failed must exit even if nobody reads its errors, so that its supervisor restarts it.
   terminal.unblockNotes?.();
   const env = forNode((name) => terminal.env(name));
-  // An invalid variable must already be reported in the format that the log's reader expects.
+  // Read PAXOS_LOG first, so that even an invalid variable is reported in the format that the log's reader expects.
   let given = typed.NODE === undefined && !typed.dev ? { ...typed, log: typed.log ?? textOf(env, "PAXOS_LOG") } : typed;
   let name = given.NODE;
   try {

@@ -157,7 +157,7 @@ function separate(
     const target = valueOptions.includes(name) ? `--${name}` : spellings.get(name);
     if (!looksLikeOption(arg)) words.values.push(arg);
     else if (name === "prefix" && (target === "PREFIX" || flags.includes(name))) {
-      // It never consumes the next word, so `--prefix P` and `P --prefix` are the same.
+      // `--prefix` never consumes the next word, so `--prefix P` and `P --prefix` mean the same.
       if (target === undefined) words.named.push("--prefix");
       else words.needsPrefix = true;
       if (attached !== undefined) words.spelled.push([target ?? "KEY", checkPrefix(attached)]);
@@ -172,7 +172,7 @@ function separate(
   return words;
 }
 
-/** Other programs turn a switch off with `--prefix=false`, which must not delete a prefix here. */
+/** Refuses a value that looks like a boolean. Elsewhere `--prefix=false` turns a switch off, so it must not delete a prefix here. */
 function checkPrefix(text: string): string {
   if (!/^(true|false|yes|no|on|off|[tfyn01])$/i.test(text)) return text;
   throw new UsageError(
@@ -243,7 +243,7 @@ function nameParameters({ values, tail, spelled }: Words, parameters: readonly s
   for (const parameter of parameters) {
     const name = parameterName(parameter);
     const options = spelled.filter(([target]) => target === name).map(([, value]) => value);
-    // A second key must not be run as a command.
+    // Refuse surplus arguments before the command line takes them, so that a second key is not run as a command.
     if (parameter.startsWith("-- ")) refuseSurplus();
     if (parameter.includes("...")) named[name] = [...options, ...left.splice(0)];
     else if (options.length > 1) throw new UsageError(`${name} is given twice`);

@@ -16,7 +16,7 @@ export function startCommand(
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     const isNotFound = error instanceof Deno.errors.NotFound;
-    // Only the message tells where the command was found on the PATH.
+    // The path at which the command was found on the PATH appears only in the error's message.
     const file = /^Failed to spawn '(.*)': No such file/s.exec(message)?.[1];
     const reason = isNotFound && file !== undefined ? missingInterpreter(file) : null;
     terminal.note(escapeForTerminal(`error: ${reason ?? message}`));

@@ -30,7 +30,7 @@ export const TASK_TIMEOUT = {
 
 /** Both the delay before requesting the nodes' status and the timeout of that request. */
 const NOTICE_DELAY_MS = 500;
-/** A cluster that does not answer by then is left to the request itself. */
+/** How long `checkSmallStore` waits for the quota. If there is no answer by then, the command goes on without the check. */
 const QUOTA_WAIT_MS = 2000;
 
 export interface ClientContext {

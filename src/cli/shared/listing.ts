@@ -43,7 +43,7 @@ function digestOf(bytes: Uint8Array): string {
 
 function isAmbiguous(text: string, isPlaceholder: (text: string) => boolean): boolean {
   if (isPlaceholder(text) || /\p{Zs}$/u.test(text) || hasLiteralEscape(text)) return true;
-  // Quotes are common in values, so they count only if another value is printed like this.
+  // Quotes are common in values, so quoted text is ambiguous only if it looks exactly like the printed form of another value.
   const other = text.startsWith('"') ? parseJsonString(escapeForTerminal(text)) : null;
   return other !== null && isAmbiguous(other, isPlaceholder);
 }

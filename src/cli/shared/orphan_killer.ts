@@ -74,7 +74,7 @@ export class OrphanKiller implements AsyncDisposable {
     await this.#input?.write(new TextEncoder().encode(text)).catch(() => {});
   }
 
-  /** Leaves everything running. */
+  /** Ends the shell without killing the command's processes. */
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#shell === undefined) return;
     signalChild(this.#shell, "SIGKILL");

@@ -22,7 +22,7 @@ export function noteOutages(client: PaxosClient, terminal: Terminal, node?: stri
   let notedMs: number | null = null;
   const notedCauses = new Set<string>();
   const stop = client.outages.observe(node, (outageMs, cause) => {
-    // The command exits with that reason.
+    // Print nothing for a final cause, because the command exits with that reason itself.
     if (cause?.isFinal) return;
     if (outageMs === null) {
       if (notedMs !== null) terminal.note("a quorum answers again");
@@ -30,7 +30,7 @@ export function noteOutages(client: PaxosClient, terminal: Terminal, node?: stri
       return notedCauses.clear();
     }
     const hasNewCause = cause !== null && !notedCauses.has(cause.text);
-    // One failed check, which reports 0, may be a restart.
+    // Say nothing after the first failed check, which reports 0 ms, because a node may just be restarting.
     if (notedMs === null ? outageMs > 0 : hasNewCause || outageMs >= notedMs + REMINDER_MS) {
       notedMs = outageMs;
       if (cause !== null) notedCauses.add(cause.text);

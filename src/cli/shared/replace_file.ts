@@ -32,7 +32,7 @@ export function replaceFile(path: string, what: string, content: Uint8Array, mod
 
 function copyAccess({ uid, gid, mode }: Deno.FileInfo, path: string): void {
   const own = Deno.statSync(path);
-  // An owner may be unable to set the group, which matters only if it has other rights than everybody.
+  // Changing the group may fail even for the owner, so try it only if the group's rights differ from everybody's.
   const needsGroup = ((mode! >> 3 ^ mode!) & 0o7) !== 0;
   if (uid !== own.uid || (gid !== own.gid && needsGroup)) Deno.chownSync(path, uid, gid);
   if (mode !== own.mode) Deno.chmodSync(path, mode! & 0o777);

@@ -79,7 +79,7 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
   };
 }
 
-/** A storm would report a clash of names as a violation. */
+/** Starts one node to detect a clash of names, and returns its message. A storm would report the clash as a violation instead. */
 function clashInSample({ nodeClass, createMachine }: Composition): string | null {
   const founders = new Map(["A", "B", "C"].map((name) => [name, name]));
   const options = { name: "A", founders, env: { now: () => 0, random: Math.random }, settings: DEFAULT_SETTINGS };
@@ -96,11 +96,11 @@ function clashInSample({ nodeClass, createMachine }: Composition): string | null
 
 /** Runs the storms of consecutive seeds in one block. */
 export async function runSeeds(search: Search, { first, count }: Seeds): Promise<SeedOutcome[]> {
-  // A real timer would call a node of a storm that is long over.
+  // Stub the timers, because a real one would call a node long after its storm has ended.
   const outcomes = withStubbedTimers(() =>
     Array.from({ length: count }, (_, index) => ({ seed: first + index, result: search.run(first + index) }))
   );
-  // If an async method of the user has thrown, that must be known before the outcomes are.
+  // Wait a turn, so that an error from a user's async method is reported before the outcomes are.
   await nextTurn();
   return outcomes;
 }

@@ -69,7 +69,7 @@ export function lostChangeWarning({ command, collection, key, origin }: LostChan
  * changed since. Proxies would reveal the line of the change, but `structuredClone` refuses them.
  */
 function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<LostChange, "key" | "origin"> | null {
-  /** A part belongs to the first key that it was seen under. Storing it elsewhere only renews its snapshot. */
+  /** The objects and arrays within each key's value. Each belongs to the first key that it was seen under, even if stored elsewhere too. */
   const partsByKey = new Map<string, Map<object, Error>>();
   const partsOf = (key: Key) => partsByKey.getOrInsertComputed(JSON.stringify(key), () => new Map());
   const remember = (key: Key, part: unknown, origin: Error): void => {

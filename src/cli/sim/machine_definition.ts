@@ -38,14 +38,15 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
     queries,
     hasSample: definition.sample !== undefined,
     sample: (random, state, version = newest) => {
-      // Guesses could leave a state that the upgrade need not accept. Only a class takes a number as a command.
+      // Do not guess commands for an older version, because the upgrade need not accept the resulting state. Send "0" instead, which only a
+      // machine written as a class takes as a command.
       if (version < newest) return older?.hasSample ? older.sample(random, state, version) : "0";
       const guess = [pick(random, names), pick(random, GUESSES)];
       return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
     },
     check: (state, version = newest) => {
       const result = version < newest ? undefined : definition.check?.(state);
-      // Released single-object machines may return anything, as in `isBroken && fail()`.
+      // Only a keyed machine's result is checked. Existing machines with `initial` may return anything, as in `isBroken && fail()`.
       if (!("collections" in definition)) return;
       if (synchronous("check", result, "check") === false) throw new Error("check returned false");
     },

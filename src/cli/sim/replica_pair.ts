@@ -194,9 +194,9 @@ export class ReplicaPair {
   /** Checks that queries leave the state unchanged and that the user's invariant holds. */
   #checkState(state: string): Diagnosis | null {
     const place = this.#count + 1;
-    // The queries of a keyed machine get read-only collections.
+    // Skip a keyed machine's queries, which get read-only collections and so cannot change the state.
     for (const key of this.#first.isKeyed() ? [] : ["", ...Object.keys(this.#definition?.queries ?? {})]) {
-      // The query may need an argument.
+      // Ignore errors, because the query may need an argument.
       ignoreErrors(() => this.#first.read(key, { instanceNumber: place, position: 0, now: 0 }));
       if (JSON.stringify(this.#first.save(NO_RESTORE)) === state) continue;
       const what = key === "" ? "read" : `the query ${key}`;

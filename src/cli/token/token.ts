@@ -146,7 +146,7 @@ export const token: Command = group({
   subcommands: Object.fromEntries(Object.entries(SUBCOMMANDS).map(([word, it]) => [word, () => Promise.resolve(it)])),
 });
 
-/** The prefix tells a token from its hash and from the cluster's secret. */
+/** Returns a new token. The prefix `paxos_` distinguishes it from its hash and from the cluster's secret. */
 function newToken(): string {
   return `paxos_${newSecret().trim()}`;
 }
@@ -257,7 +257,7 @@ function applicationWriter(directory: string, token: string, urls: string, caFil
   };
 }
 
-/** Leaves out a private key in the same file. */
+/** Returns only the certificates in the file, so that a private key beside them is not copied. */
 function certificatesOf(path: string): string {
   const advice = "Name the PEM certificate of the nodes, or of their issuer";
   const text = readText(path, "the CA file", advice);

@@ -46,7 +46,7 @@ export class Runner {
         this.#newest = null;
         const code = version === null ? EXIT.done : await this.#runWith(version);
         if (code !== EXIT.done && !signal.aborted) return code;
-        // The watch ends before the signal only if the cluster refuses it.
+        // `watching` settles before the signal aborts only if the cluster refuses the watch.
         if (this.#newest === null) await Promise.race([this.#changed.promise, watching]);
         this.#changed = Promise.withResolvers();
       }

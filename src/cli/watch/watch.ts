@@ -99,7 +99,7 @@ export async function* watchAcrossRecovery(
   let isReplayStart = from === 0;
   for await (const event of client.watch(options)) {
     yield event;
-    // Before protocol version 3, only the size of the gap shows a recovery. A smaller limit would repeat values.
+    // Before protocol version 3, only the size of a gap shows a recovery. A lower threshold would print values again after ordinary gaps.
     if (event.kind === "gap" && !isReplayStart && (event.from === 0 || event.to - event.from > FALLBACK_GAP / 2)) {
       const found = await Promise.race([client.get({ ...target, timeoutMs: READ_MS }), aborted]);
       if (found === null) return;
