@@ -41,10 +41,10 @@ export interface Bug {
   readonly kinds: readonly Violation["kind"][];
 }
 
-/** Without a source, the rule is from this project's safety argument. */
+/** A bug as it is declared. If `source` is omitted, the rule is from this project's safety argument. */
 export type BugDefinition = Omit<Bug, "source"> & { readonly source?: string };
 
-/** Gives a group of bugs the violations that they cause, except those that name their own. */
+/** Sets `kinds`, the violations that a bug can cause, on each of these bugs that does not name its own. */
 export function causing(
   kinds: Bug["kinds"],
   bugs: readonly (Omit<BugDefinition, "kinds"> & Partial<Bug>)[],
@@ -155,7 +155,7 @@ export function nodeWith({ proposer, acceptor, learner }: Roles): Slip {
     };
 }
 
-/** Returns a class of heartbeats that recognizes the peers of 0.1 with this class. */
+/** Returns a `Heartbeats` class that uses `Peers` to recognize the peers that run release 0.1. */
 export function withV1Peers(Peers: typeof V1Peers): typeof Heartbeats {
   return class extends Heartbeats {
     override readonly [V1_PEERS]: V1Peers = new Peers(this.node, this);

@@ -29,7 +29,7 @@ class ReusesProposalIdHost extends Host {
 
 /** Forgets a promise that came from an accept. */
 class LosesImpliedPromiseHost extends Host {
-  /** The state file does not allow a promise below the accepted ID. */
+  /** Raises the promise to the accepted ID before saving, because the state file does not allow a lower one. */
   protected override store(): Store {
     const store = super.store();
     return {

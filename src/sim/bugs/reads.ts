@@ -47,7 +47,7 @@ class ZombieHost extends Host {
 
   override push(...inputs: Input[]): void {
     const forZombie = inputs.filter((input) => input.kind === "message" && input.message.type !== "snapshot");
-    // Two hosts race. If the zombie always answered last, its heartbeat would always hide the replacement's.
+    // The zombie and its replacement answer in random order. If the zombie were always last, its heartbeat would hide the other's.
     const isZombieFirst = this.#zombie !== null && forZombie.length > 0 && this.random.chance(0.5);
     if (isZombieFirst) this.#zombie?.push(...forZombie);
     super.push(...inputs);

@@ -1,4 +1,4 @@
-// Planted bugs in transactions and key leases. They tolerate "chain", because a real one would be in the reference chain too.
+// Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the reference chain too.
 import { MasterNode } from "../../mod.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { ChainState } from "../../node/state/chain_state.ts";

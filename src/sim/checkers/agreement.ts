@@ -56,7 +56,7 @@ export class AgreementChecker implements Checker {
       const ballots = [...this.#ballots.get(instanceNumber)?.values() ?? []];
       ballots.findLast(({ proposer }) => proposer === name)?.acceptors.add(name);
     }
-    // The members of this instance may have become known only now.
+    // Count all ballots again, because the members of this instance may have become known only now.
     for (const ballot of this.#ballots.get(instanceNumber)?.values() ?? []) {
       const violation = this.#count(instanceNumber, ballot);
       if (violation !== null) return violation;

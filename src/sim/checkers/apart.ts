@@ -85,7 +85,7 @@ export class ApartChecker implements Checker {
   announced(witness: Witness, effect: Effect, nowMs?: number): Violation | null {
     const { name } = witness;
     if (effect.kind === "caught_up") {
-      // The sender may have lost its disk since.
+      // Identify the cluster by the snapshot's member list if possible, because the sender may have lost its disk since it sent it.
       const other = this.#origins.get(textOf(witness.snapshot.members)) ?? this.#clusters.get(effect.from)!;
       const own = this.#entered.get(name);
       if (own !== undefined && own !== other) {
@@ -110,7 +110,7 @@ export class ApartChecker implements Checker {
     return this.#check(name, (checker) => checker.survived?.(name, state));
   }
 
-  /** A node may crash after it has saved a decision or a snapshot, and before it announces that. */
+  /** Records the node's cluster from a saved state, because it may crash after saving a decision or snapshot and before announcing it. */
   #assignCluster(name: string, { instanceNumber, snapshot }: NodeState): void {
     if (instanceNumber === 0) return;
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;

@@ -11,7 +11,7 @@ export class ChainChecker implements Checker {
 
   constructor(readonly chain: TrueChain) {}
 
-  /** An instance number in a sent message must be durable, so the node may never fall below it. */
+  /** Records the highest instance that the node has sent. That instance must be durable, so the node may never fall below it. */
   sent(name: string, message: PeerMessage): null {
     if ("instanceNumber" in message) {
       this.#highestSent.set(name, Math.max(message.instanceNumber, this.#highestSent.get(name) ?? 0));
@@ -25,7 +25,7 @@ export class ChainChecker implements Checker {
   }
 
   announced({ name, instanceNumber, snapshot }: Witness, effect: Effect): Violation | null {
-    // The node would repair it, and so hide the fault.
+    // Report a node's finding that it has other keys as a violation. The node would repair them, and so hide the fault.
     if (effect.kind === "trouble" && effect.text.includes(OTHER_KEYS)) return { kind: "chain", message: effect.text };
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
     // If the node has already moved on, only its last announcement can be checked.

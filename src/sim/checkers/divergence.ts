@@ -1,4 +1,4 @@
-// Checks that a replica is declared wrong exactly if it is.
+// Corrupts a replica on purpose, and checks that intact replicas are never declared wrong.
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Snapshot } from "../../node/state/chain_state.ts";
 import type { MemberList } from "../../node/state/members.ts";

@@ -52,7 +52,7 @@ export class RollbackChecker implements Checker {
     const all = [...hosts];
     for (const { name, node } of all) {
       if (!node?.voter.hasVote || this.isExempt(node.state.version)) continue;
-      // An original may not know yet that its clone has taken over.
+      // Skip a cloned node: the original may not know yet that its clone has taken over.
       if (all.filter((host) => host.name === name).length > 1) continue;
       const { instanceNumber, peers, voter, paxos: { acceptor: { promisedId, acceptedId } } } = node;
       const remembers = (peer: string) =>
@@ -67,7 +67,10 @@ export class RollbackChecker implements Checker {
   }
 }
 
-/** In a cluster that exists from the start, nobody votes in instance 0. Storms lose too few disks for such a vote to do visible harm. */
+/**
+ * Checks that nobody votes in instance 0 of a cluster that starts bootstrapped. Storms lose too few disks for such a vote to do visible
+ * harm, so no other checker would notice it.
+ */
 export class RebootstrapChecker implements Checker {
   #hasLostMajority = false;
 

@@ -30,7 +30,7 @@ export class StatusCheck {
     const unreached = status.voters?.find((name) => name !== from && !isConnected(this.world, from, name));
     if (unreached === undefined) return;
     this.world.blame({
-      // A replay runs the liveness phase only for a violation of this kind.
+      // Report it as a liveness violation, because a replay runs the liveness phase only for that kind.
       kind: "liveness",
       message: `the status of node ${from} counts ${unreached} for its quorum, although their connection stays lost`,
       rule: "a node reports a quorum only of members that it can work with",

@@ -45,7 +45,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   if (steadyWrites && !crowded) scripts.unshift(catchUpUnderLoad);
   if (faults.includes("corruption") && !crowded) {
     corruptOneReplica(drill);
-    // The damage may have spread unnoticed.
+    // Run no further drills, because the damage may have spread unnoticed.
     return;
   }
   if (createMachine !== undefined || world.options.apart) return;

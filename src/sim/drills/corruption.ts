@@ -18,7 +18,7 @@ export function corruptOneReplica(drill: Drill): void {
   if (hosts.length < 3 || !victim!.state.rules.checksumsWholeState) return;
   const intervalMs = host.options.settings.syncIntervalMs;
   victim!.state.restore(corrupted(victim!.state.save()));
-  // An instance gets only one checksum, which this one may have already.
+  // Move on to a new instance: each gets only one checksum, and the current one may have been computed before the damage.
   driver.write();
   // A removal that the storm has requested may still be chosen.
   const hasRetired = () => hosts.some(({ retired }) => retired);

@@ -9,7 +9,7 @@ export function pauseMajority(drill: Drill): void {
   const { names } = drill;
   const [lease, ttlMs] = ["paused", 2000];
   const roundTripMs = (name: string) => drill.node(name)!.heartbeats.roundTrips.quorumMs;
-  // Until its estimate of the round trip has recovered from the storm, a node takes a pause this short for a slow decision.
+  // Skip the drill if the storm has raised a node's round-trip estimate. It would take a pause this short for a slow decision.
   if (names.some((name) => isRaisedByStorm(roundTripMs(name), ttlMs / 100, MAX_ROUND_TRIP_MS))) return;
   if (drill.transact(names[0]!, { op: "grant", lease, ttlMs })?.outcome !== "chosen") return;
   drill.wait(ttlMs / 10);

@@ -31,7 +31,7 @@ export function operateDistantNode(drill: Drill): void {
   const rule = "an operator's request succeeds through any node that serves writes";
   drill.slowNode = distant;
   underLoad(drill, near, () => {
-    // A strategy that neither forwards nor redirects starves every request of a distant node.
+    // Skip the drill for a strategy that neither forwards nor redirects, because it starves every request of a distant node.
     const node = drill.node(distant)!;
     if (!("forwardsTo" in node || node.leaseStatus().mode === "master")) return;
     const instanceNumber = drill.node(near)!.instanceNumber + 1_000_000;
@@ -71,7 +71,7 @@ export function crashAfterAcknowledgment(drill: Drill): void {
   if (names.length < 3 || names.some((name) => drill.node(name)?.leaseStatus().mode === "master")) return;
   underLoad(drill, leader, () => {});
   drill.wait(50);
-  // Followers rightly wait longer while their estimate of the round trip has not recovered from the storm.
+  // Skip the drill if the storm has raised a follower's round-trip estimate, because it is then right to wait longer.
   if (names.some((name) => isRaisedByStorm(drill.node(name)!.resendMs, WATCH_LIMIT_MS / TAKEOVER_TIMEOUTS))) return;
   const from = drill.node(follower)?.instanceNumber ?? 0;
   const seen = drill.send(follower, { operation: "watch", key: "watched", from, timeoutMs: 10 * WATCH_LIMIT_MS });

@@ -22,7 +22,7 @@ export const RULES = {
 export function useSlowLinks(drill: Drill): void {
   const { names, world } = drill;
   const { options, settings, sizes, state: { quota = 0 } } = drill.node(names[0]!)!;
-  // Tiny histories and session tables do not outlast a large write.
+  // Run only with a server's limits, because a tiny history or session table does not outlast a large write.
   const isLikeServer = quota > VALUE_BYTES && sizes.slice > VALUE_BYTES && options.maxSessions === undefined;
   if (names.length < 3 || !isLikeServer) return;
   // Let the storm's writes end, and heartbeats measure the healed links.
@@ -32,7 +32,7 @@ export function useSlowLinks(drill: Drill): void {
   const links = drill.links = new Bandwidth(BYTES_PER_MS * (names.length - 1));
   const checkTraffic = (what: string, sinceMs: number) => {
     const tookMs = Math.round(world.nowMs - sinceMs);
-    // Repetitions follow the original.
+    // Wait before counting the bytes, because any repetition is sent after the original.
     drill.wait(WIRE_MS);
     const [link, bytes] = [...links.sent].reduce((most, other) => other[1] > most[1] ? other : most);
     if (bytes >= 2 * VALUE_BYTES) drill.fail(RULES.repeats, `${what} has sent ${bytes} bytes from ${link}`);
@@ -44,7 +44,7 @@ export function useSlowLinks(drill: Drill): void {
   checkTraffic(`a write of ${VALUE_BYTES} bytes`, sinceMs);
 
   drill.until(() => drill.driver.hasConverged(), TIMEOUT_MS);
-  // A node saves a decision only with its next message.
+  // Write once more, so that every node has saved the last decision. A node saves one only with its next message.
   drill.driver.write();
   const late = names.findLast((name) => name !== writerOf(drill))!;
   drill.step({ kind: "crash", node: late });

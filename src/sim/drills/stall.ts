@@ -32,7 +32,7 @@ export function stallOneWrite(drill: Drill): void {
   };
   expect(() => !names.some(isStalled), "a node reports a stall, although the cluster has recovered");
   drill.links = new LosesAccepts(Infinity);
-  // One node may redirect its write, and then nothing would wait.
+  // Send a write to every node. A single node might redirect its write, and then no update would be waiting.
   for (const name of names) drill.send(name, drill.transaction(name, [{ op: "set", key: "stalled", value: "1" }]));
   expect(() => names.some(isStalled), `no accept has arrived for ${LIMIT_MS / 1000} s, but no node reports a stall`);
   drill.links = null;

@@ -146,7 +146,7 @@ export function drawChurn(
     if (highChurn && fromMs === 0 && index === 0) {
       return { atMs: random.wait(20), fault: { kind: "remove", names: [random.pick(nodes)], forMs: stormMs } };
     }
-    // Soon after the fork, because the nodes quickly leave that state.
+    // Half of these faults come soon after the fork, because the nodes quickly leave the state that the search has forked from.
     const isSoon = random.chance(0.5);
     const atMs = isSoon ? fromMs + random.wait(random.pick([5, 50, 500])) : random.between(fromMs, stormMs);
     const forMs = random.pick([1, 5, 50, 500, 4000]) * random.between(0.5, 1.5);
@@ -174,7 +174,7 @@ export function drawShutdowns(random: Random, nodes: readonly string[], { fromMs
   }));
 }
 
-/** The expected value is only known at the time of the request. */
+/** Draws a client's operation. A compare-and-set gets its expected value later, when the request is sent. */
 function drawOperation(random: Random, value: string): ClientOperation {
   const type = random.pick(["write", "write", "compareAndSet", "read", "read"] as const);
   if (type === "read") return { type };

@@ -13,7 +13,7 @@ export function drawHostFaults(random: Random, nodes: readonly string[], { fromM
     const count = kind === "lose_majority" ? Math.floor(nodes.length / 2) + 1 : 1 + random.below(nodes.length);
     const clients = kind === "clone" ? ["client0", "client2"] : [];
     const names = [...random.shuffled(nodes).slice(0, count), ...clients];
-    // Nothing is chosen without a majority, so it is lost late.
+    // The loss of a majority comes late in the storm, because nothing can be chosen after it.
     const earlyMs = fromMs + random.unit() ** 3 * (stormMs - fromMs);
     const atMs = kind === "lose_majority" ? Math.max(earlyMs, stormMs - random.between(500, 3000)) : earlyMs;
     const forMs = random.pick(kind === "clone" ? [500, 4000, 25_000] : [5, 500]) * random.between(0.5, 1.5);
@@ -38,7 +38,7 @@ export function hostEvents(
   if (kind === "lose_majority") return { now: each("crash", "unmount", "restart"), later: [] };
   if (world.twins.has(node)) return null;
   if (kind === "stray") {
-    // Two nodes of the earlier cluster could form a quorum of their own.
+    // Allow only one node of the earlier cluster, because two could form a quorum of their own.
     if (world.twins.size > 0) return null;
     // Nodes that are still bootstrapping would follow the stray node, so a majority must have finished.
     if (!hasHealthyQuorum(world)) return null;

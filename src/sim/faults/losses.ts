@@ -109,7 +109,7 @@ function mayBootstrap(host: Host): boolean {
  */
 export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   if (chainOf(world) === undefined) return false;
-  // `ApartChecker` knows one cluster per name. An empty host may turn to another, while its clone stays.
+  // Keep the disk of a cloned node: `ApartChecker` tracks one cluster per name, and the empty host could join another than its clone.
   if (world.options.apart && world.twins.get(name)?.event.kind === "clone") return false;
   const hosts = [...world.hosts.values()];
   const bootstrapping = hosts.filter((host) => host.name === name ? !host.joins : mayBootstrap(host));

@@ -59,7 +59,7 @@ export function operate(
 export function remount(world: World): WorldEvent[] {
   const hosts = [...world.hosts.values()];
   const empty = hosts.filter(({ volume }) => volume !== null);
-  // These may still have a request to read or to forward.
+  // Restart the paused and writing hosts too, because they may still have a join request to read or to forward.
   const stalled = hosts.filter(({ volume, paused, isWriting }) => volume === null && (paused || isWriting));
   const each = (kind: "crash" | "mount" | "restart", some: typeof hosts) =>
     some.map(({ name }) => ({ kind, node: name }));

@@ -8,9 +8,12 @@ import type { Span } from "./fault_profile.ts";
 import type { Planned } from "../world/events.ts";
 
 const WRITES = 8;
-/** Sizes that travel as they are, in a streamed accept, and ahead of it. None fits in the tiny store of the fault `store`, which it would fill. */
+/**
+ * Value sizes that cover the three ways to travel: in a plain accept, in a streamed accept, and ahead of the accept. None fits in the tiny
+ * store of the fault `store`, so none can fill it.
+ */
 const VALUE_UNITS = [2100, 3500, 3500, 20_000, 20_000, 70_000];
-/** Chunks must survive escapes, and a cut through a surrogate pair. */
+/** Texts to pad values with. They test that chunks survive JSON escapes and a cut through a surrogate pair. */
 const FILLERS = ["x", "x", 'ab"\\`^cd', "abcdef€😀"];
 
 export class SlowLinks {

@@ -45,12 +45,12 @@ class LoadedNode extends FollowingNode {
     return null;
   }
 
-  /** As if B had forwarded an update. */
+  /** Names B as a learner in each accept, as if B had forwarded an update. */
   override addressed(message: PaxosMessage<Entry>): ChainMessage {
     return { ...super.addressed(message), ...(message.type === "accept" && this.name !== "B" && { learners: ["B"] }) };
   }
 
-  /** Announcements by the other nodes would multiply the states, and say the same. */
+  /** Only the proposer of a decision announces it. The other nodes would say the same, and multiply the states. */
   override timerFired(name: string): void {
     if (name !== ANNOUNCE || this.decidedId?.node === this.name) super.timerFired(name);
   }

@@ -57,7 +57,7 @@ export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>
       for (const name of TIMERS) this.#arm(name);
     }
 
-    // The search decides, so these methods do not call super.
+    // The search decides when the node proposes, so these methods do nothing.
     override offer(): void {}
     override decisionWanted(): void {}
 

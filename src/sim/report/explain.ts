@@ -143,7 +143,7 @@ class Reader {
       if (promised_id?.node === name && !sameProposalId(promised_id, before?.promised_id ?? null)) {
         const reported = sameProposalId(accepted_id, promised_id) ? before?.accepted_id ?? null : accepted_id;
         const { promises } = this.#ballot(promised_id);
-        // After a restart this is an old promise.
+        // Keep the first record, because after a restart an old promise looks like a new one.
         if (!promises.has(name)) promises.set(name, reported);
       }
       if (accepted_id !== null) {

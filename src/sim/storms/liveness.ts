@@ -142,7 +142,7 @@ export class LivenessPhase implements Scheduler {
       for (const { node } of world.hosts.values()) {
         if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
-      // Nor is working off the hundreds of writes that a storm can leave queued.
+      // Extend the event limit too while the nodes work off the hundreds of writes that a storm can leave queued.
       lastEvent = Math.max(lastEvent, this.#backlogEvent + limitEvents);
       if (world.events > lastEvent) return `${limitEvents} events`;
       const next = this.#queue.nextMs;

@@ -68,7 +68,7 @@ export class StoreWorkload {
     }
   }
 
-  /** Resumes at one node near the position of another, which may be ahead of it or behind. */
+  /** Sends a request for changes to one node, starting near the position of another, which may be ahead of it or behind. */
   #watch(atMs: number): void {
     const random = this.#watchRandom;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
@@ -90,7 +90,7 @@ export class StoreWorkload {
     const random = this.#random;
     if (random.chance(0.25)) return null;
     if (random.chance(0.15)) return this.#plainWrite(KEYS);
-    // Random steps rarely succeed in changing two keys.
+    // Sometimes write all keys in one transaction, because random steps rarely succeed in changing two.
     if (random.chance(0.15)) {
       const steps = KEYS.map((key) => this.#maybeRewrite({ op: "set", key, value: `m${this.#requests}` }, store));
       return { value: null, steps };

@@ -92,7 +92,7 @@ export class Storm implements Scheduler {
     const joining = subject.joining ?? Number(subject.nodes === undefined && this.#random.chance(JOIN_RATE));
     this.nodes = ["A", "B", "C", "D", "E", "F", "G", "H"].slice(0, initialCount + joining);
     this.#profile = subject.aimed ? drawMildProfile(this.#random) : drawProfile(this.#random);
-    // Other kinds of faults also need their share of bad networks.
+    // `load` needs a fast network, so only some seeds get it. The other kinds of faults need their share of bad networks.
     this.#hasLoad = !subject.createMachine && subject.faults?.[genes.seed % subject.faults.length] === "load";
     if (this.#hasLoad) this.#profile = drawFastProfile(this.#random);
     this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;

@@ -34,7 +34,7 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   const hasQuota = random.chance(0.8);
   return {
     sizes: {
-      // One update, so that any queue needs several entries.
+      // With the smallest segments, an entry holds only one update, so that any queue needs several entries.
       entry: segment === 50 ? 40 : MAX_ENTRY_BYTES,
       slice: random.pick([200, 200, 400, 2000]),
       unasked: random.pick([0, 400, 2000]),
@@ -49,7 +49,10 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
   };
 }
 
-/** A user's commands may write thousands of items. In tiny pieces, their transfer would look like a livelock. */
+/**
+ * Returns sizes that grow with the store. A user's commands may write thousands of items, whose transfer in tiny pieces would look like a
+ * livelock.
+ */
 export function growingSizes(sizes: Sizes, weight: () => number): Sizes {
   const grown = (name: "slice" | "segment" | "tail") => ({
     get: () => Math.min(sizes[name] * Math.max(1, Math.floor(weight() / 4000)), DEFAULT_SIZES[name]),

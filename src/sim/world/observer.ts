@@ -63,7 +63,7 @@ export class Observer {
     host.retired = true;
   }
 
-  /** The checkers know one disk per name. The two of a cloned node differ in their promises and instances, so these are forgotten. */
+  /** Makes the checkers forget a cloned node's promises and instances. They track one disk per name, and its two disks differ. */
   #forgetIfCloned(name: string): void {
     if (this.hosts.get(name)!.isCloned) this.check((checker) => checker.lost?.(name));
   }

@@ -25,7 +25,7 @@ export class Timers {
     return timer !== undefined;
   }
 
-  /** Timers use the monotonic clock, which stands still while the host is suspended. */
+  /** Postpones a node's timers after a suspension, because they use the monotonic clock, which stood still meanwhile. */
   delay(node: string, sleptMs: number): void {
     if (sleptMs === 0) return;
     for (const [name, { dueMs, fire }] of this.of(node)) this.set(node, name, dueMs + sleptMs, fire);
