@@ -20,7 +20,7 @@ export class Miscount extends Error {
   }
 }
 
-/** The roles still record the replies, because the other parts read them. But they act only when the counter says so. */
+/** Makes the proposer and the learner act only when the counter reports a quorum. They still record replies, for the other parts. */
 export function installCounter(
   { name, quorumSize, proposer, learner }: PaxosInstance<unknown>,
   counter: Counter,
@@ -39,7 +39,7 @@ export function installCounter(
     throw new Miscount(`${claim}. That takes ${quorumSize} nodes, but ${truth} had answered it under that ID`, type);
   };
 
-  /** `null` before the first prepare. Promises that exercise 4 carries over were counted in their own instance. */
+  /** The counter's verdict on the promises. It is `null` before the first prepare, so that promises carried over by exercise 4 count. */
   let hasQuorum: boolean | null = null;
   const shippedProposer: typeof proposer = Object.getPrototypeOf(proposer);
   const shippedLearner: typeof learner = Object.getPrototypeOf(learner);

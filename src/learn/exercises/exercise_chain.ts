@@ -15,7 +15,7 @@ export const SETTINGS: BaseSettings = {
 /** The length of a lease, as the starter file of exercise 5 states it. */
 export const LEASE_MS = 5000;
 
-/** Makes a node master. The time is on that node's clock. */
+/** An entry that makes a node master. `proposedAtMs` is read from that node's clock. */
 export interface LeaseEntry {
   readonly master: string;
   readonly proposedAtMs: number;
@@ -60,7 +60,7 @@ export class ExerciseChain extends BaseChain<Entry, readonly Entry[]> {
   }
 
   override get voters(): readonly string[] {
-    // The base constructor asks before a field of this class could be set.
+    // Read the options directly, because the base constructor calls this getter before the fields of this class are set.
     return (this.options as ExerciseOptions).voters ?? NODES;
   }
 

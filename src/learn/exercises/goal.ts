@@ -12,17 +12,17 @@ export interface Goal {
   readonly hint: string;
   /** The parts of the nodes under test. */
   readonly parts: readonly PartName[];
-  /** The same for every seed. Tight limits belong here, because with enough seeds any random backoff is unlucky once. */
+  /** Fixed runs, the same for every seed. Tight limits belong here, because with enough seeds any random backoff is unlucky once. */
   plans?(): Iterable<Plan>;
   /** Random runs, which a correct answer passes whatever the seed. */
   storms?(seed: number): Iterable<Plan>;
-  /** Tests a part without a network, if all runs have passed. Their stories come first, because they also show how a fault comes about. */
+  /** Tests a part without a network. It is called only if all runs have passed, because a failed run also shows how a fault arises. */
   search?(candidate: Candidate): Failure | null;
   /** Lets a run end early. */
   isOver?(run: Run): boolean;
   /** Judges a run that has broken no safety rule. */
   problem?(run: Run): Problem | null;
-  /** Judges the runs together, if each has passed. The problem refers to the first. */
+  /** Judges the runs together, if each has passed. The problem that it returns refers to the first run. */
   compare?(runs: readonly Run[]): Problem | null;
   /** Adds what the goal knows about a violation of safety. */
   explain?(run: Run, violation: Problem): Problem;
@@ -30,7 +30,7 @@ export interface Goal {
   readonly cost?: { of(run: Run): number; describe(cost: number): string };
 }
 
-/** A goal before its exercise has given it its parts. */
+/** A goal whose `parts` may still be missing. `forParts` fills them in. */
 export type GoalDefinition = Omit<Goal, "parts"> & Partial<Goal>;
 
 /** Tests the goals on nodes with these parts, except those that name their own. */
@@ -58,8 +58,8 @@ const [MAX_STORM_WORK, MAX_SHRINK_WORK] = [4_000_000, 300_000];
 export const MAX_SEED: number = 2 ** 32 - 1;
 
 /**
- * Grades these answers, with shipped parts for the rest. A `seed` from 1 to `MAX_SEED` draws other storms. The usual ones follow them, so
- * that no seed is more lenient than none.
+ * Grades these answers, with shipped parts for the rest. A `seed` from 1 to `MAX_SEED` draws additional storms. The default storms still
+ * run after them, so no seed makes a goal easier.
  */
 export function grade(
   goal: Goal,
@@ -99,7 +99,7 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Gr
     if (goal.compare !== undefined) compared.push(run);
     if (plan.isStorm && work > MAX_STORM_WORK) break;
     if (failures.length > 0 && run.work > MAX_SHRINK_WORK / 10) break;
-    // Scenarios continue after a failure, so that the cost covers all of them.
+    // Fixed plans continue after a failure, so that the cost covers all of them.
     if (failures.length >= (plan.isStorm ? STORIES_COMPARED : cost === Infinity ? 1 : Infinity)) break;
   }
   const found = failures.length === 0 && harmless !== null ? [harmless] : failures;
@@ -111,7 +111,7 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Gr
   return { runs, cost: Number.isFinite(cost) ? cost : null, failure };
 }
 
-/** Every goal requires safety, so that no answer can buy speed with it. */
+/** Returns why a run fails, or `null`. Errors and safety violations fail every goal, so no answer can trade safety for speed. */
 function problemOf(goal: Goal, run: Run): Problem | null {
   const { thrown, violation, wrongStep, events } = run;
   if (thrown !== null) return { text: `${events.at(-1)!.node} stopped with an error.`, causes: [events.length - 1] };

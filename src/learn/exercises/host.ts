@@ -10,7 +10,7 @@ import type { Message } from "./run.ts";
 
 type State = DurableState<Entry, readonly Entry[]>;
 
-/** Far more than a node calls its host for one input, unless it is in a loop. */
+/** A node that calls its host more often than this for one input is taken to be in a loop. */
 const MAX_ACTIONS = 1000;
 
 /** What a simulated host needs from the simulation. */
@@ -70,7 +70,7 @@ export class Host {
     this.push({ kind: "start" });
   }
 
-  /** A node saves only when it must, but it may also have saved everything. */
+  /** Stops the node. With `hasSavedAll`, the disk gets its whole state, because a node is allowed to save more than it must. */
   crash(hasSavedAll: boolean): void {
     if (hasSavedAll) this.#disk = this.node!.save();
     this.#loop?.stop();

@@ -29,7 +29,7 @@ export function storyOf(title: string, { run, problem }: Failure, hint: string):
     const origin = { from, sentBy: positions.get(sentBy) ?? -1, sentMs: round(sentMs) };
     return { kind: "message", ...origin, isLost, label: describeMessage(message), ...common };
   });
-  // After a wrong step, the faults only set the scene.
+  // Name no faults if a node broke a rule of Paxos, because they are then not the cause.
   const named = run.wrongStep === null && causes.size > 0 ? faults.slice(0, MAX_FAULTS) : [];
   const verdict = [...setting(run), ...named.map(describeFault), problem.text, problem.hint ?? hint];
   return { title, verdict: verdict.filter((sentence) => sentence !== ""), nodes: run.plan.nodes, events };
@@ -41,7 +41,7 @@ function effectOf({ sent, notes, instanceNumber = Infinity }: RunEvent, hasSyncs
   const [early, later] = [false, true].map((isLater) =>
     said.filter((message) => (message.instanceNumber > instanceNumber) === isLater).map(describeSending)
   );
-  // An answer may leave before the save that the decision waits for.
+  // List the answer to a client last. It may be sent before the decision is announced, which waits for a save.
   const isAnswer = (note: string) => Number(note.startsWith("answers"));
   const phases = [early!, notes.toSorted((a, b) => isAnswer(a) - isAnswer(b)), later!];
   return phases.flatMap((phase) => [...new Set(phase)]).join(", ");
@@ -68,7 +68,7 @@ function relevant(events: readonly RunEvent[], causes: ReadonlySet<number>): Run
   }).reverse();
 }
 
-/** Whether it is a message that explains nothing. Promises show who forms a quorum, and a lost prepare or accept who does not. */
+/** Whether a story can omit this message because it had no effect. Delivered promises and faulty prepares or accepts always stay. */
 function isIdle(event: RunEvent): boolean {
   if (event.kind !== "message" || event.sent.length + event.notes.length > 0) return false;
   const { type } = event.message;

@@ -2,17 +2,17 @@
 import { Random } from "../../machine/random.ts";
 import { NODES } from "./exercise_chain.ts";
 
-/** In place of a name: whichever node is master at that time. Without one, a client waits and a fault is skipped. */
+/** Stands for whichever node is master when a step begins. If there is no master, a client waits and a fault is skipped. */
 export const MASTER = "master";
 
-/** With three nodes, a quorum is a node and any one peer, which hides mistakes in counting and comparing replies. */
+/** A larger cluster. With three nodes, a node and any one peer are a quorum, which hides mistakes in counting and comparing replies. */
 export const FIVE_NODES: readonly string[] = [...NODES, "D", "E"];
 
 /** Something that begins at one node. */
 interface TimedStep {
   readonly atMs: number;
   readonly node: string;
-  /** Makes it begin this long after the first message of this type that leaves any node from `atMs` on, whenever an answer sends that. */
+  /** Delays the step until `delayMs` after the first message of this type that any node sends from `atMs` on. */
   readonly after?: { readonly type: string; readonly delayMs: number };
 }
 
@@ -33,7 +33,7 @@ export interface OutageStep extends TimedStep {
   readonly forMs: number;
 }
 
-/** Befalls the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after the original. */
+/** A fault of the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after the original. */
 export interface MessageStep {
   readonly kind: "lose" | "delay" | "duplicate";
   readonly from: string;
@@ -56,7 +56,7 @@ export interface Plan {
   readonly lastNumber?: number;
   readonly steps: readonly Step[];
   readonly untilMs: number;
-  /** Whether it was drawn at random. Such a plan is still a fair test with fewer steps. */
+  /** Whether it was drawn at random. Only such a plan is shrunk after a failure, because it is still a fair test with fewer steps. */
   readonly isStorm?: boolean;
 }
 

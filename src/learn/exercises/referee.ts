@@ -28,7 +28,7 @@ export class Referee {
   readonly #highest = new Map<string, ProposalId>();
   /** The acceptors that have ever promised each ID. */
   readonly #promisers = new Map<string, Set<string>>();
-  /** The node that prepared each ID. After a restart, it is another object. */
+  /** The node object that prepared each ID. A restart creates a new object, so this reveals an ID from before a restart. */
   readonly #preparers = new Map<string, ExerciseChain>();
 
   /** Call this for each message that a node sends, also to itself. */
@@ -99,7 +99,7 @@ export class Referee {
     this.#proposals.set(`${instanceNumber} ${id}`, { id: proposalId, value, voters: new Set() });
     if (earlier !== undefined) return `${said}, which already stood for ${describeEntry(earlier.value)}.`;
     if ((this.#promisers.get(id)?.size ?? 0) < quorumSize) return `${said}, an ID that no quorum had promised.`;
-    // The simulated disk saves at once, so no run could show this harm.
+    // Report an ID from before a restart directly. The simulated disk saves at once, so no run could show the harm of reusing it.
     if (proposalId.node === name && this.#preparers.get(id) !== node) {
       return `${said}, an ID from before its restart. An accept leaves before its sender has saved it, ` +
         `so ${name} cannot know whether that ID already stands for another value.`;
@@ -111,7 +111,7 @@ export class Referee {
     if (!isSame(highest.acceptedValue, value)) {
       return `${said}, although a promise had reported ${describeVote(highest)}.`;
     }
-    // This ends the run, or the same value would be chosen in one instance after the other until the limit of events.
+    // End the run with a violation. Otherwise the same value would be chosen in one instance after another, up to the event limit.
     if (this.wrongStep === null && !this.#proposals.has(`${instanceNumber} ${formatProposalId(highest.acceptedId)}`)) {
       const text = `${said} in instance ${instanceNumber}, because a promise reported ${describeVote(highest)}. ` +
         "Nobody cast that vote in this instance.";

@@ -1,4 +1,4 @@
-// Tries every short sequence of replies on a counter. It needs no network, and storms rarely bring votes for three IDs to one node.
+// Tries every short sequence of replies on a counter, without a network. Storms rarely bring votes for three IDs to one node.
 import type { PaxosInstance } from "../../paxos/instance/instance.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import { Miscount } from "./counter.ts";
@@ -8,7 +8,7 @@ import { FIVE_NODES, planOf } from "./plan.ts";
 import type { Message, RunEvent } from "./run.ts";
 import { type Candidate, Simulation } from "./simulation.ts";
 
-/** A reply to A. Its own promise stands for its prepare too, because in a real run nothing comes between the two. */
+/** A reply to node A. A's own promise also implies its prepare, because in a real run nothing comes between the two. */
 interface Reply {
   readonly from: string;
   readonly message: Message & { readonly type: "promise" | "accepted" };
@@ -61,7 +61,7 @@ function deliver({ proposer, learner }: PaxosInstance<Entry>, { from, message }:
     proposer.highestNumber = message.proposalId.number - 1;
     proposer.prepare();
   }
-  // As after a network, equal IDs are different objects.
+  // Copy the ID, because equal IDs are different objects when they have crossed a network.
   const copy = { ...message, proposalId: { ...message.proposalId } };
   if (copy.type === "promise") proposer.receivePromise(from, copy);
   else learner.receiveAccepted(from, copy);

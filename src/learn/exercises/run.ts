@@ -59,7 +59,7 @@ export interface Problem {
 export interface Run {
   readonly plan: Plan;
   readonly nowMs: number;
-  /** The events, plus the calls of the nodes to their hosts. Limits count this, because real time depends on the load. */
+  /** The number of events plus the nodes' calls to their hosts. Limits use this instead of real time, which depends on the load. */
   readonly work: number;
   readonly events: readonly RunEvent[];
   readonly sendings: readonly Sending[];

@@ -10,7 +10,7 @@ import { Referee } from "./referee.ts";
 import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } from "./run.ts";
 import { describeEffect, describeEntry, describeTime, MARKS } from "./wording.ts";
 
-/** About ten times what the longest plan takes with the shipped strategies. */
+/** The limits of one run: about ten times what the longest plan takes with the shipped strategies. */
 const [MAX_EVENTS, MAX_WORK] = [20_000, 500_000];
 /** How often a client looks for a master. */
 const CLIENT_RETRY_MS = 100;
@@ -194,7 +194,7 @@ export class Simulation implements Run {
   // What the nodes do.
 
   #hostEnvironment(name: string, clockRate: number): HostEnvironment {
-    /** The event loop ignores an outdated timer too, but it must not count as an event. */
+    /** The latest callback of each timer. The event loop would ignore an outdated timer too, but it would still be recorded as an event. */
     const timers = new Map<string, () => void>();
     return {
       observe: (node, message) => {

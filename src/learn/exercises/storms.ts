@@ -51,7 +51,7 @@ export function splitVote(random: Random, untilMs: number): Plan {
     }
   }
   steps.push(crash(random.pick(NODES), 15 + random.below(15), 1 + random.below(700)));
-  // An answer that compares IDs as text ranks 9 above 10.
+  // Sometimes start at proposal number 8, to catch an answer that compares IDs as text and so ranks 9 above 10.
   return planOf(untilMs, steps, { isStorm: true, lastNumber: random.pick([0, 8]) });
 }
 
@@ -105,7 +105,7 @@ export function lateVotes(random: Random): Plan {
   return planOf(200, steps, { isStorm: true });
 }
 
-/** Makes one client's value the empty string, which a test for truth confuses with no value. */
+/** Makes one client's value the empty string, to catch an answer that treats a falsy value as no value. */
 export function withEmptyValue(random: Random, plan: Plan): Plan {
   const emptied = random.pick(plan.steps.filter((step) => step.kind === "request"));
   return { ...plan, steps: plan.steps.map((step) => step === emptied ? { ...emptied, value: "" } : step) };

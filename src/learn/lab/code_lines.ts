@@ -142,7 +142,7 @@ export function lineRunAt(
   return null;
 }
 
-/** The roles of a node never see a message about another instance. */
+/** Returns the message's type, or "ahead" or "behind" if it is about another instance, because the roles never see such a message. */
 function inputOf({ type, message }: Flight, { instanceNumber }: NodeView): string {
   if (message === null || !("proposalId" in message) || message.instanceNumber === instanceNumber) return type;
   return message.instanceNumber > instanceNumber ? "ahead" : "behind";

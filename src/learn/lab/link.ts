@@ -78,7 +78,7 @@ async function transform(bytes: Uint8Array<ArrayBuffer>, stream: CompressionStre
   return new Uint8Array(await new Blob(parts).arrayBuffer());
 }
 
-/** Returns the data as a story. Anybody can write a link, so it throws a `RangeError` if it is none. */
+/** Validates the data of a link, which anybody can write. Throws a `RangeError` if it is not a story. */
 function readStory(data: unknown): Story {
   const { title, verdict, nodes, events } = Object(data);
   const isValid = isText(title) && isTexts(verdict) &&

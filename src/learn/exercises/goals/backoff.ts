@@ -1,4 +1,4 @@
-// The goals of exercise 2 that no single duel shows.
+// The goals of exercise 2 about backoff. Each needs several duels to be judged.
 import { type ProposalId, sameProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { NODES } from "../exercise_chain.ts";
 import type { GoalDefinition } from "../goal.ts";
@@ -11,7 +11,7 @@ const [ROUNDS, ROUND_MS] = [15, 10_000];
 /** Enough decisions and time for a backoff that shrinks gradually, or expires. */
 const [CALM_DECISIONS, CALM_ROUNDS] = [100, 12];
 const LAST_ROUND = ROUNDS + CALM_ROUNDS;
-/** Above the limit of "recovers in time", so that only growth misses it, and not a first wait that is barely short enough. */
+/** Higher than the limit of "recovers in time", so that only a backoff that has grown exceeds it, and not a long first wait. */
 const LIMIT_MS = 750;
 
 /** C prepares while the node is cut off, and crashes. So the node's next prepare is refused once. */

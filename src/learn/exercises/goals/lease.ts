@@ -9,7 +9,7 @@ import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";
 import { late, MINUTE_MS, needless, sentSince, slowest, tally, unlearned } from "./shared.ts";
 
-/** As the starter file states it. */
+/** The largest drift of a clock, as the starter file states it. */
 const MAX_DRIFT = 0.025;
 /** By then there is a master, even if all nodes wait out a lease after they start. */
 const ELECTED_MS = 2 * LEASE_MS;
@@ -59,16 +59,16 @@ function returnsDuringCutOff(others: readonly string[]): Step[][] {
   const [awayMs, backMs] = [1.5 * LEASE_MS, ELECTED_MS + 1.5 * LEASE_MS];
   const cut = isolate(MASTER, backMs, 2 * LEASE_MS);
   return [
-    // It is the old master, and a client still waits there.
+    // The node that returns is the old master, and a client still waits there.
     [isolate(MASTER, ELECTED_MS, awayMs), request(0, MASTER, ELECTED_MS), cut],
-    // It is a candidate, which catches up and then restarts.
+    // The node that returns is a candidate, which catches up and then restarts.
     ...others.map((name) => [isolate(name, ELECTED_MS, awayMs), cut, after("snapshot", 2, crash(name, backMs, 1))]),
   ];
 }
 
 /**
- * A follower learns a write just before the master's last lease ends. The chain then asks it for an entry, so its wait must be long enough
- * even if its timer is set later.
+ * Plans in which a follower learns a write just before the master's last lease ends. The chain then asks the follower for an entry at once,
+ * so it must not propose a lease too early, even if its own timer would fire later.
  */
 function lateWrites(others: readonly string[]): Step[][] {
   // The accept is for a renewal, and the follower has learned that 5 ms later.
@@ -106,9 +106,9 @@ function* worstCaseCutOffs(): Iterable<Plan> {
 
 const masterOf = (run: Run) => run.masters.at(-1)?.node ?? null;
 
-/** Says when the old and the new master could have begun to count, and starts the story there. */
+/** Explains two masters by when each could have begun to count the lease, and starts the story there. */
 function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
-  // A stale read has its own hint, and only one master.
+  // Leave a stale read as it is: it has its own hint, and involves only one master.
   if (violation.hint !== undefined) return violation;
   const learning = (holder: string) => (event: RunEvent) =>
     event.notes.some((note) => note.startsWith(`learns a lease for ${holder}`));

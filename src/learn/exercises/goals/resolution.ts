@@ -13,7 +13,7 @@ const TAKEOVER_MS = 5000;
 const IDLE_FROM_MS = 20_000;
 const idleSendings = (run: Run) => sentSince(run, IDLE_FROM_MS).filter(({ type }) => type !== "sync");
 
-/** A crashes after its accept, which a wrong answer may never send. */
+/** Returns the time since A's crash. That is 0 if A never sent the accept that triggers the crash, as with a wrong answer. */
 const sinceCrash = ({ nowMs, events }: Run) => nowMs - (events.find(({ kind }) => kind === "crash")?.atMs ?? nowMs);
 
 /** With C down, A needs every message to and from B. */

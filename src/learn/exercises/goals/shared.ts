@@ -10,7 +10,7 @@ import { describeEntry, describeTime } from "../wording.ts";
 export const MINUTE_MS = 60_000;
 const STORM_SPAN_MS = 600;
 
-/** Some of the storms have these `nodes`, and the others three. */
+/** Returns the goal "safe". Some of its storms run on `nodes`, and the others on three nodes. */
 export function safe(storms: number, hint: string, nodes: readonly string[] = NODES): GoalDefinition {
   const weather = { spanMs: STORM_SPAN_MS, untilMs: 4000 };
   const draw = (random: Random): Plan => {
@@ -43,7 +43,7 @@ export function finishes(hint: string): GoalDefinition {
   };
 }
 
-/** With the third node down, each proposer needs the other's vote. */
+/** Returns the goal in which two nodes propose at once. The third is down, so each proposer needs the other's vote. */
 export function survivesDuel(hint: string): GoalDefinition {
   const roundTrips = (run: Run) => slowest(run) / Math.max(2 * run.plan.latencyMs, 50);
   return {

@@ -8,12 +8,12 @@ const ROUND_TRIP_MS = 10;
 
 const sentOf = (run: Run, wanted: string) => run.sendings.filter(({ type }) => type === wanted);
 
-/** The first value is left out, because it always needs a prepare. */
+/** Returns the most round trips that a request took. The first is left out, because it always needs a prepare. */
 const roundTrips = ({ requests }: Run) =>
   Math.max(...requests.slice(1).map(({ tookMs }) => tookMs ?? Infinity)) / ROUND_TRIP_MS;
 
 export const SKIPPING_GOALS: readonly Goal[] = forParts(WITH_SKIPPING, [
-  // First, because the most common mistake, to copy the promises unchanged, starves clients but never chooses two values.
+  // This goal comes first: the most common mistake, copying the promises unchanged, starves clients but never chooses two values.
   finishes("What a promise reported belongs to the instance in which it was given."),
   safe(1500, "Only promises that were really given can be carried into the next instance.", FIVE_NODES),
   {

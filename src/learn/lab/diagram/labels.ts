@@ -32,7 +32,7 @@ export function wrap(text: string, width: number, maxLines: number, measure: Mea
   }
   return lines.map((line) => {
     if (measure(line) <= width) return line;
-    // No character is narrower than two pixels.
+    // Start with a rough cut: no character is narrower than two pixels, so no more than this can fit.
     const kept = [...line].slice(0, width / 2);
     while (kept.length > 1 && measure(`${kept.join("")}…`) > width) kept.pop();
     return `${kept.join("").trimEnd()}…`;
@@ -47,7 +47,7 @@ export function cornersOf({ x, y, width, height, angle }: Omit<Label, "role" | "
   });
 }
 
-/** Two convex shapes are apart exactly if the direction of some edge separates them. */
+/** Returns whether two convex shapes overlap. They are apart exactly if a line parallel to one of their edges separates them. */
 export function collide(a: Shape, b: Shape): boolean {
   const isApart = (dx: number, dy: number) => {
     const [[minA, maxA], [minB, maxB]] = [extent(a, dx, dy), extent(b, dx, dy)];
@@ -55,14 +55,14 @@ export function collide(a: Shape, b: Shape): boolean {
   };
   const separates = (shape: Shape) =>
     shape.slice(1, 3).some(({ x, y }, at) => isApart(shape[at]!.y - y, x - shape[at]!.x));
-  // Most shapes are in other rows.
+  // Test the vertical direction first, because most shapes are in other rows.
   return !isApart(0, 1) && !separates(a) && !separates(b);
 }
 
 /** The height of the bands into which a `ShapeIndex` sorts its shapes. */
 const BAND = 64;
 
-/** Things with outlines, sorted by height, so that a collision check does not take longer as a diagram grows. */
+/** Indexes shapes by their vertical position, so that a collision check does not take longer as a diagram grows. */
 export class ShapeIndex<T> {
   #shapes = new Map<T, Shape>();
   #bands = new Map<number, T[]>();

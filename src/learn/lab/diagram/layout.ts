@@ -28,7 +28,7 @@ export interface Layout {
 
 /** The least distance to the row above, for an event that can be clicked and for a faint message. */
 const [ROW, FAINT_ROW] = [30, 9];
-/** A longer time between two rows is written between them. */
+/** If at least this much time passes between two rows, a label between them says how much. */
 const LONG_MS = 100;
 /** Text is not turned further than this, in radians. */
 const MAX_ANGLE = 0.5;
@@ -88,9 +88,9 @@ class Sheet {
     const sentY = event.message === undefined ? -ROW : this.rows[event.message.sentBy]?.y ?? 0;
     const step = isMinor(event) ? FAINT_ROW : above && isMinor(above.event) ? ROW - FAINT_ROW : ROW;
     let y = Math.max((above?.y ?? -8) + step + (waitedMs >= LONG_MS ? ROW : 0), sentY + ROW);
-    // An arrow that touches an event on its way looks as if that node had passed it on.
+    // Move the row down if its arrow touches another event, which would look as if that node had passed the message on.
     for (let tries = 0; tries < 6 && this.#grazes(event, y, sentY); tries++) y += 5;
-    // This ends: far enough down, there is nothing to collide with.
+    // This loop ends, because far enough down there is nothing to collide with.
     while (!this.#tryRow(event, y, sentY, waitedMs)) y += 5;
   }
 
@@ -130,7 +130,7 @@ class Sheet {
     const shapes = [cornersOf({ x: x - short, y, width: size, height: size, angle: 0 })];
     const isFree = (shape: Shape) => this.#taken.hitBy(shape).length === 0;
     if (!isFree(shapes[0]!)) return false;
-    // Each label has a place that those before it cannot take, or else moving down would never help.
+    // Each label needs a possible place that the row's earlier labels cannot take. Otherwise moving the row down would never help.
     const wishes = [
       note !== "" && this.#beside(note, row),
       chosen !== undefined && this.#across("chosen", decisionOf(event), [y, y + 11, y + 4 * LINE_HEIGHT]),
@@ -181,7 +181,7 @@ class Sheet {
     const label = this.#label("message", text, Math.max(Math.abs(dx) - SYMBOL - 6, 124), 3);
     const isFlat = Math.abs(slope) <= MAX_ANGLE && label.width < Math.hypot(dx, dy) + SYMBOL;
     const angle = isFlat ? slope : 0;
-    // Two lines have the arrow between them.
+    // A label of one line sits above the arrow. A label of two lines has the arrow between them.
     const lift = isFlat && label.lines.length === 1 ? LINE_HEIGHT / 2 + 1 : 0;
     const height = label.height + (isFlat && lift === 0 ? 3 : 0);
     return LABEL_POSITIONS_ON_ARROW.map((part) => ({

@@ -57,7 +57,7 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
   /** Each node as of its last save. A vote that is still being written counts for nothing. */
   const saved = new Map(first.nodes);
   const leaseAt = (moment: Moment, name: string) => visibility.leases ? holderAt(moment, name) : null;
-  /** The ends of leases are no moments to select, so screen readers hear of them with the next one. */
+  /** Descriptions of expired leases. Their rows cannot be selected, so screen readers get them with the next event's description. */
   const untold: string[] = [];
 
   const events: ChartEvent[] = [];
@@ -124,7 +124,7 @@ function tripsOf(moments: readonly Moment[], visibility: Visibility): Map<Moment
   const said = new Set<string>();
   for (const moment of moments.slice(1)) {
     const before = previous(moment);
-    // The stage hides what is on a cut wire. Here a message matters if the wire was whole when it left.
+    // Judge by the links that were cut when the message was sent. The stage instead hides whatever is on a link that is cut now.
     const isShown = (flight: Flight) =>
       isSeen(flight, { ...before, cuts: cutsAt.get(flight.sentBy) ?? before.cuts }, visibility);
     const trip = tripOf(moment, before, visibility, isShown);
@@ -166,7 +166,7 @@ function nodeOf(act: RunAct): string | null {
   return "node" in act ? act.node : "from" in act ? act.from : null;
 }
 
-/** Timers fire all the time, so only those that send something are marked. */
+/** Returns how to draw an event other than a message. Timers fire all the time, so only those that send something are marked. */
 function markOf({ event, nodes, history, index }: Moment, before: Moment, sends: boolean): Mark | null {
   const { act } = event!;
   switch (act.kind) {
@@ -231,7 +231,7 @@ function stateOf({ isDown, trouble, drink }: NodeView): LaneState {
 
 function textOf(flight: Flight, visibility: Visibility): string {
   const { message } = flight;
-  // Votes crowd the diagram, and their colour already tells the value.
+  // Leave the value out of a vote's label, because votes crowd the diagram and their colour already shows the value.
   if (message?.type === "accepted" && visibility.numbers) {
     return inInstance(`accepted ${formatProposalId(message.proposalId)}`, message.instanceNumber, visibility);
   }

@@ -148,7 +148,7 @@ export const KEEP_TRYING: Lesson = {
 };
 
 function cutOffC(run: Run): void {
-  // Syncs are rate-limited, and C sent one when it started.
+  // Let some time pass before the cut, because syncs are rate-limited and C sent one when it started.
   run.act({ kind: "cut", from: "A", to: "C" }, run.last.atMs + 2 * SYNC_PAUSE_MS);
   wires(run, "C", cut);
 }

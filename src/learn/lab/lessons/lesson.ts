@@ -20,7 +20,7 @@ export interface Scene {
   readonly clears?: boolean;
 }
 
-/** A button for the student, with its effect. */
+/** Returns the options that remain after those that the student has used. If there are none, the step is finished. */
 export interface Option extends Scene {
   readonly label: string;
   /** Feedback shown after the student picks this option. The lesson waits there, until the student continues. */

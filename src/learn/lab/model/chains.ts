@@ -17,13 +17,13 @@ export interface Chains {
 
 type Column = Pick<Decided, "drink" | "lease"> & { readonly first: number; readonly last: number };
 
-/** As many as fit a phone. */
+/** The number of columns that fit on a phone's screen. */
 const COLUMNS = 5;
 
 /** Returns the latest instances and the next ones, as each node knows them. */
 export function chainsOf({ nodes, decided }: Moment): Chains {
   const front = Math.max(0, ...[...nodes.values()].map(({ reached }) => reached ?? 0));
-  // If a rule is missing, a node can learn what no majority has chosen.
+  // Include what the nodes have learned. If a rule is missing, a node can learn a value that no majority has chosen.
   const claimed = [...nodes.values()].flatMap(({ known }) => known.slice(-COLUMNS))
     .map(({ instanceNumber, value }) => ({ instanceNumber, drink: value, lease: null }));
   const columns = latestColumns([...decided, ...claimed]);
@@ -49,7 +49,10 @@ function formatRange(first: number, last: number): string {
   return first === last ? `@${first}` : `@${first}–${last}`;
 }
 
-/** Renewals of a lease share a column, or they would soon push out every value. One column is left for the open instance. */
+/**
+ * Returns columns for the latest decisions, leaving one free for the open instance. Renewals of a lease share a column, or they would soon
+ * push out every value.
+ */
 function latestColumns(decided: readonly Pick<Decided, "instanceNumber" | "drink" | "lease">[]): Column[] {
   const columns: Column[] = [];
   for (const { instanceNumber, drink, lease } of decided.toSorted((a, b) => b.instanceNumber - a.instanceNumber)) {
@@ -71,7 +74,7 @@ function cellOf({ reached, known, drink: held, isDown, was, disk }: NodeView, co
     const drink = own?.value ?? column.drink;
     return { state: "learned", text: drink ?? column.lease ?? "other", drink };
   }
-  // A saved vote survives a crash.
+  // For a node that is down, show its vote only if that is on its disk.
   const vote = isDown ? (disk.text.includes(`${was} `) ? was : null) : held?.chosenBy === null ? held.value : null;
   if (reached === column.first && vote !== null) return { state: "accepted", text: vote, drink: vote };
   return { state: reached !== null && column.first < front ? "missing" : "open", text: "", drink: null };

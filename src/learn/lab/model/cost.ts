@@ -17,7 +17,7 @@ export function costOf(sent: readonly Sent[]): string {
     const proposal = `${instanceNumber} ${formatProposalId(proposalId)}`;
     if (type === "accept") inPhase2.add(proposal);
     if (isLost || to !== proposalId.node) continue;
-    // A nack does not say which request it answers.
+    // A nack does not say which request it answers, so count it for phase 2 if the accept has been sent.
     const phase = type === "accepted" || (type === "nack" && inPhase2.has(proposal)) ? 2 : 1;
     answered.add(`${proposal} ${phase}`);
   }

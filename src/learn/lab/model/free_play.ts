@@ -9,12 +9,12 @@ const TEXTBOOK: readonly Strategy[] = ["Resolution", "Synchronization"];
 
 export const FREE_PLAY: Start = { ...CHAIN_START, strategies: TEXTBOOK };
 
-/** Returns the strategies that are always at work. Ready-made nodes without a master also skip phase 1, but only under load. */
+/** Returns the strategies to show as switched on. A server's node without a master skips phase 1 only under load, so that is omitted. */
 export function switchedOn(start: Start): readonly Strategy[] {
   return strategiesOf(start) ?? (start.master ? STRATEGIES : TEXTBOOK);
 }
 
-/** Switches a strategy, and MasterLease with those that it needs. A planted bug brings its own nodes, so all rules are on again. */
+/** Switches a strategy on or off. MasterLease switches all others on. Any planted bug is removed, because it has its own node class. */
 export function withStrategy(start: Start, strategy: Strategy, isOn: boolean): Start {
   const master = isOn && strategy === "MasterLease";
   const isKept = (name: Strategy) => name !== "MasterLease" && switchedOn(start).includes(name);
@@ -37,7 +37,7 @@ export function repeatWith(run: Run, index: number, start: Start): Run {
   const isAlike = start.master === master && start.nodes === nodes && start.slowDisks === slowDisks &&
     start.model === model;
   if (!isAlike) return new Run(start);
-  // These nodes would schedule other events by themselves, so a link must list each one.
+  // Mark all events as manual, so that a shared link lists each one. The new nodes would schedule different automatic events.
   const events = run.events.slice(0, index).map((event) => ({ ...event, isAutomatic: false }));
   return new Run(start, run.isRecorded ? run.schedule : undefined).replay(events);
 }

@@ -94,7 +94,7 @@ export class LiveCluster {
     const snapshot = { machine, members: { members: [], removed: [] }, sessions: [], watermark: -1 };
     const state: NodeState = { memory: "", wasMember: true, instanceNumber, snapshot, acceptor, leaseWindowMs: 0 };
     if (this.#nodes.get(node)?.trouble === "no answer") {
-      // The event stream may reconnect after the node has caught up.
+      // Check whether the node is still behind, because its event stream may reconnect only after it has caught up.
       const isCurrent = instanceNumber > (this.#decided.at(-1)?.instanceNumber ?? -1);
       this.#say(`${node} is back, and ${isCurrent ? "has caught up" : "is behind"}`);
     }

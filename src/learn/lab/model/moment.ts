@@ -145,7 +145,7 @@ export interface Moment {
   readonly cuts: ReadonlySet<string>;
   /** The decisions, in order. */
   readonly decided: readonly Decided[];
-  /** The majorities of the latest decided instance. If there are two, a rule is missing. */
+  /** The majorities of the latest decided instance. If two of them have different values, a rule is missing. */
   readonly majorities: readonly Majority[];
   /** The simulator's description of the first safety violation, if any. */
   readonly violation: string | null;

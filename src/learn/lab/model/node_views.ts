@@ -28,7 +28,7 @@ export function valueOf(state: Pick<NodeState, "snapshot">): string | null {
 }
 
 function latestWrite({ snapshot: { machine } }: Pick<NodeState, "snapshot">): NamedValue | undefined {
-  // Storms write several keys, but a card has room for only one value.
+  // Pick the key that was written last, because storms write several keys and a card has room for only one value.
   return Array.isArray(machine) ? (machine as readonly NamedValue[]).toSorted((a, b) => b[2] - a[2])[0] : undefined;
 }
 
@@ -92,7 +92,7 @@ function idIn({ acceptor: { promisedId } }: NodeState): string | null {
 function diskOf(host: Host): DiskView {
   const { disk, node, options } = host;
   const durable = disk.rotten ? "damaged" : disk.durable === null ? "empty" : textOf(host.copyOfDisk!);
-  // A node takes no step while it saves.
+  // A node takes no step while it saves, so its current state is the one being written.
   const writing = disk.writing && textOf(options.logsChanges ? JSON.stringify(wholeStateOf(node!)) : disk.writing.text);
   return { text: durable, writing: writing === durable ? null : writing };
 }
@@ -106,7 +106,7 @@ function textOf(file: string): string {
   const state = JSON.parse(file) as NodeState;
   const [drink, promised] = [drinkIn(state), idIn(state)];
   const value = drink && (drink.id === null ? drink.value : `${drink.value} ${drink.id}`);
-  // A learned value needs no promise, and an accepted one contains its own.
+  // Omit the promise beside a learned value, and beside a value that was accepted under the same ID.
   const isPromised = promised !== null && drink?.id !== promised && (drink === null || drink.chosenBy === null);
   text = [isPromised && `promised ${promised}`, value].filter(Boolean).join(", ") || "nothing yet";
   if (texts.size > 2000) texts.clear();
@@ -120,7 +120,7 @@ function tallyOf({ node }: Host): Tally | null {
   const { proposalId, accept, promises } = proposer;
   const wanted = accept?.value ?? proposer.proposedValue ?? acceptor.acceptedValue;
   if (proposalId === null || drinkOf(wanted, valueOf({ snapshot: node.state.save() })) === null) return null;
-  // One of the planted bugs counts promises under special names.
+  // Strip what follows a comma, because one planted bug records promises under names with such a suffix.
   const yes = accept === null
     ? [...promises.keys()].map((name) => name.split(",")[0]!)
     : learner.acceptedBy(proposalId);

@@ -28,7 +28,7 @@ class Votes {
   /** Adds what nodes have accepted, and what they have told each other about it. */
   update(nodes: ReadonlyMap<string, NodeView>, flights: readonly Flight[]): void {
     for (const { name, drink, instanceNumber, disk } of nodes.values()) {
-      // What is not saved yet may be forgotten, and nobody has heard of it.
+      // Count a vote only once it is saved. Until then it may be forgotten, and nobody has heard of it.
       if (drink !== null && drink.id !== null && disk.writing === null) {
         this.#addVote(name, instanceNumber, drink.id, drink.value);
       }
@@ -185,7 +185,7 @@ export class Run {
       return world.step({ kind: act.kind === "lose" ? "drop" : act.kind, datagram: id }, atMs);
     }
     if ("node" in act && !world.hosts.has(act.node)) return false;
-    // No timer fires early.
+    // Advance the time to the timer's deadline, so that no timer fires early.
     const dueMs = act.kind === "timer" ? world.timers(act.node).get(act.name)?.dueMs ?? 0 : 0;
     return world.step(act, Math.max(atMs, dueMs));
   }
@@ -240,7 +240,7 @@ export class Run {
   #noteDecisions(): void {
     const { decisions } = this.#chain;
     if (decisions.size === this.#decided.length) return;
-    // Every moment keeps its list, so the lists share their items.
+    // Build a new list, because earlier moments keep the old one. The lists share their items.
     const added = [...decisions].slice(this.#decided.length).map(([instanceNumber, { entry, acceptors }]) => {
       const before = this.#chain.before(instanceNumber);
       const drink = drinkOf(entry, before === undefined ? null : valueOf({ snapshot: before }));

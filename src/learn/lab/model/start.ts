@@ -43,11 +43,11 @@ export interface Start {
   readonly firstNumber?: number;
 }
 
-/** The bare chain would never propose. This one prepares once per instance, like the starter file. */
+/** A node without strategies. The bare chain would never propose, so this class prepares once per instance, like the starter file. */
 class PassiveNode extends ReplicatedValue {
   override decisionWanted(): void {
     const { proposalId, leading } = this.paxos.proposer;
-    // Promises from an earlier instance may have been overtaken.
+    // Prepare only once, unless the promises came from an earlier instance and a higher ID has overtaken them.
     if (proposalId !== null && (leading || !this.promisedEarlier)) return;
     const prepare = this.paxos.prepare();
     this.paxos.proposeValue(this.nextEntry());
@@ -63,7 +63,7 @@ export const PARTS = {
   Resolution: (Base: Base): Base => Resolution(Base),
   Synchronization: (Base: Base): Base => Synchronization(Base),
   SingleRoundTrip: (Base: Base): Base => SingleRoundTrip(Base),
-  // The master needs all the others, and contains them.
+  // `MasterNode` already contains all the other parts, which it needs, so this ignores the base class.
   MasterLease: (): Base => MasterNode,
 } as const;
 
@@ -73,7 +73,7 @@ export const STRATEGIES = Object.keys(PARTS).slice(1) as readonly Strategy[];
 
 export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
 
-/** In a chain, proposals that count from 1 would keep step with the instances, and the two numbers would look like one. */
+/** The start for runs that show a chain. Proposal numbers begin at 7, because from 1 they would be confused with instance numbers. */
 export const CHAIN_START: Start = { ...DEFAULT_START, firstNumber: 7 };
 
 const NAMES = ["A", "B", "C", "D", "E", "F", "G"];
@@ -138,7 +138,7 @@ function compose(strategies: readonly Strategy[]): NodeClass {
   return strategies.reduce((Base, name) => PARTS[name](Base), first);
 }
 
-/** Disables the quorum check, which would mistake manual delivery for a partition, and adds messages that no lesson explains. */
+/** Disables the quorum check. It would mistake manual delivery for a partition, and it sends messages that no lesson explains. */
 function withoutQuorumCheck(Base: NodeClass): NodeClass {
   return withParts(Base as Constructor<Chain>, { QuorumCheck: DisabledQuorumCheck }) as NodeClass;
 }

@@ -72,7 +72,7 @@ export function seenFlights(moment: Moment, visibility: Visibility): Flight[] {
   for (const flight of moment.flights) {
     if (isSeen(flight, moment, visibility)) seen.set(keyOf(flight, visibility), flight);
   }
-  // After its accept, a proposer needs no more promises.
+  // Hide a prepare if an accept is on its way on the same link, because its proposer needs no more promises.
   return [...seen.values()].filter(({ from, to, message }) =>
     visibility.housekeeping || message?.type !== "prepare" ||
     ![...seen.values()].some((other) => other.from === from && other.to === to && other.message?.type === "accept")

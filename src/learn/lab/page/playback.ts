@@ -28,10 +28,10 @@ export class Playback {
     const round = ++this.#round;
     this.isPlaying = true;
     while (round === this.#round && this.isPlaying) {
-      // Stops playing until the next action.
+      // The run is idle, so stop here. `isPlaying` stays set until the user's next action.
       if (this.index === this.run.last.index && this.run.isIdle) return;
       if (!await this.step()) break;
-      // If nothing is visible for long, the page must still respond.
+      // Yield to the browser now and then, so that the page responds during a long series of invisible events.
       if (this.index % 50 === 0) await new Promise((resolve) => setTimeout(resolve));
     }
     if (round === this.#round) this.stop();

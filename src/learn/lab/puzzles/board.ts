@@ -44,7 +44,7 @@ export class Board {
   constructor(readonly setting: Setting) {
     const { missing } = setting;
     const start = { ...DEFAULT_START, rule: missing?.bug ?? null, byHand: true };
-    // With all rules on, everything is allowed.
+    // With all rules on, allow B to restart too.
     const limits = limitsOf(missing ?? { restarts: "B×" });
     this.#graph = new Graph(scheduleOf(start), subjectOf(start), limits);
     this.restart();
@@ -65,7 +65,7 @@ export class Board {
     return this.#graph.movesFrom(this.position);
   }
 
-  /** Describes a possible retry. Only a node that has had a nack prepares anew, so a player needs to know the message. */
+  /** Describes a possible retry, with the message that it sends. That is a new prepare only if the node has had a nack. */
   describeRetry(side: Side): string {
     const [message, { repeats }] = [this.#graph.sentBy(this.position, `${side}+`), this.position];
     const what = message && "proposalId" in message ? `: ${message.type} ${formatProposalId(message.proposalId)}` : "";

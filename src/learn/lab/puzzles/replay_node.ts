@@ -82,7 +82,7 @@ export function replayNode(
       timers.clear();
       if (input.kind === "restart") host.crash(false);
       else {
-        // The planted bug copies its state from a running peer.
+        // Start the peer from the copied disk first, because the planted bug copies its state from a running peer.
         const { owner } = create(input.from);
         create(input.from, decodeState(input.disk, owner)).start();
         host.wipe();
@@ -95,7 +95,7 @@ export function replayNode(
   const canRetry = RETRIES.some((timer) => timers.has(timer));
   const disk = host.disk.durable!;
   const { proposer, ...roles } = node.paxos.save();
-  // After the accept, the promises no longer matter.
+  // Leave the promises out of the key once the accept is sent, because they no longer affect what the node does.
   const asks = proposer.accept === null ? proposer : { ...proposer, promises: [], proposedValue: null };
   return {
     key: JSON.stringify([node.save(), asks, roles, RETRIES.find((timer) => timers.has(timer))]),

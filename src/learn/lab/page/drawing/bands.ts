@@ -24,7 +24,7 @@ export class Bands {
     width: number,
     fit: (wanted: Box) => Box | null,
   ): void {
-    // The same value may be chosen again under another number.
+    // Draw one band per value, because the same value may be chosen again under another proposal ID.
     const shown = new Map(majorities.map((majority) => [majority.drink, majority]));
     const bands = new Map<string, Band>();
     for (const majority of shown.values()) {
@@ -50,7 +50,7 @@ export class Bands {
 
   #create({ drink, members, instanceNumber }: Majority, visibility: Visibility): Band {
     const colour = colourOfValue(drink);
-    // The band joins only the first quorum, so a count would contradict later votes.
+    // The label has no count of votes: the band joins only the first quorum, so a count would contradict later votes.
     const words = ["majority for ", h("br"), inInstance(drink, instanceNumber, visibility)];
     const lines = members.slice(1).map(() => s("line", { class: "road", "data-colour": colour, pathLength: 1 }));
     this.lines.append(...lines);

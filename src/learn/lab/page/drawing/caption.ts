@@ -43,7 +43,7 @@ export class Caption {
     this.element.classList.remove("busy");
   }
 
-  /** Scrolls to the question or its feedback. On a phone, the buttons stay on the screen even if that does not. */
+  /** Scrolls the question or its feedback into view. On a phone, the buttons are fixed on the screen and may cover it. */
   reveal(): void {
     requestAnimationFrame(() => {
       const text = this.#text.querySelector(".feedback, p:not([class])")?.getBoundingClientRect();

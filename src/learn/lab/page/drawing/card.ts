@@ -66,7 +66,7 @@ export class Card {
     if (!visibility.disks) fill(this.#disk);
     else if (disk.writing !== null) fill(this.#disk, `writing ${disk.writing} …`);
     else fill(this.#disk, `disk: ${disk.text}`);
-    // After a takeover, the band shows the votes for the newer proposal.
+    // Hide a tally that is out of date. After a takeover, the band of the majority shows the votes for the newer proposal.
     const counted = moment.majorities.findLast((majority) => majority.drink === drink?.value)?.id;
     const isStale = isLearned && tally?.asksFor === "votes" && (tally.id !== counted || isNextPromise);
     this.#renderYes(isStale ? null : tally, moment.nodes.size, visibility);
@@ -79,7 +79,7 @@ export class Card {
   }
 
   #renderYes(tally: NodeView["tally"], count: number, { promises }: Visibility): void {
-    // A proposer that has accepted a newer proposal has given up its own.
+    // Show no tally without any yes. That happens when a proposer has accepted a newer proposal and given up its own.
     if (tally === null || tally.yes.length === 0) return fill(this.#yes);
     const slots = Array.from(
       { length: count },

@@ -3,13 +3,13 @@ import { layOut, type Row } from "../../diagram/layout.ts";
 import { drawFocus, drawLayout } from "./diagram_svg.ts";
 import { fill, h, s, set } from "../../../../server/ui/dom.ts";
 
-/** The size of the text in the units of the layout, which are pixels while a rem has 16. */
+/** The size of the text in layout units. A unit is one pixel if the browser's font size is the default of 16 pixels. */
 const FONT_SIZE = 12.5;
 
 /** A space-time diagram. To the keyboard and to screen readers it is a list of events, of which one is selected. */
 export class Diagram {
   readonly element: HTMLElement;
-  /** The line above the lanes, for the owner's words and buttons. */
+  /** The line above the lanes. The view that owns the diagram puts its text and buttons here. */
   readonly heading: HTMLElement = h("figcaption");
   #names = s("svg", { class: "names", "aria-hidden": "true" });
   #svg = s("svg", { role: "none", "font-size": FONT_SIZE });
@@ -20,7 +20,7 @@ export class Diagram {
   #current: number | null = null;
   #since = -1;
   #rows: readonly Row[] = [];
-  /** Identifies what is drawn, because most moments of a run add nothing. */
+  /** A key for what is drawn now. Drawing is skipped while it stays the same, as it does for most moments of a run. */
   #drawn = "";
 
   /** `pick` gets the ID of the event that the user selects, or `null` for the end. */

@@ -63,7 +63,7 @@ function drawStops(rows: readonly Row[], width: number): SVGElement[] {
   });
 }
 
-/** Marks the time at which a value is chosen. A label that had to move down stays tied to it. */
+/** Draws a line at the time at which a value is chosen. If its label had to move down, a second line connects the two. */
 function drawRule({ event, y, labels }: Row, width: number): SVGElement {
   const label = labels.find(({ role }) => role === "chosen");
   const tie = label === undefined ? "" : ` M${label.x},${y} V${label.y}`;
@@ -76,7 +76,7 @@ function drawLane({ x, states }: Lane, height: number): SVGElement[] {
   );
 }
 
-/** A lease that still lasts reaches beyond the bottom, so that it shows no end. */
+/** Draws the leases on a lane. One that has not ended reaches beyond the bottom, so that it shows no end. */
 function drawLeases({ node, x, leases }: Lane, bottom: number): SVGElement[] {
   return leases.flatMap(({ holder, y }, at) => {
     if (holder === null) return [];

@@ -54,7 +54,7 @@ export function besideBand(ends: readonly Point[], all: readonly Point[], band: 
   const length = Math.hypot(along.x, along.y) || 1;
   let aside = { x: -along.y / length, y: along.x / length };
   const outward = (middle.x - centre.x) * aside.x + (middle.y - centre.y) * aside.y;
-  // In a line there is no other side: below, or on the right.
+  // If the nodes stand in a line, neither side faces away from them, so put the label below or on the right.
   if (outward < -1 || (Math.abs(outward) <= 1 && aside.x + aside.y < 0)) aside = { x: -aside.x, y: -aside.y };
   const far = band / 2 + Math.abs(aside.x) * text.width / 2 + Math.abs(aside.y) * text.height / 2 + GAP / 2;
   return { x: middle.x + aside.x * far, y: middle.y + aside.y * far };
@@ -69,7 +69,7 @@ export function placeMessages(
   const taken = [...cards];
   const isLevel = ({ wire: [from, to] }: typeof messages[number]) => Math.abs(from.y - to.y) < 1;
   const boxes = new Map<unknown, Box | null>();
-  // The level wire is the shortest, so its messages pick first, and share it as a stack.
+  // Place the messages of the horizontal wire first, because it is the shortest. They are stacked on top of each other.
   for (const message of [...messages.filter(isLevel), ...messages.filter((message) => !isLevel(message))]) {
     const { wire, size } = message;
     const stack = isLevel(message)
@@ -77,7 +77,7 @@ export function placeMessages(
       : [message];
     const down = (Math.min(stack.length - 1, 1.5) / 2 - stack.indexOf(message)) * (size.height + GAP);
     const [from, to] = wire.map(({ x, y }) => ({ x, y: y + down }));
-    // With more nodes, the wires lie too close together to keep off them.
+    // Avoid the other wires only if there are three nodes. With more, the wires lie too close together.
     const third = cards.length === 3 ? cards.find((card) => !wire.includes(card)) : undefined;
     const others = third === undefined ? [] : wire.map((end): Wire => [end, third]);
     const box = onWire([from!, to!], size, others, taken, stage) ??
@@ -108,7 +108,7 @@ function onWire(
   for (let far = length / 2 % 4; far < length; far += 4) {
     for (let step = -24; step <= 24; step++) {
       const aside = step * reach / 5;
-      // Beside the wire, only its middle shows which two nodes the message belongs to.
+      // A message that lies off its wire should be near the wire's middle, because only there is it clear which wire it belongs to.
       const cost = Math.abs(aside) * 3 + (Math.abs(step) > 4 ? 1000 + 3 * Math.abs(far - length / 2) : far);
       if (best !== null && cost >= best.cost) continue;
       const box = { ...size, x: from.x + along.x * far - along.y * aside, y: from.y + along.y * far + along.x * aside };

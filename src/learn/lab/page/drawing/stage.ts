@@ -158,7 +158,7 @@ export class Stage {
     this.#bands.draw(majorities, visibility, this.#places, size("--road"), (wanted) => {
       const box = nearestFree(wanted, cards, { width, height });
       if (box !== null) cards.push(box);
-      // A label gives way to a message, because moving would make it jump around.
+      // Hide a label that overlaps a message, because moving it aside would make it jump around.
       return box && messages.some((message) => overlap(message, box)) ? null : box;
     });
     this.#drawWires(moment);
@@ -201,7 +201,7 @@ export class Stage {
     const messages = new Map<number, HTMLElement>();
     for (const flight of flights) {
       const old = this.#messages.get(flight.id);
-      // Another run uses the same IDs, and a lesson may reveal more of a message.
+      // Reuse an element only if its text is the same. Another run uses the same IDs, and a lesson may reveal more of a message.
       const isCurrent = old?.dataset.key === keyOf(flight, this.#visibility!);
       const message = isCurrent ? old! : this.element.appendChild(this.#createMessage(flight));
       messages.set(flight.id, message);

@@ -29,7 +29,7 @@ export class Timeline {
       const [moment, present] = [stage.moment!, this.#present];
       const isPast = goTo !== undefined && present?.history === moment.history && moment.index < present!.index;
       if (!isPast) this.#present = moment;
-      // Many moments may pass within one frame.
+      // Draw at most once per frame, because many moments may pass within one.
       if (!this.#isDue) requestAnimationFrame(() => this.#draw());
       this.#isDue = true;
     });
@@ -47,7 +47,7 @@ export class Timeline {
     const { visibility, covers, visible } = this.stage;
     const { index } = visible!;
     if (history === undefined || visibility === null) return;
-    // The window moves in strides, so that the rows stay where they are while the user steps through them.
+    // The charted range moves in steps of 100 moments, so that the rows stay where they are while the user steps through them.
     const all = withoutIdle(history.slice(0, end + 1), visibility);
     const middle = Math.round(all.findLastIndex((moment) => moment.index <= index) / 100) * 100;
     const moments = all.slice(Math.max(middle - MAX_CHARTED_DISTANCE, 0), middle + MAX_CHARTED_DISTANCE + 1);

@@ -11,7 +11,7 @@ import type { Stage } from "../drawing/stage.ts";
 const MAX_LOOKBACK_MOMENTS = 100;
 
 let loaded: Promise<Excerpts> | undefined;
-/** A student who reads the code wants it in the next lesson too. */
+/** Whether the panel is unfolded. All lessons share this, so that it stays open in the next one. */
 let isOpen = false;
 
 /** Returns a panel that unfolds to the code behind a lesson, and marks the line that the stage has run last. */

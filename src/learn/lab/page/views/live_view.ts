@@ -57,7 +57,7 @@ export class LiveView extends StageView {
     for (const source of this.#sources) source.close();
   }
 
-  /** Only `paxos lab --attach` has nodes. Other pages show the command. */
+  /** Connects to the attached nodes. Only `paxos lab --attach` has any; other pages show the command that starts them. */
   async #begin(): Promise<void> {
     const { attached, program = "paxos" } = await attachment();
     if (this.hasLeft) return;
@@ -89,7 +89,7 @@ export class LiveView extends StageView {
 
   #take(index: number, data: string): void {
     const parsed = JSON.parse(data);
-    // The lab reports that a node is gone, but knows only its address.
+    // Add the node's name if it is missing. The lab's server reports that a node is gone, but knows only its address.
     if (parsed.node === undefined) parsed.node = this.#names.get(index);
     if (parsed.node === undefined) return;
     this.#names.set(index, parsed.node);

@@ -53,7 +53,7 @@ export class MorePanel {
   render(): void {
     if (!this.element.open) return;
     const { rule, nodes } = this.#start;
-    // A link or a trace may lack a rule that no lesson teaches.
+    // Offer the run's own missing rule too, because a link or a trace may switch off a rule that no lesson teaches.
     const rules = new Set([null, ...TAUGHT_RULES.keys(), rule]);
     const offered = new Set([...this.#rule.options].map(({ value }) => value || null));
     this.#rule.append(...[...rules.difference(offered)].map(ruleOption));

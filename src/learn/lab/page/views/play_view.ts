@@ -128,7 +128,7 @@ export class PlayView extends StageView {
     const { playback } = this;
     const wasPlaying = playback.isPlaying;
     playback.stop();
-    // The moment being shown has already happened.
+    // The event that is being animated has already happened, so the action comes after it.
     if (wasPlaying) playback.index = Math.min(playback.index + 1, playback.run.last.index);
     this.#notice = null;
     if (playback.index < playback.run.last.index) playback.run = playback.run.upTo(playback.index);

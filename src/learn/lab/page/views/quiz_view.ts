@@ -8,7 +8,7 @@ import { StageView } from "./view.ts";
 
 /** The final quiz, in which the player decides what each node does. */
 export class QuizView extends StageView {
-  /** A question that was answered wrongly comes again. */
+  /** The remaining questions. One that is answered wrongly goes back to the end. */
   #questions: Question[] = shuffle(QUESTIONS);
   #rights = 0;
 

@@ -50,7 +50,7 @@ export class StoryView implements View {
     const { events } = this.#story;
     const index = this.#index = Math.max(Math.min(wanted, events.length - 1), 0);
     this.#diagram.show(this.#chart, index);
-    // A disabled button would lose the keyboard focus.
+    // Use `ariaDisabled`, because a button that is really disabled would lose the keyboard focus.
     this.#back.ariaDisabled = String(index === 0);
     this.#next.ariaDisabled = String(index === events.length - 1);
     const event = events[index];
