@@ -53,7 +53,7 @@ sed -f "$(dirname "$0")/../lab/starter_solution.sed" "$dir/starter.ts" >"$dir/so
 
 # An exercise's starter file is shipped, and is graded where it is written.
 "$@" exercise 1 --dir "$dir/exercises"
-grep -q "class BaseChain" "$dir/exercises/.paxos-types/chain/chain.ts"
+grep -q "class BaseChain" "$dir/exercises/.paxos-types/paxos/chain/chain.ts"
 { "$@" exercise 1 --dir "$dir/exercises" --goal safe || true; } | grep "^Hint: "
 
 # Three nodes on ports that are free for both TCP and UDP. Windows reserves different ranges for each.
