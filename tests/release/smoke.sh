@@ -48,7 +48,7 @@ sed "s|@paxos/paxos|$library|" "$(dirname "$0")/../machine/examples/stock.ts" >>
 # The lab's starter strategy stalls, and its solution does not.
 "$@" lab --starter | sed "s|@paxos/paxos|$library|" >"$dir/starter.ts"
 { "$@" sim --node "$dir/starter.ts" --seeds 20 || true; } | grep "The nodes are stuck"
-sed -f "$(dirname "$0")/../lab/starter_solution.sed" "$dir/starter.ts" >"$dir/solution.ts"
+sed -f "$(dirname "$0")/../learn/lab/starter_solution.sed" "$dir/starter.ts" >"$dir/solution.ts"
 "$@" sim --node "$dir/solution.ts" --seeds 10
 
 # An exercise's starter file is shipped, and is graded where it is written.
