@@ -126,7 +126,7 @@ export function reasonsToWait(reports: readonly NodeReport[]): string[] {
 export function missingConfiguration(reports: readonly NodeReport[], { source }: ClusterConfiguration): string | null {
   if (source !== builtInConfiguration.source || answersOf(reports).length > 0) return null;
   return "found no configuration (--config, $PAXOS_CONFIG, or paxos.json in this directory), so it asked for nodes " +
-    "A, B and C on this host; start them with `paxos serve`, set PAXOS_NODES, or name the file of your cluster with --config FILE";
+    "A, B and C on this host; start each, as in `paxos serve A`, set PAXOS_NODES, or name the file of your cluster with --config FILE";
 }
 
 /** Suggests edits that bring the configuration file in line with the current membership. */
