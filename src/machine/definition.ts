@@ -57,7 +57,7 @@ export type Answer<Call> = Call extends (...all: never) => infer Result
   ? Result extends undefined | void ? null : Result
   : never;
 
-/** The names of these commands or queries. A machine without queries has none. */
+/** The names in `Calls`, which is a machine's `commands` or `queries`. A machine without queries has none. */
 export type Names<Calls> = string extends keyof Calls ? never : keyof Calls & string;
 
 /** A state machine definition. State, arguments and results must be JSON-serializable. */

@@ -145,7 +145,7 @@ export class GuardedCommand {
     await using _ = this.#descendants;
     const { code, signal } = await this.#guard.status;
     const heldLease = performance.now() < this.#lease.stopAtMs;
-    // A guard that exits has stopped the rest, unless it cannot list processes.
+    // A guard that exits by itself has stopped the command's descendants, unless it cannot list processes.
     if (signal === null) signalGroup(this.#guard.pid, "SIGKILL");
     else await this.#kill();
     // The guard's last reports have been read during the kill. An older guard sends none.

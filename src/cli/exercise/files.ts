@@ -31,7 +31,7 @@ export const LIBRARY: string = import.meta.url.startsWith("file:") ? "@paxos/pax
 export function answerDirectory(given: string | undefined): string {
   if (given !== undefined) return given;
   const hasAnswers = EXERCISES.some((exercise) => exists(answerPath(".", exercise)));
-  // If both this folder and one inside it have the default name, release 0.4 created the inner one. Prefer the answers here.
+  // Release 0.4 could create a second default folder inside the first. Answers in the current folder take precedence over it.
   if (exists(DEFAULT_DIRECTORY)) return hasAnswers && hasDefaultName(".") ? "." : DEFAULT_DIRECTORY;
   return hasDefaultName(".") || exists(TYPES_DIRECTORY) || hasAnswers ? "." : DEFAULT_DIRECTORY;
 }

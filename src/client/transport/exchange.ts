@@ -30,7 +30,7 @@ export class Exchange {
   readonly timers: CallTimers = new CallTimers();
   readonly pending: InFlightMap<string, Pending> = new InFlightMap();
   readonly downloads: Downloads = new Downloads(this.pending);
-  /** The size of the large writes that wait for an outcome. They share the links. */
+  /** The total size of the large writes that wait for an outcome, and so compete for bandwidth. */
   writingBytes = 0;
   readonly link: Link;
   #closed = false;

@@ -47,7 +47,7 @@ export interface Problem {
   readonly hint?: string;
   /** The indexes of the events to blame. By default, those are the messages that were lost or late. */
   readonly causes?: readonly number[];
-  /** The part of the run that shows it. */
+  /** `fromMs` and `untilMs` bound the part of the run that shows the problem. */
   readonly fromMs?: number;
   readonly untilMs?: number;
   /** Whether it is a broken rule that has done no visible harm. A run that shows the harm makes a better story. */

@@ -59,7 +59,7 @@ export interface Subject {
    */
   readonly describeError?: (error: unknown) => string;
   /**
-   * Interrupts a call of the state machine at its time limit. Returns whether it has ended before.
+   * Interrupts a call of the state machine at its time limit. Returns whether the call ended by itself before the limit.
    *
    * @internal
    */
