@@ -7,6 +7,7 @@ import { segmentDirectory, SegmentStore } from "../../../src/system/storage/segm
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
+import { until } from "../../support/until.ts";
 
 const [KEYS, VALUE_BYTES, WAIT_MS] = [16, 410_000, 60_000];
 
@@ -44,6 +45,8 @@ longTest("a transfer survives kill -9 of its receiver and of its donor, and leav
 
   await cluster.kill([await startReceiving()]);
   await cluster.until("C", "it has the store", ({ transfer, usage }) => !transfer && usage?.keys === KEYS, WAIT_MS);
+  // A shutdown skips its save while segments are being written, so the store must be saved before.
+  await until("C has saved the store", () => readState(path)!.state.log !== undefined, { timeoutMs: WAIT_MS });
   await cluster.kill(["C"], "SIGTERM");
   const { state } = readState(path)!;
   assertEquals(withContents(state, new SegmentStore(path)).snapshot.digest?.keys, KEYS);
