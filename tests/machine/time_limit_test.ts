@@ -177,6 +177,20 @@ Deno.test("a node that catches up by a snapshot waits for no reservation that ha
   assert(cluster.runUntil(() => answers.length > 0, 2000));
 });
 
+Deno.test("a node that has missed the end of a reservation finds that out before its next periodic sync", () => {
+  const cluster = new MachineCluster(Keyed, { settings: { syncIntervalMs: 60_000 } });
+  for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
+  cluster.run(2000);
+  const first = cluster.propose("A", '["add",0]');
+  assert(cluster.runUntil(() => cluster.node("C").proposals[HOLDS] !== null, 1000));
+  cluster.isolate("C");
+  cluster.run(1000);
+  assertEquals([first.length, cluster.node("C").proposals[HOLDS] !== null], [1, true]);
+  cluster.heal();
+  const answers = cluster.propose("C", '["add",0]');
+  assert(cluster.runUntil(() => answers.length > 0, 500));
+});
+
 Deno.test("a node gives its reservation up if it no longer has the command", () => {
   const cluster = new MachineCluster(Keyed);
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });

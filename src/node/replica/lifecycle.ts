@@ -3,7 +3,7 @@ import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { DUE_TIMERS, TIMER_DUE } from "./commands/due_timers.ts";
 import { EXECUTION } from "./commands/execution.ts";
-import { RESERVATION_ENDS } from "./commands/reservation.ts";
+import { RESERVATION_CHECK, RESERVATION_ENDS } from "./commands/reservation.ts";
 import { LINKS, LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
@@ -44,6 +44,7 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
     node.offerSoon();
   }
   if (name === RESERVATION_ENDS) node[EXECUTION].reservation.expire();
+  if (name === RESERVATION_CHECK) node[EXECUTION].reservation.check();
   if (name === TIMER_DUE || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;

@@ -3,7 +3,8 @@ import type { ClientAddress, Effect } from "./ports.ts";
 import { type ClientResponse, OPEN_ID } from "../protocol/requests.ts";
 import { BaseOutbox, type BaseTimer } from "../../paxos/chain/outbox.ts";
 
-type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted" | "machine timer" | "reservation";
+type PartTimer = "join" | "recall" | "move" | "fetch" | "poll" | "reach" | "outvoted";
+type MachineTimer = "machine timer" | "reservation" | "reservation check";
 type ServiceTimer = "deadline" | "expiry" | "status";
 type StrategyTimer = "lease" | "election" | "extension" | "forward" | "tell" | "group commit" | "thrifty";
 type HostTimer = "room" | "flow control" | "leave";
@@ -12,7 +13,7 @@ type HostTimer = "room" | "flow control" | "leave";
  * The timers of the shipped nodes. A subclass may set any other, so public signatures say `string`, and a `timerFired` that declares this
  * type must still ignore names that it does not know.
  */
-export type TimerName = BaseTimer | PartTimer | ServiceTimer | StrategyTimer | HostTimer;
+export type TimerName = BaseTimer | PartTimer | MachineTimer | ServiceTimer | StrategyTimer | HostTimer;
 
 /** The outbox of a `Chain`. It adds the cluster ID, and holds back messages to peers that may belong to another cluster. */
 export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {

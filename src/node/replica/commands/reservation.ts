@@ -7,6 +7,7 @@ import { HOLDS } from "../pending_updates.ts";
 import { tellPeers } from "./time_limit.ts";
 
 export const RESERVATION_ENDS = "reservation";
+export const RESERVATION_CHECK = "reservation check";
 
 /** With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its client gives up. */
 const MAX_UNRESERVED_LIMIT_MS = 1000;
@@ -18,6 +19,8 @@ const FIRST_INSTANCES = 20;
 const GRACE_MS = 500;
 /** How long a node may take to begin its reserved command, on top of a few retransmission timeouts. */
 const START_TIMEOUT_MS = 200;
+/** How often a node that holds commands back asks whether it has missed the end of the reservation. */
+const CHECK_INTERVAL_MS = 200;
 const MAX_NAMES = 1000;
 
 /**
@@ -66,6 +69,15 @@ export class Reservation {
     proposals[HOLDS] = this.isCommand;
     // The peer may crash, so clients must not wait for much longer than they do by default.
     out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
+    out.setTimer(RESERVATION_CHECK, CHECK_INTERVAL_MS);
+  }
+
+  /** A node that holds its commands back proposes nothing, so no reply would tell it that it has missed the next entry. */
+  check(): void {
+    const { instanceNumber, out, peers, proposals } = this.node;
+    if (proposals[HOLDS] !== this.isCommand) return;
+    if (proposals.size > 0) { for (const peer of peers) out.send(peer, { type: "sync", instanceNumber }); }
+    out.setTimer(RESERVATION_CHECK, CHECK_INTERVAL_MS);
   }
 
   /** Makes no further reservations. Returns whether the peers would be left waiting for one if this node stopped now. */
