@@ -50,6 +50,16 @@ Deno.test("a pending read needs a quorum of the new members after a membership c
   assertEquals(answers(node, "B", { type: "position", poll, ...position }), ["value null"]);
 });
 
+Deno.test("a late answer from a replaced host does not displace its successor's", () => {
+  const node = begin(ReplicatedValue);
+  const poll = node.polls.begin(() => {});
+  const answer = (voter: string, instanceNumber: number) => {
+    answers(node, "B", { type: "position", poll: poll.number, instanceNumber, voter, hasAccepted: false });
+    return poll.answers.get("B")?.voter;
+  };
+  assertEquals([answer("old", 0), answer("b0", 1), answer("old", 0)], ["old", "b0", "b0"]);
+});
+
 Deno.test("a lagging node catches up before it answers a linearizable read", () => {
   const cluster = new VirtualCluster();
   cluster.isolate("C");

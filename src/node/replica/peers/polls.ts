@@ -75,6 +75,9 @@ export class Polls {
   receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted, hasQuorum }: PositionMessage): void {
     const open = this.#open.get(poll);
     if (open === undefined) return;
+    // A replaced host may still answer. It is behind its successor, whose answer must stand, because a voter is not asked again.
+    const known = open.answers.get(from);
+    if (voter !== null && known?.voter && known.voter !== voter && known.instanceNumber > instanceNumber) return;
     open.answers.set(from, { instanceNumber, voter, hasAccepted, ...(hasQuorum !== undefined && { hasQuorum }) });
     if (instanceNumber > this.node.instanceNumber) this.node.peerIsAhead(from);
     open.answered();
