@@ -8,7 +8,7 @@ import type { ClientRequest, ClientResponse } from "../../node/protocol/requests
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { RESOLVE_INTERVAL_MS } from "../../system/net/listener.ts";
-import { asError, ConfigurationError, isOutOfDescriptors } from "../../system/platform/errors.ts";
+import { asError, ConfigurationError, isOutOfDescriptors, ReportedError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { keepState, keptStateTroubles } from "../../system/storage/kept_state.ts";
 import { adviceFor, nameBeforeRecovery } from "../../system/storage/state_store.ts";
@@ -27,6 +27,9 @@ export type { Composition } from "./assembly.ts";
 /** Time allowed for leadership transfer on shutdown, on top of three round trips (open instance, ticket, lease). */
 const TRANSFER_TIMEOUT_MS = 200;
 const TRANSFER_POLL_MS = 2;
+
+const LOST_STEP = "The process was paused for longer than the state machine's timeLimitMs, and the timer then " +
+  "interrupted the node's own code. Its saved state is intact: start the node again.";
 
 /** A running node. */
 export class Server {
@@ -226,6 +229,11 @@ export class Server {
 
   /** Runs a step with frozen clocks. An exception is fatal, because the in-memory state may be inconsistent. */
   #step(run: () => void): void {
+    if (this.#parts.node[TIME_LIMIT]?.hasLostStep) {
+      // The interruption may have ended the receive loop too, and then its promise never settles.
+      this.#receiving = Promise.resolve();
+      return this.#shutDown(new ReportedError(LOST_STEP));
+    }
     try {
       this.#parts.clocks.hold(run);
     } catch (error) {

@@ -12,12 +12,16 @@ const MARGIN = 0.02;
 const globals: { run?: (() => void) | undefined } = {};
 const [context, script] = [vm.createContext(globals), new vm.Script("run()")];
 
+/** How long Deno's timer thread may take to interrupt the code once it is due. */
+const INTERRUPTION_MS = 200;
+
 /** `paxos sim` replaces the global clock while a machine runs. */
 const now = performance.now.bind(performance);
 
 export const runWithin: NonNullable<NodeOptions["runWithin"]> = (limitMs, run) => {
   const [startMs, before] = [now(), process.cpuUsage()];
   const elapsedMs = (): number => now() - startMs;
+  const timeout = Math.ceil(limitMs * (1 + MARGIN)) + 1;
   let end: { readonly ms: number; readonly errors: unknown[] } | undefined;
   globals.run = () => {
     const errors: unknown[] = [];
@@ -31,11 +35,15 @@ export const runWithin: NonNullable<NodeOptions["runWithin"]> = (limitMs, run) =
     while (end.ms >= limitMs);
   };
   try {
-    script.runInContext(context, { timeout: Math.ceil(limitMs * (1 + MARGIN)) + 1 });
+    script.runInContext(context, { timeout });
   } catch (error) {
     if (Object(error).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
   } finally {
     globals.run = undefined;
+  }
+  if (end !== undefined && end.ms < limitMs && elapsedMs() >= timeout) {
+    // The process was paused just as the script returned. An interruption that is still on its way must arrive here, where the caller can tell.
+    for (const untilMs = elapsedMs() + INTERRUPTION_MS; elapsedMs() < untilMs;);
   }
   if (end?.errors.length) throw end.errors[0];
   if (end !== undefined) return end.ms;
