@@ -6,7 +6,7 @@ RUN npm install --global --prefix /opt/paxos --install-links --no-audit --no-fun
   && /opt/paxos/bin/paxos --version \
   && chmod -R a+rX /opt/paxos
 
-# Another base needs glibc and these programs: /bin/sh, cat, grep, stat, tail, uname. See src/docs/guides/containers.md.
+# Another base needs glibc and these programs: /bin/sh, cat, grep, stat, tail, uname. See src/docs/reference/hosts.md.
 FROM debian:bookworm-slim
 # curl is for health checks.
 RUN apt-get update \

@@ -17,7 +17,7 @@ systemTest("the container guide and the Dockerfile list every program that elect
   ).join("\n");
   // Only macOS uses ps.
   const started = [...new Set([...source.matchAll(STARTS)].map(([, name]) => name!))].filter((name) => name !== "ps");
-  const table = sectionOf(read("src/docs/guides/containers.md"), "Programs in the image");
+  const table = sectionOf(read("src/docs/reference/hosts.md"), "Programs in the image");
   assertEquals([...table.matchAll(/^\| `(\S+)`/gm)].map(([, name]) => name).sort(), started.sort());
   assertEquals(/these programs: (.*?)\. /.exec(read("src/containers/Dockerfile").text)![1]!.split(", "), started);
 });

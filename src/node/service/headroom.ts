@@ -1,4 +1,4 @@
-// Computes from a host's measurements how much weight its store may still gain. The section "Size a node" in deploy.md repeats the factors.
+// Computes from a host's measurements how much weight its store may still gain. The section "When room runs out" in hosts.md repeats the factors.
 import { historyWeightOf, MIN_HISTORY_BYTES } from "../state/limits.ts";
 
 /** Disk space per byte of the store: segments hold up to twice the store before compaction catches up, and each has two copies. */
