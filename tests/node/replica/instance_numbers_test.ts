@@ -10,7 +10,7 @@ import { assert } from "../../assert.ts";
 const [SECOND, HOUR, YEAR] = [1000, 3_600_000, 365 * 86_400_000];
 const snapshot = new ChainState(new Members([])).save();
 
-/** The rates that recovery.md allows, in instances per millisecond. */
+/** The rates that reference/recovery.md allows, in instances per millisecond. */
 const maxRate = (untilMs: number): number => untilMs < Date.UTC(2034, 0) ? 5 : 1;
 
 const REBUILD = {
