@@ -267,7 +267,7 @@ export class Job implements Contender {
   /** Warns if this invocation's run was merged into a later one, as happens after an outage. */
   #warnIfSkipped(runMs: number): void {
     const { dueMs } = this.#classifier;
-    if (runMs < dueMs + this.options.onceMs) return;
+    if (this.#classifier.isOnTime(runMs)) return;
     this.options.log(
       `the run of ${formatTime(dueMs)} could not start in time: the run of ${formatTime(runMs)} takes its place`,
       true,

@@ -1,6 +1,8 @@
 import { dueTime, type JobRecord, parseRecord } from "./record.ts";
 
 const CLOCK_SKEW_MS = 60_000;
+/** A new run is rounded up to a second, after the time that its first read took. */
+const ROUNDING_MS = 2000;
 
 export interface ClassifierOptions {
   /** Invocations within this interval share one run. */
@@ -54,6 +56,11 @@ export class RunClassifier {
   newRun(nowMs: number): number {
     const wallMs = this.options.wallMs + nowMs;
     return wallMs > this.dueMs + this.options.onceMs ? Math.ceil(wallMs / 1000) * 1000 : this.dueMs;
+  }
+
+  /** Whether a run due at `runMs` is the one that this invocation was started for. Rounding alone can put it outside a window of seconds. */
+  isOnTime(runMs: number): boolean {
+    return runMs < this.dueMs + this.options.onceMs || runMs < this.options.wallMs + ROUNDING_MS;
   }
 
   /** Whether the record was written over `ms` ago, if clocks are right. Its host started within `onceMs` of the due time. */

@@ -119,6 +119,13 @@ systemTest("job, slow writes: elect suggests a longer --ttl", async () => {
   assertMatch(slow.warnings[0]!, /use --ttl \d+ on all machines$/);
 });
 
+systemTest("job, a window of seconds: a start early in the minute is not reported as late", async () => {
+  await using hosts = await Hosts.create();
+  await hosts.advance(5000);
+  const job = await hosts.job("a", { tookMs: 100 }, { onceMs: 2000 });
+  assertEquals([await hosts.runtime.run(job.left), hosts.runs.length, job.warnings], [0, 1, []]);
+});
+
 systemTest("job, no faults: one host runs it, and no host prints a warning", async () => {
   await using hosts = await Hosts.create();
   const all = [];
