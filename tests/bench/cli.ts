@@ -9,7 +9,7 @@ import { LocalCluster } from "../../src/cli/shared/local_cluster.ts";
 import { startConsul } from "../server/consul/programs.ts";
 import { EtcdCluster } from "./etcd_cluster.ts";
 import { hasProgram } from "./systems.ts";
-import { median, printTable, withRatio } from "./table.ts";
+import { formatTable, median, ratioCell, rounded, withBestInBold } from "./table.ts";
 
 /** The first run of a command fills Deno's caches, and makes the npm launcher build its bundle and bypass Node.js. */
 const WARM_UP_ROUNDS = 2;
@@ -119,20 +119,29 @@ async function main(): Promise<void> {
     contestant("`deno task paxos kv`", [Deno.execPath(), "task", "paxos", "kv"], [config]),
     consul,
     contestant("`etcdctl`", ["etcdctl"], [`--endpoints=127.0.0.1:${await etcd.leader()}`]),
-    { name: "an empty Deno program", put: empty, get: empty },
   ];
-  const costs = await measure(contestants.flatMap(({ put, get }) => [put, get]), options.rounds);
-  printTable([
-    ["Command", "get, ms", "put, ms", "get, CPU ms", "put, CPU ms"],
-    ...contestants.map((each) => [
-      each.name,
-      ...(["ms", "cpuMs"] as const).flatMap((unit) =>
-        (["get", "put"] as const).map((line) =>
-          withRatio(costs.get(each[line])![unit], each === consul ? NaN : costs.get(consul[line])![unit], "lower")
-        )
-      ),
-    ]),
-  ]);
+  const baseline: Contestant = { name: "an empty Deno program", put: empty, get: empty };
+  const rows = [...contestants, baseline];
+  const costs = await measure(rows.flatMap(({ put, get }) => [put, get]), options.rounds);
+  const operations = ["get", "put"] as const;
+  const tables = ([["Elapsed time", "ms"], ["CPU time", "cpuMs"]] as const).map(([title, unit]) => {
+    const cost = (line: Line) => costs.get(line)![unit];
+    const columns = operations.map((operation) => [
+      ...withBestInBold(contestants.map((each) => cost(each[operation])), "lower"),
+      rounded(cost(baseline[operation])),
+    ]);
+    return formatTable([
+      [title, "get, ms", "put, ms", "get ÷ Consul", "put ÷ Consul"],
+      ...rows.map((each, row) => [
+        each.name,
+        ...columns.map((column) => column[row]!),
+        ...operations.map((operation) =>
+          each === consul ? "" : ratioCell(cost(each[operation]), cost(consul[operation]))
+        ),
+      ]),
+    ]);
+  });
+  console.log(tables.join("\n\n"));
 }
 
 await main();

@@ -17,7 +17,7 @@ import { EtcdCluster, etcdVersion } from "./etcd_cluster.ts";
 import { EtcdConnection } from "./etcd_connection.ts";
 import { Profile } from "./profile.ts";
 import { cpuMsOf } from "./systems.ts";
-import { formatRatio, formatTable, median, rounded, type Table, writeTable } from "./table.ts";
+import { formatTable, median, ratioCell, rounded, type Table, withBestInBold, writeTables } from "./table.ts";
 import { passV8FlagsToPrograms } from "./versions.ts";
 
 const MODES = [{ name: "Default", flags: [] }, { name: "`--master`", flags: ["--master"] }];
@@ -119,9 +119,11 @@ async function hotAccounts(): Promise<Table> {
   ]);
   for (const bank of [theirs, ...ours]) await bank.audit();
   const best = Math.max(...results.slice(0, RETRIES.length).map(({ rate }) => rate));
+  const rates = withBestInBold(results.map(({ rate }) => rate), "higher");
+  const costs = withBestInBold(results.map(({ cpuUs }) => cpuUs), "lower");
   return [
-    ["System", "Transfers per second", "Ratio to etcd's best", "CPU µs"],
-    ...results.map(({ title, rate, cpuUs }) => [title, rounded(rate), `${formatRatio(rate / best)}×`, rounded(cpuUs)]),
+    ["System", "Transfers per second", "Rate ÷ etcd's best", "CPU time per transfer, µs"],
+    ...results.map(({ title, rate }, i) => [title, rates[i]!, ratioCell(rate, best), costs[i]!]),
   ];
 }
 
@@ -146,7 +148,7 @@ async function manyAccountsIn(flags: string[]): Promise<Result[]> {
 }
 
 async function manyAccounts(): Promise<Table> {
-  const rows = [["Mode", "Operation", "Per second", "Transfers per put", "CPU µs"]];
+  const rows = [["Mode", "Operation", "Per second", "Transfer rate ÷ put rate", "CPU time per operation, µs"]];
   for (const { name, flags } of MODES) {
     const results = await manyAccountsIn(flags);
     for (const [i, { title, rate, cpuUs }] of results.entries()) {
@@ -158,7 +160,7 @@ async function manyAccounts(): Promise<Table> {
 
 function report(heading: string, table: Table): void {
   console.log(`${formatTable(table)}\n`);
-  if (options.write) writeTable(heading, formatTable(table));
+  if (options.write) writeTables(heading, [formatTable(table)]);
 }
 
 const options = parseOptions();

@@ -27,7 +27,7 @@ import { measureOutages } from "./distant_outages.ts";
 import { etcdVersion } from "./etcd_cluster.ts";
 import { percentile, takeTurns } from "./rounds.ts";
 import { hasProgram } from "./systems.ts";
-import { formatRatio, formatTable } from "./table.ts";
+import { formatTable, withBestInBold } from "./table.ts";
 import { serverOf } from "./versions.ts";
 
 const SEED = 1;
@@ -242,14 +242,10 @@ async function measure(systems: readonly RunningSystem[], workload: Workload): P
   return (await takeTurns(systems, options.rounds, round)).map((rounds) => rounds.flat());
 }
 
-/** Returns each system's median and 95th percentile. A figure is bold if etcd wins by a visible margin. */
+/** Returns the medians of the systems, and then their 95th percentiles. */
 function formatLatencies(latenciesMs: readonly number[][], format: (ms: number) => string): string[] {
-  return latenciesMs.flatMap((own) =>
-    [50, 95].map((percent) => {
-      const [ours, etcd] = [percentile(own, percent), percentile(latenciesMs[0]!, percent)];
-      const loses = options.withEtcd && ours > etcd && formatRatio(ours / etcd) !== "1.0";
-      return loses ? `**${format(ours)}**` : format(ours);
-    })
+  return [50, 95].flatMap((percent) =>
+    withBestInBold(latenciesMs.map((own) => percentile(own, percent)), "lower", format)
   );
 }
 
@@ -277,7 +273,10 @@ async function compare(selected: readonly System[], layout: Layout): Promise<str
     console.error(`warning: the round trip takes ${measuredMs.toFixed(2)} ms. Is the host busy?`);
   }
   const [unit, unitMs] = roundTripMs < MIN_UNIT_MS ? ["milliseconds", 1] : ["round trips", measuredMs];
-  const rows = [["Workload", ...systems.flatMap(({ heading }) => [`${heading}: median`, `${heading}: p95`])]];
+  const rows = [[
+    "Workload",
+    ...["Median", "p95"].flatMap((name) => systems.map(({ heading }) => `${name}: ${heading}`)),
+  ]];
   for (const workload of options.workloads) {
     console.error(`  ${workload.title}`);
     rows.push([workload.title, ...formatLatencies(await measure(systems, workload), (ms) => (ms / unitMs).toFixed(2))]);

@@ -5,8 +5,8 @@
 //   deno task bench http [--rounds 5] [--seconds 1] [--only REGEXP] [--systems REGEXP] [--warm-up REQUESTS]
 //                        [--against VERSION|CHECKOUT]
 //
-// `--only` selects rows by their title, and `--systems` columns: consul, default, master, default+secret and
-// master+secret. `--warm-up` replaces the count of each warm row. `--write` puts the table and the README's summary
+// `--only` selects rows by their title, and `--systems` among consul, default, master, default+secret and
+// master+secret. `--warm-up` replaces the count of each warm row. `--write` puts the tables and the README's summary
 // into the documents. `--against` needs no Consul.
 import { parseArgs } from "node:util";
 import { fromFileUrl } from "@std/path";
@@ -14,9 +14,18 @@ import { all } from "../server/consul/programs.ts";
 import type { Program } from "../support/paxos_process.ts";
 import { startConsulCluster } from "./consul_cluster.ts";
 import { writeSpeedSummary } from "./readme.ts";
-import { COLD_WRITES, coldRound, formatPerformance, type Limit, type Performance, takeTurns, UNITS } from "./rounds.ts";
+import {
+  COLD_WRITES,
+  coldRound,
+  formatLoads,
+  type Limit,
+  type LoadRow,
+  type Performance,
+  takeTurns,
+  UNITS,
+} from "./rounds.ts";
 import { cpuMsOf, hasProgram, leaderOf, startPaxos } from "./systems.ts";
-import { formatTable, writeTable } from "./table.ts";
+import { writeTables } from "./table.ts";
 import { printComparisons, serverOf } from "./versions.ts";
 
 const KEYS = Array.from({ length: 64 }, (_, i) => `k${i}`);
@@ -24,11 +33,14 @@ const KEYS = Array.from({ length: 64 }, (_, i) => `k${i}`);
 const MAX_SECONDS = 3600;
 const SCRIPT = fromFileUrl(import.meta.resolve("./http.lua"));
 
+/** Ends the heading of a system with a secret, and the title of its rows. */
+const WITH_SECRET = ", with a secret";
+
 const MODES = [
   { name: "default", heading: "Default", flags: [], secret: false },
   { name: "master", heading: "`--master`", flags: ["--master"], secret: false },
-  { name: "default+secret", heading: "Default, secret", flags: [], secret: true },
-  { name: "master+secret", heading: "`--master`, secret", flags: ["--master"], secret: true },
+  { name: "default+secret", heading: `Default${WITH_SECRET}`, flags: [], secret: true },
+  { name: "master+secret", heading: `\`--master\`${WITH_SECRET}`, flags: ["--master"], secret: true },
 ];
 
 interface Workload {
@@ -228,20 +240,24 @@ async function startSystems(stack: AsyncDisposableStack, withSecret: boolean): P
   return started;
 }
 
-/** A native row is compared with the same load on Consul's API. */
-function formatResults(results: Results): string {
-  const headings = [...new Set([...results.values()].flatMap((row) => [...row.keys()]))];
-  const consul = headings.find((heading) => heading.startsWith("Consul")) ?? "";
+/** The systems with a secret get rows of their own. Those and the native rows repeat Consul's figure for the same load. */
+function formatResults(results: Results): string[] {
+  const all = [...results.values()].flatMap((row) => [...row.keys()]);
+  const consul = all.find((heading) => heading.startsWith("Consul"));
+  const ours = [
+    ...new Set(all.filter((heading) => heading !== consul).map((heading) => heading.replace(WITH_SECRET, ""))),
+  ];
+  const peers = consul === undefined ? [] : [consul];
   const rounds = (workload: Workload, heading: string) => results.get(titleOf(workload))?.get(heading) ?? [];
-  const cell = (workload: Workload, heading: string) =>
-    formatPerformance(
-      rounds(workload, heading),
-      heading === consul ? [] : rounds({ ...workload, native: false }, consul),
-    );
-  return formatTable([
-    ["Workload", ...headings],
-    ...options.workloads.map((workload) => [titleOf(workload), ...headings.map((heading) => cell(workload, heading))]),
-  ]);
+  const rows = options.workloads.flatMap((workload) =>
+    ["", WITH_SECRET].flatMap((suffix): LoadRow[] => {
+      const own = ours.map((heading) => rounds(workload, heading + suffix));
+      if (suffix !== "" && own.flat().length === 0) return [];
+      const theirs = peers.map((heading) => rounds({ ...workload, native: false }, heading));
+      return [[titleOf(workload) + suffix, [...theirs, ...own]]];
+    })
+  );
+  return formatLoads([...peers, ...ours], rows, consul && "Consul");
 }
 
 function reportVersions(other: string, results: Results): void {
@@ -267,9 +283,9 @@ for (const workloads of Map.groupBy(options.workloads, (row) => row.warmUp === "
     results.set(titleOf(workload), await compete(systems, workload));
   }
 }
-if (options.against === undefined) console.log(formatResults(results));
+if (options.against === undefined) console.log(formatResults(results).join("\n\n"));
 else reportVersions(options.against, results);
 if (options.write) {
-  writeTable("## HTTP", formatResults(results));
+  writeTables("## HTTP", formatResults(results));
   writeSpeedSummary();
 }

@@ -4,14 +4,16 @@ const PAGE = "src/docs/reference/benchmarks.md";
 
 export function speedSummary(): string {
   const page = Deno.readTextFileSync(new URL(PAGE, README)).replaceAll("**", "");
-  /** The default mode follows the peer's column. */
-  const row = (title: string) =>
-    new RegExp(`^\\| ${title} +\\|[^|]+\\| (?<rate>\\S+) \\((?<ratio>.*?)×`, "m").exec(page)?.groups;
-  const ratio = (title: string) => row(title)!.ratio;
+  /** Returns the figures of the first row with this title. The peer's comes first, and then that of the default mode. */
+  const cells = (title: string) =>
+    new RegExp(`^\\| ${title} +\\|(.*)`, "m").exec(page)![1]!.split("|").map((cell) => cell.trim());
+  /** The first table with a workload has its rates, followed by their ratios. */
+  const rate = (title: string) => cells(title)[1];
+  const ratio = (title: string) => cells(title)[3]!.replace("×", "");
   const peer = (name: string) => new RegExp(`\\| (${name} \\d+\\.\\d+)`).exec(page)![1];
   /** Returns the medians of the default mode and of etcd. The first table with the row has three nodes and 20 ms. */
   const apart = (title: string) => {
-    const [etcd, , ours] = new RegExp(`^\\| ${title} +\\|(.*)`, "m").exec(page)![1]!.split("|").map(Number);
+    const [etcd, ours] = cells(title).map(Number);
     return { ours: ours!.toFixed(1), etcd: etcd!.toFixed(1) };
   };
   const [leader, changing, busy] = [
@@ -21,7 +23,7 @@ export function speedSummary(): string {
   ]
     .map((title) => apart(`put, ${title}`));
   return `- **Speed:** On loopback and two cores, 64 clients of the leader commit ${
-    row("put, 64 clients")!.rate
+    rate("put, 64 clients")
   } writes per second, ` +
     `${ratio("put, 64 clients")} times as many as with ${peer("etcd")}. The ratio is ` +
     `${ratio("put, 64 clients on all nodes")} if they use all nodes, and ${

@@ -1,5 +1,5 @@
 // How `workloads`, `http` and `disturbances` take turns, and what they report about a load.
-import { median, rounded, withRatio } from "./table.ts";
+import { formatTable, median, ratioCell, withBestInBold } from "./table.ts";
 
 /** A cluster is measured as cold after this many writes by one client. */
 export const COLD_WRITES = 2500;
@@ -46,13 +46,26 @@ export function medianOf(rounds: readonly Performance[], name: keyof Performance
   return median(rounds.map((round) => round[name]));
 }
 
-/** Formats the medians as a table cell. A figure is bold if the peer wins by a visible margin. */
-export function formatPerformance(rounds: readonly Performance[], peers: readonly Performance[] = []): string {
-  if (rounds.length === 0) return "";
-  const cost = (name: keyof Performance, unit: string) => {
-    const text = `${rounded(medianOf(rounds, name))} ${unit}`;
-    return medianOf(rounds, name) >= 1.05 * medianOf(peers, name) ? `**${text}**` : text;
-  };
-  const rate = withRatio(medianOf(rounds, "perSecond"), medianOf(peers, "perSecond"), "higher");
-  return `${rate}, ${cost("cpuUs", "µs")}, ${cost("p99Ms", "ms")}`;
+/** A workload's title, and the rounds of each system. A system that did not take part has none. */
+export type LoadRow = readonly [title: string, systems: readonly (readonly Performance[])[]];
+
+/**
+ * Returns three tables of medians: the rates, the CPU times and the latencies. If `peer` names the first system, the rates are followed by
+ * the ratios of the other systems to it.
+ */
+export function formatLoads(headings: readonly string[], rows: readonly LoadRow[], peer?: string): string[] {
+  const table = (title: string, name: keyof Performance, better: "higher" | "lower", hasRatios = false) =>
+    formatTable([
+      [title, ...headings, ...hasRatios ? headings.slice(1).map((heading) => `${heading} ÷ ${peer}`) : []],
+      ...rows.map(([workload, systems]) => {
+        const figures = systems.map((rounds) => medianOf(rounds, name));
+        const ratios = hasRatios ? figures.slice(1).map((ours) => ratioCell(ours, figures[0]!)) : [];
+        return [workload, ...withBestInBold(figures, better), ...ratios];
+      }),
+    ]);
+  return [
+    table("Operations per second", "perSecond", "higher", peer !== undefined),
+    table("CPU time per operation, µs", "cpuUs", "lower"),
+    table("99th percentile of latency, ms", "p99Ms", "lower"),
+  ];
 }

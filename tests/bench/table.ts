@@ -17,13 +17,17 @@ export function printTable(rows: Table): void {
   console.log(formatTable(rows));
 }
 
-/** Replaces the first table after a heading of the benchmarks page. */
-export function writeTable(heading: string, table: string): void {
+/** Replaces the first tables after a heading of the benchmarks page, in order. */
+export function writeTables(heading: string, tables: readonly string[]): void {
   const page = new URL("../../src/docs/reference/benchmarks.md", import.meta.url);
   const text = Deno.readTextFileSync(page);
   const at = text.indexOf(`${heading}\n`);
   if (at < 0) throw new Error(`${page} has no heading "${heading}"`);
-  Deno.writeTextFileSync(page, text.slice(0, at) + text.slice(at).replace(/(^\|.*\n)+/m, () => `${table}\n`));
+  const left = [...tables];
+  Deno.writeTextFileSync(
+    page,
+    text.slice(0, at) + text.slice(at).replace(/^\|.*(\n\|.*)*/gm, (old) => left.shift() ?? old),
+  );
 }
 
 /** Rounds vary by more than a tenth, so a second decimal would be noise. */
@@ -32,11 +36,20 @@ export function formatRatio(ratio: number): string {
   return ratio < 0.095 ? ratio.toPrecision(1) : ratio.toFixed(1);
 }
 
-/** Formats our figure with its ratio to a peer's, which is bold if the peer wins by a visible margin. */
-export function withRatio(ours: number, peers: number, better: "higher" | "lower"): string {
-  const ratio = formatRatio(ours / peers);
-  const loses = ratio !== "1.0" && (better === "higher" ? ours < peers : ours > peers);
-  return ratio === "" || peers === 0 ? rounded(ours) : `${rounded(ours)} (${loses ? `**${ratio}×**` : `${ratio}×`})`;
+/** Formats a ratio for a column of its own. The cell is empty if a figure is missing, or the peer's is 0. */
+export function ratioCell(ours: number, peers: number): string {
+  return Number.isFinite(ours / peers) ? `${formatRatio(ours / peers)}×` : "";
+}
+
+/** Formats competing figures, with the best in bold. All that print the same as the best are bold, and a figure without a rival is not. */
+export function withBestInBold(
+  values: readonly number[],
+  better: "higher" | "lower",
+  format: (value: number) => string = rounded,
+): string[] {
+  const measured = values.filter((value) => !Number.isNaN(value));
+  const best = measured.length < 2 ? null : format(better === "higher" ? Math.max(...measured) : Math.min(...measured));
+  return values.map((value) => format(value)).map((text) => text === best ? `**${text}**` : text);
 }
 
 /** Formats a measurement to two significant digits. */

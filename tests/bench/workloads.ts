@@ -19,7 +19,7 @@ import { writeSpeedSummary } from "./readme.ts";
 import {
   COLD_WRITES,
   coldRound,
-  formatPerformance,
+  formatLoads,
   type Limit,
   medianOf,
   percentile,
@@ -28,7 +28,7 @@ import {
   UNITS,
 } from "./rounds.ts";
 import { cpuMsOf } from "./systems.ts";
-import { formatTable, median, rounded, withRatio, writeTable } from "./table.ts";
+import { formatTable, median, ratioCell, withBestInBold, writeTables } from "./table.ts";
 import { passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 function parseOptions() {
@@ -133,7 +133,7 @@ async function failover(system: Contestant): Promise<Figures> {
   }
   await exited;
   await system.restart(leader);
-  return { "no writes after `kill -9`, ms": tookMs };
+  return { "outage after `kill -9`, ms": tookMs };
 }
 
 /** An idle master decides an instance about once a minute, which a shorter measurement would miss. */
@@ -176,7 +176,7 @@ async function startSystems(stack: AsyncDisposableStack): Promise<{ systems: Con
   return { systems: [...await startModes({ udp: isVersion1 }), ...theirs], isVersion1 };
 }
 
-/** Both tables, by row, system and round. */
+/** The figures of the loads and of the other measurements, by row, system and round. */
 const loadRows = new Map<string, Performance[][]>();
 const otherRows = new Map<string, number[][]>();
 
@@ -220,7 +220,7 @@ async function measureWarm(): Promise<void> {
   await race("put, 64 clients", MANY_WRITERS, 50_000);
   await race("put, 64 clients on all nodes", { ...MANY_WRITERS, spread: true });
   await race("compare-and-set, 64 clients", { clients: 64, operations: ["compareAndSet"] });
-  await race("a quarter compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
+  await race("75 % put, 25 % compare-and-set", { clients: 64, operations: ["compareAndSet", "put", "put", "put"] });
   await race("get, 1 client", { clients: 1, operations: ["get"] });
   await race("get, 64 clients on all nodes", { clients: 64, operations: ["get"], spread: true }, 50_000);
   if (!isVersion1) {
@@ -255,20 +255,24 @@ function reportVersions(other: string): void {
 function reportEtcd(): void {
   const etcd = etcdVersion(options.etcd);
   const columns = [etcd, "Default", "`--master`"];
-  const loads = formatTable([
-    ["Workload", ...columns],
-    ...[...loadRows].map((
-      [title, [plain, master, peer]],
-    ) => [title, formatPerformance(peer!), formatPerformance(plain!, peer), formatPerformance(master!, peer)]),
-  ]);
+  const loads = formatLoads(
+    columns,
+    [...loadRows].map(([title, [plain, master, peer]]) => [title, [peer!, plain!, master!]]),
+    "etcd",
+  );
   const others = formatTable([
-    ["Measurement", ...columns],
+    ["Measurement", ...columns, ...columns.slice(1).map((column) => `${column} ÷ etcd`)],
     ...[...otherRows].map(([title, figures]) => {
-      const [plain, master, peer] = figures.map(median);
-      return [title, rounded(peer!), withRatio(plain!, peer!, "lower"), withRatio(master!, peer!, "lower")];
+      const [plain, master, peer] = figures.map(median) as [number, number, number];
+      return [
+        title,
+        ...withBestInBold([peer, plain, master], "lower"),
+        ratioCell(plain, peer),
+        ratioCell(master, peer),
+      ];
     }),
   ]);
-  console.log(`${loads}\n\n${others}`);
+  console.log([...loads, others].join("\n\n"));
   if (!options.write) return;
 
   const ratios = [...loadRows].map(([title, results]) => {
@@ -276,8 +280,8 @@ function reportEtcd(): void {
     return [title, [plain! / peer!, master! / peer!]] as const;
   });
   Deno.writeTextFileSync(new URL("pictures/workloads.svg", DOCS), drawRatios(etcd, ["default", "--master"], ratios));
-  writeTable("# Benchmarks", loads);
-  writeTable("## Idle cost and failover", others);
+  writeTables("## Writes and reads", loads);
+  writeTables("## Idle cost and failover", [others]);
   writeSpeedSummary();
 }
 
