@@ -8,7 +8,7 @@ import { buildPackages } from "../../src/release/packages.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
 import { expectedOutput, stepsOf } from "../support/doc_steps.ts";
-import { read } from "../support/documents.ts";
+import { read, sectionOf } from "../support/documents.ts";
 import { findNodeJs, NODE_JS } from "../support/node_js.ts";
 import { HANG_MS, until } from "../support/until.ts";
 
@@ -40,7 +40,10 @@ class Project implements AsyncDisposable {
   readonly running = new Map<string, { child: Deno.ChildProcess; output: string[]; ended: Promise<number> }>();
   readonly steps = stepsOf({
     path: "",
-    text: read("src/docs/guides/node-js.md").text.replace(/<!-- test: skip .*/g, ""),
+    // The reference continues with the guide's cluster, and moves one node to Deno.
+    text:
+      (read("src/docs/guides/node-js.md").text + sectionOf(read("src/docs/reference/machines.md"), "Nodes on Node.js"))
+        .replace(/<!-- test: skip .*/g, ""),
   });
 
   /** Returns a project with the package and the guide's files, in which nothing runs yet. */
