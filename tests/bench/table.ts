@@ -17,17 +17,20 @@ export function printTable(rows: Table): void {
   console.log(formatTable(rows));
 }
 
-/** Replaces the first tables after a heading of the benchmarks page, in order. */
+/** Writes tables to the benchmarks page. Each replaces the first table after `heading` whose first column has the same title. */
 export function writeTables(heading: string, tables: readonly string[]): void {
   const page = new URL("../../src/docs/reference/benchmarks.md", import.meta.url);
   const text = Deno.readTextFileSync(page);
   const at = text.indexOf(`${heading}\n`);
   if (at < 0) throw new Error(`${page} has no heading "${heading}"`);
-  const left = [...tables];
-  Deno.writeTextFileSync(
-    page,
-    text.slice(0, at) + text.slice(at).replace(/^\|.*(\n\|.*)*/gm, (old) => left.shift() ?? old),
-  );
+  let rest = text.slice(at);
+  for (const table of tables) {
+    const title = table.split("|")[1]!.trim();
+    const old = new RegExp(`^\\| ${RegExp.escape(title)} +\\|.*(\\n\\|.*)*`, "m");
+    if (!old.test(rest)) throw new Error(`${page} has no table "${title}" after "${heading}"`);
+    rest = rest.replace(old, () => table);
+  }
+  Deno.writeTextFileSync(page, text.slice(0, at) + rest);
 }
 
 /** Rounds vary by more than a tenth, so a second decimal would be noise. */
