@@ -76,7 +76,7 @@ systemTest("every path that a document names exists", () => {
 });
 
 systemTest("every relative link in the documents resolves to a file and anchor", () => {
-  const links = documents().flatMap(linksOf);
+  const links = [...documents(), read("CHANGELOG.md")].flatMap(linksOf);
   assert(links.length > 100);
   const broken = links.filter(({ target, anchor }) =>
     !exists(target) || (anchor !== "" && !anchorsOf(read(target)).includes(anchor))
