@@ -186,6 +186,10 @@ function withDataWarning(calls: ValueCalls, own: string, log: Log, warning: Warn
     async get(options) {
       const found = await calls.get(options);
       const value = found.outcome === "value" ? found.value : null;
+      if (!hasWarned && found.outcome === "refused" && found.reason.includes("the value is binary")) {
+        hasWarned = true;
+        log("warning: the key holds a binary value, so elect waits until it is deleted: choose another --key", true);
+      }
       if (hasWarned || value === null || value === own || parseRecord(value) !== null) return found;
       const text = warning(value, found);
       hasWarned = text !== null;

@@ -29,6 +29,8 @@ export class Job implements Contender {
   #lastRead: LastRead | null = null;
   /** Due time of the run that this host claimed. */
   #claimedDueMs = 0;
+  /** Whether the latest failed read was refused, which shows that the configuration leads to a node. */
+  #wasReadRefused = false;
   /** The previous run, if its host is presumed dead. */
   #lostRun: JobRecord | null = null;
   /** The instance of this host's last confirmed write. */
@@ -99,6 +101,7 @@ export class Job implements Contender {
     if (found.outcome !== "value") {
       this.#noteFailure(`cannot read the value: ${found.reason}`);
       this.#lastRead = null;
+      this.#wasReadRefused = found.outcome === "refused";
       // The holder could not renew during the outage either, so restart its timeout.
       if (this.lease === null) this.#election.resetTakeoverTimer();
       return this.#election.notObserved(nowMs);
@@ -251,7 +254,7 @@ export class Job implements Contender {
     }
     // If the previous run overran, only its host warns, to avoid duplicate cron mail.
     const isElsewhere = !this.#needsRead && record !== null && record.name !== name;
-    const where = this.#lastRead === null ? `; ${configHint}` : "";
+    const where = this.#lastRead === null && !this.#wasReadRefused ? `; ${configHint}` : "";
     log(`the command was not started in time: ${this.#reason}${where}`, !isElsewhere);
     return ELECT_EXIT.notStarted;
   }

@@ -83,7 +83,8 @@ export class Service implements Contender {
     this.#hasRead = true;
     this.#holder = found.outcome === "value" ? found.value : null;
     if (found.outcome !== "value") {
-      this.#reason = `cannot read the value: ${found.reason}; ${this.options.configHint}`;
+      const where = found.outcome === "refused" ? "" : `; ${this.options.configHint}`;
+      this.#reason = `cannot read the value: ${found.reason}${where}`;
       this.options.log(this.#reason, false);
       return this.#election.notObserved(nowMs);
     }

@@ -245,6 +245,22 @@ longTest("elect says how to get back the data that it overwrites, but not a hold
   assertEquals(await Promise.all([undoOf("record"), undoOf("own", "web-1"), undoOf("new")]), [[], [], []]);
 });
 
+longTest("elect warns at once of a binary value under its key, and does not blame the configuration", async () => {
+  await using servers = await startStore();
+  await (await servers.client()).kv.put("data", new Uint8Array([255, 0]));
+  await Promise.all([[], ["--once=1"]].map(async (options) => {
+    const line = ["elect", "--config", `${servers.directory}/paxos.json`, "--key=data", "--wait=1", ...options];
+    const { command, args } = selfCommand([...line, "--", "true"], ["--allow-run"]);
+    const { code, stderr } = await new Deno.Command(command, { args: [...args] }).output();
+    const text = new TextDecoder().decode(stderr);
+    assertEquals(
+      [code, text.match(/holds a binary value/g)?.length, text.includes("asked the")],
+      [124, 1, false],
+      text,
+    );
+  }));
+});
+
 Deno.test("elect exits with code 2 on a missing command, an invalid duration or an oversized name", async () => {
   for (
     const [args, message] of [
