@@ -58,7 +58,7 @@ systemTest("a running node follows add, rotate, set, retire and remove", async (
 systemTest("limits are added, changed and lifted one by one, and a running node follows", async () => {
   using it = setUp();
   const added = await it.run("add", "app", "--write", "a/", "--max-bytes", "10MB", "--max-leases", "1");
-  assertStringIncludes(added.noted.join(), "cannot read a file with limits");
+  assertStringIncludes(added.noted.join(), "limits need release 0.6 or later");
   const after = async (...options: string[]) => {
     if (options.length > 0) assertEquals((await it.run("set", "app", ...options)).code, 0);
     it.node.poll();

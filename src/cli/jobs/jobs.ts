@@ -30,9 +30,7 @@ export const jobs: Command = command({
     "all keys that begin with PREFIX, " +
     "so give one if the store is large.",
     "A holder is shown as running only once it has renewed its lease, which takes up to 4 seconds. A holder that " +
-    "is shown as silent has died or is cut off. On release 0.4 or older, a holder with a long --ttl may also " +
-    "appear silent, and no exit code is recorded. To be listed, a job needs release 0.2 or later, and a service " +
-    "needs release 0.4 or later and protocol version 3. " +
+    "is shown as silent has died or is cut off. " +
     "A lock of `acquire` is renewed three times per TTL, and is shown as claimed if --wait is too short to see a renewal.",
     "Exit code 1 means that there are no jobs or services.",
   ],

@@ -214,7 +214,7 @@ function withLimits(entry: TokenEntry, given: Given<typeof WITH_RIGHTS>, termina
   else if (count !== undefined) limited.maxLeases = integerInRange("--max-leases", count, 0, 1_000_000);
   const hasLimits = ({ maxBytes, maxLeases }: TokenEntry) => (maxBytes ?? maxLeases) !== undefined;
   if (hasLimits(limited) && !hasLimits(entry)) {
-    terminal.note("upgrade all nodes first: an earlier release cannot read a file with limits");
+    terminal.note("limits need release 0.6 or later: a node of an earlier release cannot read this file");
   }
   return limited;
 }
