@@ -60,6 +60,18 @@ Deno.test("a late answer from a replaced host does not displace its successor's"
   assertEquals([answer("old", 0), answer("b0", 1), answer("old", 0)], ["old", "b0", "b0"]);
 });
 
+Deno.test("a poll asks a member again if only the host that it replaced has answered", () => {
+  const { node, poll } = startRead();
+  for (const [name, voter] of [["B", "old"], ["C", "c0"]] as const) {
+    answers(node, name, { type: "position", poll, instanceNumber: 1, voter, hasAccepted: true });
+  }
+  node.step({ kind: "timer", name: "poll" });
+  const asked = node.takeEffects().flatMap((effect) =>
+    effect.kind === "send" && effect.message.type === "position_request" ? [effect.to] : []
+  );
+  assertEquals(asked, ["B"]);
+});
+
 Deno.test("a lagging node catches up before it answers a linearizable read", () => {
   const cluster = new VirtualCluster();
   cluster.isolate("C");

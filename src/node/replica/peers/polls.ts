@@ -75,7 +75,7 @@ export class Polls {
   receiveAnswer(from: string, { poll, instanceNumber, voter, hasAccepted, hasQuorum }: PositionMessage): void {
     const open = this.#open.get(poll);
     if (open === undefined) return;
-    // A replaced host may still answer. It is behind its successor, whose answer must stand, because a voter is not asked again.
+    // A replaced host may still answer. It is behind its successor, whose answer must stand.
     const known = open.answers.get(from);
     if (voter !== null && known?.voter && known.voter !== voter && known.instanceNumber > instanceNumber) return;
     open.answers.set(from, { instanceNumber, voter, hasAccepted, ...(hasQuorum !== undefined && { hasQuorum }) });
@@ -96,11 +96,14 @@ export class Polls {
     if (this.#open.size > 0) this.#setTimer();
   }
 
-  /** Also asks peers that replied as non-voters, since they may have been admitted since. */
+  /** Also asks peers that replied as non-voters, which may have been admitted since, and those for which a replaced host replied. */
   #ask({ number, answers }: Poll): void {
-    const { name: self, peers, out, instanceNumber } = this.node;
+    const { name: self, peers, out, instanceNumber, state: { members } } = this.node;
     answers.set(self, this.position);
-    const open = peers.filter((name) => (answers.get(name)?.voter ?? null) === null);
+    const open = peers.filter((name) => {
+      const { voter = null, instanceNumber: theirs = 0 } = answers.get(name) ?? {};
+      return voter === null || (theirs <= instanceNumber && !members.isVoter(name, voter));
+    });
     for (const name of open) out.send(name, { type: "position_request", poll: number });
     this.quorumCheck.asked(open);
     // The last snapshot request or its reply may have been lost.
