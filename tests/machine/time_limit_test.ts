@@ -1,3 +1,4 @@
+import vm from "node:vm";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { EXECUTION } from "../../src/node/replica/commands/execution.ts";
 import { HOLDS } from "../../src/node/replica/pending_updates.ts";
@@ -381,7 +382,7 @@ Deno.test("runWithin waits for its timer when the code ends after the limit, so 
   runWithin(250, (elapsedMs) => {
     while (elapsedMs() < 250);
   });
-  assert(performance.now() - startMs >= 255);
+  assert(performance.now() - startMs >= 295);
 });
 
 Deno.test("a sorted map stays correct when a search is interrupted", () => {
@@ -389,9 +390,10 @@ Deno.test("a sorted map stays correct when a search is interrupted", () => {
   const keyOf = (index: number) => String(index).padStart(5, "0");
   for (let index = 0; index < 5000; index++) map.set(keyOf(index), index);
   for (let round = 0; round < 200; round++) {
-    runWithin(1, () => {
+    const search = () => {
       for (;;) for (const index of [10, 4000]) map.get(keyOf(index));
-    });
+    };
+    assertThrows(() => vm.runInNewContext("search()", { search }, { timeout: 2 }));
     const index = round % 2 === 0 ? 10 : 4000;
     assertEquals(map.get(keyOf(index)), index);
   }

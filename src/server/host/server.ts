@@ -28,8 +28,8 @@ export type { Composition } from "./assembly.ts";
 const TRANSFER_TIMEOUT_MS = 200;
 const TRANSFER_POLL_MS = 2;
 
-const LOST_STEP = "The process was paused for longer than the state machine's timeLimitMs, and the timer then " +
-  "interrupted the node's own code. Its saved state is intact: start the node again.";
+const LOST_STEP = "The process was paused just as a call of the state machine returned, so the timer for timeLimitMs " +
+  "interrupted the node's own code. Its saved state is intact: start the node again. If this repeats, raise timeLimitMs.";
 
 /** A running node. */
 export class Server {

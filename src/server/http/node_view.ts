@@ -1,5 +1,6 @@
 // All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
+import { TIME_LIMIT } from "../../node/replica/commands/time_limit.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
@@ -48,12 +49,13 @@ export function hasHistoryOf({ state, stateChecksums }: NodeView, clusterId: str
   return state.store !== null && state.clusterId === clusterId && stateChecksums.outvotedAt === undefined;
 }
 
-/** The value that `/status` shows. */
-export function defaultValueOf({ node }: ServerView): Pick<ValueResult, "value" | "instanceNumber"> {
-  return defaultKeyValue(node);
+/** The value that `/status` shows. After a lost step, the machine may hold the changes of a command that was never chosen. */
+export function defaultValueOf({ node }: ServerView): Pick<ValueResult, "value" | "instanceNumber"> | null {
+  return node[TIME_LIMIT]?.hasLostStep ? null : defaultKeyValue(node);
 }
 
 /** The state with which `/events` begins. */
 export function stateOf({ node }: ServerView): NodeState {
+  if (node[TIME_LIMIT]?.hasLostStep) throw new Error("the node is stopping, because one of its steps was interrupted");
   return shownState(node.state, node.save());
 }

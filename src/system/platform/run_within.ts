@@ -6,8 +6,8 @@ import type { NodeOptions } from "../../node/replica/ports.ts";
 /** A call that got less than this share of a processor was paused or suspended. An endless loop gets more, even on a busy host. */
 const PAUSED_SHARE = 0.05;
 
-/** The timer fires this much after the limit, so that a script that ends in time can return before it. */
-const MARGIN = 0.02;
+/** The timer fires this much after the limit, so that a script that ends in time can return before it, even on a busy host. */
+const [MARGIN_SHARE, MIN_MARGIN_MS] = [0.02, 50];
 
 const globals: { run?: (() => void) | undefined } = {};
 const [context, script] = [vm.createContext(globals), new vm.Script("run()")];
@@ -21,7 +21,7 @@ const now = performance.now.bind(performance);
 export const runWithin: NonNullable<NodeOptions["runWithin"]> = (limitMs, run) => {
   const [startMs, before] = [now(), process.cpuUsage()];
   const elapsedMs = (): number => now() - startMs;
-  const timeout = Math.ceil(limitMs * (1 + MARGIN)) + 1;
+  const timeout = Math.ceil(limitMs + Math.max(limitMs * MARGIN_SHARE, MIN_MARGIN_MS));
   let end: { readonly ms: number; readonly errors: unknown[] } | undefined;
   globals.run = () => {
     const errors: unknown[] = [];
