@@ -2,7 +2,7 @@
  * Starts a rolling upgrade from an earlier release, rolls it back halfway, then completes it, while clients of both
  * versions write, read and watch:
  *
- *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--commands] [--stored MB] [--grow MB]
+ *   deno task fault upgrade [--from VERSION] [--master] [--secret] [--commands] [--tokens] [--stored MB] [--grow MB]
  *
  * VERSION is 0.1 (the default), a later release, "previous" for the newest release, or a commit.
  *
@@ -12,6 +12,9 @@
  *
  * With `--commands`, the nodes (0.5 or later) run the state machine in journal.ts, and the clients also send commands.
  * Each confirmed command must take effect exactly once, and no node may report that replicas or their code differ.
+ *
+ * With `--tokens`, one client of each version uses HTTPS and a named token that the old release (0.5 or later) has added.
+ * Each node must refuse requests outside a token's rights after its restart, and again on the newest protocol version.
  *
  * Fails if the client history is not linearizable, if a client or watcher is left behind, if a node does not stop cleanly,
  * or if writes stall for longer than an election takes. The cluster must then reach the newest protocol version, and the
@@ -33,6 +36,7 @@ import { sleep, until } from "../support/until.ts";
 import { Ballast } from "./ballast.ts";
 import { CommandLoad } from "./command_load.ts";
 import { SteadyLoad } from "./steady_load.ts";
+import { TokenAccess } from "./token_access.ts";
 
 interface UpgradeReport {
   /** Operations of clients, by kind and outcome. */
@@ -46,6 +50,7 @@ interface UpgradeOptions {
   readonly master: boolean;
   readonly secret: boolean;
   readonly commands: boolean;
+  readonly tokens: boolean;
   /** The size of the store before the upgrade. */
   readonly storedBytes: number;
   /** What is added after the upgrade. */
@@ -68,6 +73,8 @@ const TIMEOUT_MS = 30_000;
 const MAX_FAILED_SHARE = 0.05;
 /** Keys that the old release writes, not in key order. */
 const OLD_KEYS = ["old/z", "old/é", "old/a", "old/\u{1f600}"];
+/** The key of the load, if it cannot use the default key. */
+const REGISTER = "register";
 const JOURNAL = fromFileUrl(new URL("journal.ts", import.meta.url));
 /** Matches what a node logs or reports when its state or its machine's code differs from a peer's. */
 const DIVERGENCE = /different states|has other code|other commands or collections/;
@@ -76,13 +83,18 @@ const VERDICT_MS = 8000;
 
 /** Runs the rolling upgrade, starting from the checkout at `old`. */
 async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport> {
-  const { master, secret, commands, storedBytes, growthBytes } = options;
+  const { master, secret, commands, tokens, storedBytes, growthBytes } = options;
   const programs = new Map<string, "old" | "new">();
   const violations: string[] = [];
-  await using cluster = await Cluster.create({
+  await using cluster: Cluster = await Cluster.create({
     secret,
     program: (name) => programs.get(name) === "new" ? undefined : oldProgram(old, commands),
-    serveArgs: ["--quiet", ...(master ? ["--master"] : []), ...(commands ? ["--node", JOURNAL] : [])],
+    serveArgs: (name) => [
+      "--quiet",
+      ...(master ? ["--master"] : []),
+      ...(commands ? ["--node", JOURNAL] : []),
+      ...access?.serveArgs(name) ?? [],
+    ],
     printed: (name, line) => {
       const hasWrongLibrary = line.startsWith("library: ") &&
         line.includes(old.href) === (programs.get(name) === "new");
@@ -90,13 +102,18 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
     },
     settings: () => ({ leaseWindowMs: LEASE_WINDOW_MS }),
   });
+  const access = tokens ? new TokenAccess(cluster.directory, cluster.names) : null;
+  await access?.writeFiles(withOwnLibrary(old), REGISTER);
   await cluster.start();
   await cluster.founded();
   const { PaxosClient: OldClient } = await import(new URL("src/client/client.ts", old).href);
   const { secretFile } = cluster;
   const configuration = { cluster: cluster.cluster, nodes: cluster.nodes, ...(secretFile && { secretFile }) };
-  const clients: PaxosClient[] = await Promise.all(
-    [PaxosClient, PaxosClient, OldClient, OldClient].map((client) => client.open(configuration)),
+  const libraries: (typeof PaxosClient)[] = [PaxosClient, OldClient];
+  const clients = await Promise.all(
+    libraries.flatMap((
+      library,
+    ) => [access?.open(library, "app") ?? library.open(configuration), library.open(configuration)]),
   );
   for (const key of OLD_KEYS) await clients.at(-1)!.propose(`value of ${key}`, { key, timeoutMs: TIMEOUT_MS });
   const stored = new Ballast(storedBytes);
@@ -109,8 +126,8 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
   }
   let isUpgraded = false;
   const churn = stored.churn(clients.at(-1)!, () => isUpgraded);
-  // A state machine takes each write to the default key for a command.
-  const target = commands ? { key: "register" } : {};
+  // A state machine takes each write to the default key for a command, and a right to that key covers every key.
+  const target = commands || tokens ? { key: REGISTER } : {};
   const load = new SteadyLoad(clients, target);
   const commandLoad = commands ? new CommandLoad(clients) : null;
   const gapsMs: Record<string, number> = {};
@@ -137,6 +154,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
     await cluster.until(name, "it votes", ({ votes }) => votes, TIMEOUT_MS);
     await checkGap(step);
     if (commands) violations.push(...await reportedDivergence(cluster));
+    violations.push(...await access?.checkRefusals(name, libraries, commands) ?? []);
     if (storedBytes > 0) violations.push(...await stored.check(cluster.client, name));
   }
   isUpgraded = true;
@@ -144,6 +162,7 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
   if (storedBytes > 0) violations.push(...checkOutcomes("the old client's rewrites", rewrites));
   for (const name of cluster.names) {
     await cluster.until(name, "the upgrade is complete", ({ rules }) => rules?.version === NEWEST_VERSION, TIMEOUT_MS);
+    violations.push(...await access?.checkRefusals(name, libraries, commands) ?? []);
   }
   const confirmedBefore = commandLoad?.confirmed;
   await awaitQuota(cluster);
@@ -190,8 +209,13 @@ async function upgrade(old: URL, options: UpgradeOptions): Promise<UpgradeReport
 
 /** A state machine must get its library from the old release too, which takes that release's import map. */
 function oldProgram(old: URL, hasMachine: boolean): Program {
-  const [main, map] = [new URL("main.ts", old).href, new URL("src/npm_import_map.json", old).href];
-  return hasMachine ? ["run", "-A", "--quiet", "--no-check", "--unstable-net", `--import-map=${map}`, main] : main;
+  return hasMachine ? withOwnLibrary(old) : new URL("main.ts", old).href;
+}
+
+/** Returns Deno's arguments that run a release with its own import map. */
+function withOwnLibrary(release: URL): string[] {
+  const [main, map] = [new URL("main.ts", release).href, new URL("src/npm_import_map.json", release).href];
+  return ["run", "-A", "--quiet", "--no-check", "--unstable-net", `--import-map=${map}`, main];
 }
 
 /** Asks each node whether replicas differ. Returns the violations. */
@@ -236,14 +260,21 @@ async function restartAndCheck(cluster: Cluster, ballast: Ballast): Promise<stri
 }
 
 if (import.meta.main) {
-  const { from, stored, grow, master, secret, commands } = parseArgs(Deno.args, {
+  const { from, stored, grow, master, secret, commands, tokens } = parseArgs(Deno.args, {
     string: ["from", "stored", "grow"],
-    boolean: ["master", "secret", "commands"],
+    boolean: ["master", "secret", "commands", "tokens"],
     default: { from: "0.1", stored: "0", grow: "2" },
   });
   if (!(Number(grow) > 0)) throw new Error(`--grow takes a number of megabytes, not ${grow}`);
   if (!(Number(stored) >= 0)) throw new Error(`--stored takes a number of megabytes, not ${stored}`);
-  const options = { master, secret, commands, storedBytes: Number(stored) * 1e6, growthBytes: Number(grow) * 1e6 };
+  const options = {
+    master,
+    secret,
+    commands,
+    tokens,
+    storedBytes: Number(stored) * 1e6,
+    growthBytes: Number(grow) * 1e6,
+  };
   const directory = await Deno.makeTempDir({ prefix: "paxos-upgrade-" });
   try {
     const report = await upgrade(await checkOut(from, directory), options);
