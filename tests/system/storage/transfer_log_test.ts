@@ -128,3 +128,11 @@ Deno.test("on a nearly full disk, a new log replaces the node's own backlog duri
   assertEquals([transfer.segments, transfer.isLogged], [1, false]);
   await transfer.finish();
 });
+
+Deno.test("the history of a replaced store drops its listener, which would keep all its keys in memory", async () => {
+  const transfer = await Transfer.begin();
+  const { history } = transfer.host.state.contents!;
+  assert(history.listener !== null);
+  await transfer.finish();
+  assertEquals(history.listener, null);
+});

@@ -163,12 +163,13 @@ export class ChangeLog implements Store {
 
   #dropStaged(): void {
     if (this.#staged === null) return;
-    this.#staged.contents.history.listener = null;
     this.#retire(this.#staged);
     this.#staged = null;
   }
 
   #retire(log: Sweep): void {
+    // Watches keep the history of a replaced store, and its listener would keep all the keys in memory.
+    log.contents.history.listener = null;
     if (log.isReferenced) this.#dropped.push(...log.names);
     else this.#remove(log.names);
   }
