@@ -89,11 +89,16 @@ function expected(was: RecordedCall): RecordedCall {
     : was;
 }
 
+/** Several releases have recorded the same calls, which need to be made only once. */
+const replays = new Map<string, Promise<RecordedCall[]>>();
+
 for (const file of ["store.json", "store_more.json"]) {
   for (const release of releasesWith(file)) {
     longTest(`the store commands, datagrams and routes of ${release}/${file} get the recorded replies`, async () => {
       const recorded = read<RecordedCall[]>(release, file);
-      const now = await callNewCluster(fromFileUrl(new URL("../..", here)), recorded.map(({ call }) => call));
+      const calls = recorded.map(({ call }) => call);
+      const replay = () => callNewCluster(fromFileUrl(new URL("../..", here)), calls);
+      const now = await replays.getOrInsertComputed(JSON.stringify(calls), replay);
       const wrong = recorded.flatMap((was, index) => {
         const difference = replyDifference(expected(was), now[index]!.reply);
         return difference === null ? [] : [`${JSON.stringify(was.call)}: ${difference}`];
