@@ -21,6 +21,8 @@ const USABLE_HEAP = 0.7;
 /** Room in the heap for the requests of a burst. */
 const REQUEST_BYTES = 32_000_000;
 const USABLE_MEMORY = 0.9;
+/** Resident memory includes at least this much of the runtime's own executable. The kernel can drop those pages instead of ending the process. */
+const EXECUTABLE_BYTES = 30_000_000;
 /** Resident memory per live byte, with the history, garbage and fragmentation. */
 const MEMORY_PER_LIVE_BYTE = 1.8;
 /** The most that new data takes in the heap. Later measurements give back what it has not taken. */
@@ -70,7 +72,8 @@ export function spareInHeap(limit: number, sample: HeapSample, weight: number): 
 
 /** `otherBytes` is the resident memory outside the heap. */
 export function spareInMemory(limit: number, otherBytes: number, sample: HeapSample, weight: number): number {
-  return ceilingOf((USABLE_MEMORY * limit - otherBytes) / MEMORY_PER_LIVE_BYTE, limit, sample) - weight;
+  const usableBytes = USABLE_MEMORY * limit - Math.max(otherBytes - EXECUTABLE_BYTES, 0);
+  return ceilingOf(usableBytes / MEMORY_PER_LIVE_BYTE, limit, sample) - weight;
 }
 
 function ceilingOf(maxLiveBytes: number, limit: number, { liveBytes, weight }: HeapSample): number {

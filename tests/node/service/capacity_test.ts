@@ -56,6 +56,12 @@ Deno.test("the log names each shortage once, even if the store hovers at its thr
   assertEquals(kinds, ["notice", "trouble", "trouble"]);
 });
 
+Deno.test("the pages of the executable do not count against a small host's memory, but nothing more", () => {
+  const mayGrow = (other: number, live: number) =>
+    spareInMemory(331 * MB, other * MB, { liveBytes: live * MB, weight: 60 * MB }, 60 * MB) > 0;
+  assertEquals([mayGrow(100, 120), mayGrow(100, 130), mayGrow(0, 170)], [true, false, false]);
+});
+
 Deno.test("the live heap decides whether a store may grow, and a small store may on any host", () => {
   const mayGrow = (heap: number, memory: number, live: number, weight: number) => {
     const sample = { liveBytes: live * MB, weight: weight * MB };
