@@ -393,7 +393,11 @@ Deno.test("a sorted map stays correct when a search is interrupted", () => {
     const search = () => {
       for (;;) for (const index of [10, 4000]) map.get(keyOf(index));
     };
-    assertThrows(() => vm.runInNewContext("search()", { search }, { timeout: 2 }));
+    try {
+      vm.runInNewContext("search()", { search }, { timeout: 2 });
+    } catch (error) {
+      assertEquals(Object(error).code, "ERR_SCRIPT_EXECUTION_TIMEOUT");
+    }
     const index = round % 2 === 0 ? 10 : 4000;
     assertEquals(map.get(keyOf(index)), index);
   }
