@@ -10,6 +10,8 @@ import { publicStatus } from "./access/redaction.ts";
 const STATUS_TIMEOUT_MS = 1000;
 /** How long to wait for all peers before settling for a quorum. */
 const PEER_WAIT_MS = 60;
+/** How long a check waits for a transfer to end, and how often it looks. Kubernetes gives a probe one second by default. */
+const [TRANSFER_WAIT_MS, TRANSFER_POLL_MS] = [500, 25];
 
 /** Answers `/healthz`, `/livez` and `/readyz`. */
 export class Health {
@@ -30,7 +32,7 @@ export class Health {
 
   /** Passes if the node reaches a quorum and has no diagnostics about itself. */
   async healthz(): Promise<HttpResponse> {
-    const status = await this.#quorumStatus();
+    const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer");
     const reasons = publicStatus(status).troubles.map(({ text }) => text);
     // During a transfer, report that instead of a missing quorum: peers ignore the probes of an empty node until it has the store.
@@ -53,7 +55,7 @@ export class Health {
   /** Readiness, for load balancers and rolling restarts. It requires a vote, because a rolling restart then stops the next node. */
   async readyz(isStopping: boolean): Promise<HttpResponse> {
     if (isStopping) return text(503, "the node is stopping");
-    const status = await this.#quorumStatus();
+    const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
     // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out of service.
@@ -61,6 +63,17 @@ export class Health {
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
+  }
+
+  /** A busy node often fetches an instance that it has missed. That takes a moment, and must not take it out of service. */
+  async #settledStatus(): Promise<StatusResult | null> {
+    const untilMs = performance.now() + TRANSFER_WAIT_MS;
+    let status = await this.#quorumStatus();
+    while (status?.transfer !== undefined && performance.now() < untilMs) {
+      await within(TRANSFER_POLL_MS, new Promise(() => {}));
+      status = await this.#quorumStatus();
+    }
+    return status;
   }
 
   /** Like `status`, but does not wait for unresponsive peers once a quorum has replied. */

@@ -78,6 +78,18 @@ Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", 
   assertEquals(answers[2]!.body, "updates wait\n");
 });
 
+Deno.test("a transfer fails /healthz and /readyz only if it lasts", async () => {
+  const status = await healthOf({ B: "votes", C: "votes" }).status();
+  for (const [answersInTransfer, expected] of [[2, 200], [Infinity, 503]] as const) {
+    const fetching = () => {
+      let left: number = answersInTransfer;
+      const client = { status: () => Promise.resolve(left-- > 0 ? { ...status, transfer: {} } : status) };
+      return new Health(client as unknown as PaxosClient, "A");
+    };
+    assertEquals(statuses(await Promise.all([fetching().healthz(), fetching().readyz(false)])), [expected, expected]);
+  }
+});
+
 Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "C", text: 'node C belongs to cluster "bank"' }]);
   assertEquals((await health.healthz()).status, 200);
