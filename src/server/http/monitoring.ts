@@ -65,6 +65,8 @@ export class Monitoring {
     const hasValues = access.may("read", EVERY_KEY);
     // Record the read, so that the stream ends if the token loses the right to it.
     if (hasValues) access.read(EVERY_KEY);
+    // This can throw, so it comes before the reader takes a place.
+    const state = stateFields(stateOf(observed));
     const holder = { idleSinceMs: Infinity, evict: () => {} };
     const release = this.shares[hasValues ? "event_readers" : "redacted_event_readers"].take(user, holder);
     if (release === null) return text(503, "too many clients are reading /events", TRY_AGAIN);
@@ -72,7 +74,7 @@ export class Monitoring {
       const stopWatching = access.onRevoked(holder.evict = end);
       return () => (stopWatching(), release());
     };
-    const stream = feed.open(stateFields(stateOf(observed)), { hasValues, register });
+    const stream = feed.open(state, { hasValues, register });
     return new HttpResponse(200, stream.pipeThrough(new TextEncoderStream()), headers);
   }
 }

@@ -1,0 +1,46 @@
+// Between a lost step and the node's exit, its machine may hold the changes of a command that was never chosen.
+import type { PaxosClient } from "../../../src/client/client.ts";
+import { defineMachine } from "../../../src/machine/machine.ts";
+import { TIME_LIMIT } from "../../../src/node/replica/commands/time_limit.ts";
+import type { Access } from "../../../src/server/http/access/access.ts";
+import { EventFeed } from "../../../src/server/http/event_feed.ts";
+import { Monitoring } from "../../../src/server/http/monitoring.ts";
+import { defaultValueOf, type ServerView } from "../../../src/server/http/node_view.ts";
+import type { HttpRequest } from "../../../src/server/http/requests.ts";
+import { createShares } from "../../../src/server/http/shares.ts";
+import { assertEquals, assertThrows } from "../../assert.ts";
+import { MachineCluster } from "../../machine/machine_cluster.ts";
+
+const Counter = defineMachine({ name: "counter", initial: { n: 0 }, commands: { add: (state) => ++state.n } });
+
+function counting() {
+  const cluster = new MachineCluster(Counter);
+  cluster.command("add");
+  cluster.run(1000);
+  const node = cluster.node("A");
+  const loseStep = () => Object.defineProperty(node[TIME_LIMIT], "hasLostStep", { value: true });
+  return { observed: { node } as ServerView, loseStep };
+}
+
+Deno.test("/status shows no value after a lost step", () => {
+  const { observed, loseStep } = counting();
+  assertEquals(defaultValueOf(observed)?.value, '{"n":1}');
+  loseStep();
+  assertEquals(defaultValueOf(observed), null);
+});
+
+Deno.test("/events is refused after a lost step, and the refused reader holds no place", () => {
+  const { observed, loseStep } = counting();
+  const [shares, feed] = [createShares("A", { add() {} }), new EventFeed("A")];
+  const monitoring = new Monitoring({ name: "A", observed, feed }, {} as PaxosClient, shares, null);
+  const access = { may: () => true, read() {}, onRevoked: () => () => {} } as unknown as Access;
+  const open = () => monitoring.events(access, { method: "GET", user: "reader" } as HttpRequest);
+  try {
+    assertEquals([open().status, shares.event_readers.used], [200, 1]);
+    loseStep();
+    assertThrows(open, Error, "the node is stopping");
+    assertEquals(shares.event_readers.used, 1);
+  } finally {
+    feed.close();
+  }
+});
