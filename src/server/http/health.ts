@@ -13,19 +13,26 @@ const PEER_WAIT_MS = 60;
 /** How long a check waits for a transfer to end, and how often it looks. Kubernetes gives a probe one second by default. */
 const [TRANSFER_WAIT_MS, TRANSFER_POLL_MS] = [500, 25];
 
+interface Clock {
+  now(): number;
+  sleep(ms: number): Promise<unknown>;
+}
+
+const SYSTEM_CLOCK: Clock = { now: () => performance.now(), sleep: (ms) => within(ms, new Promise(() => {})) };
+
 /** Answers `/healthz`, `/livez` and `/readyz`. */
 export class Health {
-  constructor(readonly client: PaxosClient, readonly name: string) {}
+  constructor(readonly client: PaxosClient, readonly name: string, private readonly clock: Clock = SYSTEM_CLOCK) {}
 
   /** Returns the node's status after it has probed its peers; `null` on timeout. */
   async status(): Promise<StatusResult | null> {
     const ask = (reach: boolean) => this.client.status(this.name, { reach, timeoutMs: STATUS_TIMEOUT_MS });
-    const [beganMs, first] = [performance.now(), await ask(true)];
+    const [beganMs, first] = [this.clock.now(), await ask(true)];
     if (first === null || hasQuorum(first)) return first;
     // A burst of requests can keep the node from reading its peers' answers in time.
     const silent = first.peers.filter(({ answers }) => answers === false).map(({ name }) => name);
     const wasLate = (await ask(false))?.peers.some(({ name, heardMs }) =>
-      silent.includes(name) && (heardMs ?? Infinity) < performance.now() - beganMs
+      silent.includes(name) && (heardMs ?? Infinity) < this.clock.now() - beganMs
     );
     return wasLate ? await ask(true) : first;
   }
@@ -67,10 +74,10 @@ export class Health {
 
   /** A busy node often fetches an instance that it has missed. That takes a moment, and must not take it out of service. */
   async #settledStatus(): Promise<StatusResult | null> {
-    const untilMs = performance.now() + TRANSFER_WAIT_MS;
+    const untilMs = this.clock.now() + TRANSFER_WAIT_MS;
     let status = await this.#quorumStatus();
-    while (status?.transfer !== undefined && performance.now() < untilMs) {
-      await within(TRANSFER_POLL_MS, new Promise(() => {}));
+    while (status?.transfer !== undefined && this.clock.now() < untilMs) {
+      await this.clock.sleep(TRANSFER_POLL_MS);
       status = await this.#quorumStatus();
     }
     return status;

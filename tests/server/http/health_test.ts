@@ -80,13 +80,14 @@ Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", 
 
 Deno.test("a transfer fails /healthz and /readyz only if it lasts", async () => {
   const status = await healthOf({ B: "votes", C: "votes" }).status();
-  for (const [answersInTransfer, expected] of [[2, 200], [Infinity, 503]] as const) {
-    const fetching = () => {
-      let left: number = answersInTransfer;
-      const client = { status: () => Promise.resolve(left-- > 0 ? { ...status, transfer: {} } : status) };
-      return new Health(client as unknown as PaxosClient, "A");
-    };
-    assertEquals(statuses(await Promise.all([fetching().healthz(), fetching().readyz(false)])), [expected, expected]);
+  for (const [transferMs, ...expected] of [[0, 200, 0], [100, 200, 100], [500, 200, 500], [501, 503, 500]]) {
+    for (const check of ["healthz", "readyz"] as const) {
+      let nowMs = 0;
+      const clock = { now: () => nowMs, sleep: (ms: number) => Promise.resolve(nowMs += ms) };
+      const client = { status: () => Promise.resolve(nowMs < transferMs! ? { ...status, transfer: {} } : status) };
+      const answer = await new Health(client as unknown as PaxosClient, "A", clock)[check](false);
+      assertEquals([answer.status, nowMs], expected, `${check} with a transfer of ${transferMs} ms`);
+    }
   }
 });
 
