@@ -21,7 +21,7 @@ const USABLE_HEAP = 0.7;
 /** Room in the heap for the requests of a burst. */
 const REQUEST_BYTES = 32_000_000;
 const USABLE_MEMORY = 0.9;
-/** Resident memory includes at least this much of the runtime's own executable. The kernel can drop those pages instead of ending the process. */
+/** Resident memory usually includes this much of the runtime's own executable. The kernel can drop those pages instead of ending the process. */
 const EXECUTABLE_BYTES = 30_000_000;
 /** Resident memory per live byte, with the history, garbage and fragmentation. */
 const MEMORY_PER_LIVE_BYTE = 1.8;
@@ -72,7 +72,9 @@ export function spareInHeap(limit: number, sample: HeapSample, weight: number): 
 
 /** `otherBytes` is the resident memory outside the heap. */
 export function spareInMemory(limit: number, otherBytes: number, sample: HeapSample, weight: number): number {
-  const usableBytes = USABLE_MEMORY * limit - Math.max(otherBytes - EXECUTABLE_BYTES, 0);
+  // The kernel may have dropped those pages already, so they only offset the margin.
+  const droppableBytes = Math.min(EXECUTABLE_BYTES, otherBytes, (1 - USABLE_MEMORY) * limit);
+  const usableBytes = USABLE_MEMORY * limit + droppableBytes - otherBytes;
   return ceilingOf(usableBytes / MEMORY_PER_LIVE_BYTE, limit, sample) - weight;
 }
 

@@ -3,7 +3,7 @@ import type { StoreUsage } from "../../../src/node/protocol/requests.ts";
 import { CapacityMonitor } from "../../../src/server/host/capacity_monitor.ts";
 import { capacityOf, type HostLimits, shortagesOf } from "../../../src/node/service/capacity.ts";
 import { spareInHeap, spareInMemory, spareOnDisk } from "../../../src/node/service/headroom.ts";
-import { assertEquals, assertMatch } from "../../assert.ts";
+import { assert, assertEquals, assertMatch } from "../../assert.ts";
 
 const MB = 1e6;
 const UNKNOWN: HostLimits = { heapBytes: null, memoryBytes: null, diskBytes: null };
@@ -60,6 +60,13 @@ Deno.test("the pages of the executable do not count against a small host's memor
   const mayGrow = (other: number, live: number) =>
     spareInMemory(331 * MB, other * MB, { liveBytes: live * MB, weight: 60 * MB }, 60 * MB) > 0;
   assertEquals([mayGrow(100, 120), mayGrow(100, 130), mayGrow(0, 170)], [true, false, false]);
+});
+
+Deno.test("a node never plans to use more memory than its limit, even if none of it is the executable's", () => {
+  for (const limit of [128, 200, 256, 331, 1000]) {
+    const sample = { liveBytes: (limit - 59) / 1.8 * MB, weight: limit / 8 * MB };
+    assert(spareInMemory(limit * MB, 60 * MB, sample, sample.weight) < 0, `${limit} MB`);
+  }
 });
 
 Deno.test("the live heap decides whether a store may grow, and a small store may on any host", () => {
