@@ -43,7 +43,7 @@ const statuses = (answers: readonly { status: number }[]) => answers.map(({ stat
 Deno.test("health checks pass without waiting for a dead peer if a quorum responds", async () => {
   for (const C of ["votes", "waits", "is down"] as const) {
     const health = healthOf({ B: "votes", C });
-    assertEquals(statuses(await Promise.all([health.healthz(), health.livez(), health.readyz(false)])), [
+    assertEquals(statuses(await Promise.all([health.healthz(), health.livez(), health.readyz()])), [
       ...[200, 200, 200],
     ]);
   }
@@ -51,44 +51,65 @@ Deno.test("health checks pass without waiting for a dead peer if a quorum respon
 
 Deno.test("non-voting peers do not count towards the health check's quorum", async () => {
   const health = healthOf({ B: "waits", C: "is down" }, [], 0);
-  const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz(false)]);
+  const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz()]);
   assertEquals(statuses([healthz, readyz]), [503, 503]);
   assertEquals(healthz.body, "this node reaches no quorum: no answer from C, and no vote of B\n");
 });
 
 Deno.test("a node that reaches a quorum is not ready until it votes", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "node A has no vote yet" }], 0, false);
-  const answer = await health.readyz(false);
+  const answer = await health.readyz();
   assertEquals([answer.status, answer.body], [503, "node A has no vote yet\n"]);
 });
 
 Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "the disk is slow" }]);
-  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz()]);
   assertEquals(statuses(answers), [503, 200, 200]);
   assertEquals(answers[0]!.body, "the disk is slow\n");
-  const stopping = await health.readyz(true);
+  const stopping = await health.readyz(AbortSignal.abort());
   assert(stopping.status === 503, "a node that stops gets no more requests");
 });
 
 Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", code: "stalled", text: "updates wait" }]);
-  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz()]);
   assertEquals(statuses(answers), [503, 200, 503]);
   assertEquals(answers[2]!.body, "updates wait\n");
 });
 
-Deno.test("a transfer fails /healthz and /readyz only if it lasts", async () => {
-  const status = await healthOf({ B: "votes", C: "votes" }).status();
-  for (const [transferMs, ...expected] of [[0, 200, 0], [100, 200, 100], [500, 200, 500], [501, 503, 500]]) {
+/** A node that is fetching changes until `transferMs`, on a fake clock. As on a real node, only a probe finds the peers' votes. */
+async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = () => {}) {
+  const healthy = await healthOf({ B: "votes", C: "votes" }).status();
+  const seen = { nowMs: 0, probes: 0 };
+  const clock = { now: () => seen.nowMs, sleep: (ms: number) => (onSleep(), Promise.resolve(seen.nowMs += ms)) };
+  const status = (_name: string, { reach }: StatusOptions) => {
+    if (reach) seen.probes++;
+    const transfer = seen.nowMs < transferMs ? {} : undefined;
+    return Promise.resolve({ ...healthy, voters: reach ? voters : ["A"], transfer });
+  };
+  return { health: new Health({ status } as unknown as PaxosClient, "A", clock), seen };
+}
+
+Deno.test("a transfer fails /healthz and /readyz only if it lasts, and the peers are probed once", async () => {
+  for (const [transferMs, code, nowMs] of [[0, 200, 0], [100, 200, 100], [500, 200, 500], [501, 503, 500]] as const) {
     for (const check of ["healthz", "readyz"] as const) {
-      let nowMs = 0;
-      const clock = { now: () => nowMs, sleep: (ms: number) => Promise.resolve(nowMs += ms) };
-      const client = { status: () => Promise.resolve(nowMs < transferMs! ? { ...status, transfer: {} } : status) };
-      const answer = await new Health(client as unknown as PaxosClient, "A", clock)[check](false);
-      assertEquals([answer.status, nowMs], expected, `${check} with a transfer of ${transferMs} ms`);
+      const { health, seen } = await fetching(transferMs);
+      assertEquals([(await health[check]()).status, seen], [code, { nowMs, probes: 1 }], `${check}, ${transferMs} ms`);
     }
   }
+});
+
+Deno.test("a node without a quorum does not wait for its transfer", async () => {
+  const { health, seen } = await fetching(100, ["A"]);
+  assertEquals([(await health.readyz()).status, seen.nowMs], [503, 0]);
+});
+
+Deno.test("/readyz fails at once if the node begins to stop while it waits for a transfer", async () => {
+  const stopping = new AbortController();
+  const { health, seen } = await fetching(100, undefined, () => stopping.abort());
+  const { status, body } = await health.readyz(stopping.signal);
+  assertEquals([status, body, seen.nowMs], [503, "the node is stopping\n", 25]);
 });
 
 Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {
