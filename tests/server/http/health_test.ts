@@ -79,14 +79,17 @@ Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", 
 });
 
 /** A node that is fetching changes until `transferMs`, on a fake clock. As on a real node, only a probe finds the peers' votes. */
-async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = () => {}) {
+async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = (_: { members: object[] }) => {}) {
   const healthy = await healthOf({ B: "votes", C: "votes" }).status();
-  const seen = { nowMs: 0, probes: 0 };
-  const clock = { now: () => seen.nowMs, sleep: (ms: number) => (onSleep(), Promise.resolve(seen.nowMs += ms)) };
+  const [seen, members] = [{ nowMs: 0, probes: 0 }, [...healthy!.members]];
+  const clock = {
+    now: () => seen.nowMs,
+    sleep: (ms: number) => (onSleep({ members }), Promise.resolve(seen.nowMs += ms)),
+  };
   const status = (_name: string, { reach }: StatusOptions) => {
     if (reach) seen.probes++;
     const transfer = seen.nowMs < transferMs ? {} : undefined;
-    return Promise.resolve({ ...healthy, voters: reach ? voters : ["A"], transfer });
+    return Promise.resolve({ ...healthy, members: [...members], voters: reach ? voters : ["A"], transfer });
   };
   return { health: new Health({ status } as unknown as PaxosClient, "A", clock), seen };
 }
@@ -98,6 +101,13 @@ Deno.test("a transfer fails /healthz and /readyz only if it lasts, and the peers
       assertEquals([(await health[check]()).status, seen], [code, { nowMs, probes: 1 }], `${check}, ${transferMs} ms`);
     }
   }
+});
+
+Deno.test("the votes of a probe count among the members of that time, if the transfer brings new ones", async () => {
+  const { health } = await fetching(100, ["A", "B"], ({ members }) => {
+    if (members.length === 3) members.push({ name: "D" });
+  });
+  assertEquals((await health.readyz()).status, 200);
 });
 
 Deno.test("a node without a quorum does not wait for its transfer", async () => {
