@@ -1,7 +1,7 @@
 // Planted bugs that cause stale reads.
 import { EffectLoop } from "../../node/replica/effect_loop.ts";
 import { decodeState } from "../../node/replica/node_state.ts";
-import type { Input } from "../../node/replica/ports.ts";
+import type { Input, Store } from "../../node/replica/ports.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import type { ChainMessage, Position } from "../../node/protocol/messages.ts";
@@ -33,12 +33,17 @@ class ZombieHost extends Host {
     const env = { now: () => this.clockMs, random: () => this.random.unit() };
     const node = new nodeClass({ ...this.options, env });
     node.restore(decodeState(text, this.owner));
-    const zombie: EffectLoop = new EffectLoop(node, { save: (_state, done) => done(null) }, {
+    // The checkers must see its saves and decisions too: a proposer need not send its own vote, and a sole member sends nothing.
+    const store: Store = { save: (state, done) => (this.options.saved?.(state), done(null)) };
+    const zombie: EffectLoop = new EffectLoop(node, store, {
       send: (to, message) => outside.send(to, message),
       respond: () => {},
       setTimer: () => {},
       cancelTimer: () => {},
-      announce: ({ kind }) => kind === "retired" && zombie.stop(),
+      announce: (effect) => {
+        if (effect.kind === "retired") zombie.stop();
+        if (effect.kind === "chosen" && this.node !== null) outside.announce(effect);
+      },
       stopped: () => {},
     });
     this.#zombie = zombie;

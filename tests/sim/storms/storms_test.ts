@@ -17,6 +17,14 @@ for (const [name, subject] of Object.entries(SUBJECTS)) {
   longTest(`30 fixed storms find no violation: ${name}`, () => void assertStormsPass(subject, 30));
 }
 
+Deno.test("the checkers see the votes and decisions that a replaced host does not send", () => {
+  const subject = SUBJECTS["replaced hosts that keep running"]!;
+  const asOnlyMember = { seed: 61329383, forks: [] };
+  const forks = [[435, 61331461], [437, 61331464], [455, 61331478]] as const;
+  const asProposer = { seed: 61331452, forks: forks.map(([atEvent, seed]) => ({ atEvent, seed })) };
+  for (const genes of [asOnlyMember, asProposer]) assertEquals(new Storm(genes, subject).run().violation, null);
+});
+
 // .ci/run runs 500 seeds of these two through `paxos sim`.
 Deno.test("the default node is safe and live in storms", () => {
   const seeds = 10;
