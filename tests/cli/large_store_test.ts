@@ -60,7 +60,7 @@ Deno.test("a member that receives the store shows its progress, is not ready, an
   }];
   assertEquals(findingsOf(reports, {}).map(({ kind }) => kind), ["waiting"]);
   const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "C");
-  assertEquals([(await health.readyz()).status, (await health.healthz()).status], [503, 503]);
+  assertEquals([(await health.readyz(false)).status, (await health.healthz()).status], [503, 503]);
 
   isHeld = false;
   assert(cluster.runUntil(() => node.transfer.report === null));

@@ -60,9 +60,9 @@ export class Health {
   }
 
   /** Readiness, for load balancers and rolling restarts. It requires a vote, because a rolling restart then stops the next node. */
-  async readyz(stopping?: AbortSignal): Promise<HttpResponse> {
-    const status = stopping?.aborted ? null : await this.#settledStatus(stopping);
-    if (stopping?.aborted) return text(503, "the node is stopping");
+  async readyz(isStopping: boolean): Promise<HttpResponse> {
+    if (isStopping) return text(503, "the node is stopping");
+    const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
     // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out of service.
@@ -73,13 +73,13 @@ export class Health {
   }
 
   /** A busy node often fetches an instance that it has missed. That takes a moment, and must not take it out of service. */
-  async #settledStatus(stopping?: AbortSignal): Promise<StatusResult | null> {
+  async #settledStatus(): Promise<StatusResult | null> {
     const untilMs = this.clock.now() + TRANSFER_WAIT_MS;
     const probed = await this.#quorumStatus();
     // Without a quorum the check fails anyway.
     if (probed === null || !hasQuorum(probed)) return probed;
     let status: StatusResult | null = probed;
-    while (status?.transfer !== undefined && this.clock.now() < untilMs && !stopping?.aborted) {
+    while (status?.transfer !== undefined && this.clock.now() < untilMs) {
       await this.clock.sleep(TRANSFER_POLL_MS);
       // Another probe would load the peers, and could outlast the caller's timeout.
       status = await this.client.status(this.name, { timeoutMs: STATUS_TIMEOUT_MS });

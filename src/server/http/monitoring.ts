@@ -22,7 +22,7 @@ export interface MonitoringOptions {
   readonly feed: EventFeed;
 }
 
-/** Answers `/metrics`, `/status` and `/events`. */
+/** Answers `/metrics`, `/status`, `/readyz` and `/events`. */
 export class Monitoring {
   readonly health: Health;
   readonly requests: RequestCounts = new RequestCounts();
@@ -51,6 +51,12 @@ export class Monitoring {
     const shown = status && shownStatus(access, status);
     const more = { findings: shown ? nodeFindings(name, shown) : [], tokens: this.#users() };
     return json(status === null ? 503 : 200, { ...statusToJson(name, shown, value), ...more });
+  }
+
+  /** The node may begin to stop while the check waits for its peers or for a transfer. */
+  async readiness(stopping: AbortSignal): Promise<HttpResponse> {
+    const answer = await this.health.readyz(stopping.aborted);
+    return stopping.aborted ? await this.health.readyz(true) : answer;
   }
 
   #users(): UserReport[] {

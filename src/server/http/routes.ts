@@ -81,7 +81,7 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/metrics", readOnly("probe", ({ monitoring }, _, { headers }) => monitoring.metrics(headers))],
   ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],
   ["/livez", readOnly("probe", ({ monitoring }) => monitoring.health.livez())],
-  ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.health.readyz(stopping))],
+  ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.readiness(stopping))],
   ["/status", readOnly("monitor", ({ monitoring }, access) => monitoring.status(access))],
   ["/events", readOnly("monitor", ({ monitoring }, access, request) => monitoring.events(access, request))],
 ]);

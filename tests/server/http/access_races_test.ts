@@ -129,7 +129,7 @@ Deno.test("the errors of a custom state machine reach neither health checks nor 
     { status: () => Promise.resolve({ troubles, members: ["A"], voters: ["A"] }) } as never,
     "A",
   );
-  for (const response of [await health.healthz(), await health.readyz()]) {
+  for (const response of [await health.healthz(), await health.readyz(false)]) {
     assertMatch(
       await received(response).text(),
       /^the state machine of node A cannot be upgraded to version 2: the node's log says why\n$/,

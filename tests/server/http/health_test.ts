@@ -1,6 +1,8 @@
 import type { StatusOptions, StatusResult } from "../../../src/client/client.ts";
 import type { Diagnostic } from "../../../src/node/protocol/diagnostic.ts";
 import { Health } from "../../../src/server/http/health.ts";
+import { Monitoring, type MonitoringOptions } from "../../../src/server/http/monitoring.ts";
+import type { Shares } from "../../../src/server/http/shares.ts";
 import { PaxosClient } from "../../../src/client/client.ts";
 import { openSocket } from "../../../src/system/net/datagram_socket.ts";
 import { newSecret } from "../../../src/system/security/secret.ts";
@@ -43,7 +45,7 @@ const statuses = (answers: readonly { status: number }[]) => answers.map(({ stat
 Deno.test("health checks pass without waiting for a dead peer if a quorum responds", async () => {
   for (const C of ["votes", "waits", "is down"] as const) {
     const health = healthOf({ B: "votes", C });
-    assertEquals(statuses(await Promise.all([health.healthz(), health.livez(), health.readyz()])), [
+    assertEquals(statuses(await Promise.all([health.healthz(), health.livez(), health.readyz(false)])), [
       ...[200, 200, 200],
     ]);
   }
@@ -51,29 +53,29 @@ Deno.test("health checks pass without waiting for a dead peer if a quorum respon
 
 Deno.test("non-voting peers do not count towards the health check's quorum", async () => {
   const health = healthOf({ B: "waits", C: "is down" }, [], 0);
-  const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz()]);
+  const [healthz, readyz] = await Promise.all([health.healthz(), health.readyz(false)]);
   assertEquals(statuses([healthz, readyz]), [503, 503]);
   assertEquals(healthz.body, "this node reaches no quorum: no answer from C, and no vote of B\n");
 });
 
 Deno.test("a node that reaches a quorum is not ready until it votes", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "node A has no vote yet" }], 0, false);
-  const answer = await health.readyz();
+  const answer = await health.readyz(false);
   assertEquals([answer.status, answer.body], [503, "node A has no vote yet\n"]);
 });
 
 Deno.test("a local diagnostic fails /healthz but not /livez or /readyz", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", text: "the disk is slow" }]);
-  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz()]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
   assertEquals(statuses(answers), [503, 200, 200]);
   assertEquals(answers[0]!.body, "the disk is slow\n");
-  const stopping = await health.readyz(AbortSignal.abort());
+  const stopping = await health.readyz(true);
   assert(stopping.status === 503, "a node that stops gets no more requests");
 });
 
 Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", async () => {
   const health = healthOf({ B: "votes", C: "votes" }, [{ about: "A", code: "stalled", text: "updates wait" }]);
-  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz()]);
+  const answers = await Promise.all([health.healthz(), health.livez(), health.readyz(false)]);
   assertEquals(statuses(answers), [503, 200, 503]);
   assertEquals(answers[2]!.body, "updates wait\n");
 });
@@ -98,7 +100,11 @@ Deno.test("a transfer fails /healthz and /readyz only if it lasts, and the peers
   for (const [transferMs, code, nowMs] of [[0, 200, 0], [100, 200, 100], [500, 200, 500], [501, 503, 500]] as const) {
     for (const check of ["healthz", "readyz"] as const) {
       const { health, seen } = await fetching(transferMs);
-      assertEquals([(await health[check]()).status, seen], [code, { nowMs, probes: 1 }], `${check}, ${transferMs} ms`);
+      assertEquals(
+        [(await health[check](false)).status, seen],
+        [code, { nowMs, probes: 1 }],
+        `${check}, ${transferMs} ms`,
+      );
     }
   }
 });
@@ -107,19 +113,23 @@ Deno.test("the votes of a probe count among the members of that time, if the tra
   const { health } = await fetching(100, ["A", "B"], ({ members }) => {
     if (members.length === 3) members.push({ name: "D" });
   });
-  assertEquals((await health.readyz()).status, 200);
+  assertEquals((await health.readyz(false)).status, 200);
 });
 
 Deno.test("a node without a quorum does not wait for its transfer", async () => {
   const { health, seen } = await fetching(100, ["A"]);
-  assertEquals([(await health.readyz()).status, seen.nowMs], [503, 0]);
+  assertEquals([(await health.readyz(false)).status, seen.nowMs], [503, 0]);
 });
 
-Deno.test("/readyz fails at once if the node begins to stop while it waits for a transfer", async () => {
+Deno.test("/readyz fails if the node begins to stop during the check", async () => {
+  const { client } = healthOf({ B: "votes", C: "votes" });
+  const monitoring = new Monitoring({ name: "A" } as MonitoringOptions, client, {} as Shares, null);
   const stopping = new AbortController();
-  const { health, seen } = await fetching(100, undefined, () => stopping.abort());
-  const { status, body } = await health.readyz(stopping.signal);
-  assertEquals([status, body, seen.nowMs], [503, "the node is stopping\n", 25]);
+  assertEquals((await monitoring.readiness(stopping.signal)).status, 200);
+  const answer = monitoring.readiness(stopping.signal);
+  stopping.abort();
+  const { status, body } = await answer;
+  assertEquals([status, body], [503, "the node is stopping\n"]);
 });
 
 Deno.test("a misconfigured peer does not fail this node's /healthz", async () => {

@@ -164,7 +164,7 @@ const findings = ({ nodes }: VirtualCluster) =>
 async function probes(cluster: VirtualCluster): Promise<number[]> {
   const status = { ...cluster.node("A").health.status(null), voters: cluster.nodes.map(({ name }) => name) };
   const health = new Health({ status: () => Promise.resolve(status) } as unknown as PaxosClient, "A");
-  return [(await health.healthz()).status, (await health.readyz()).status];
+  return [(await health.healthz()).status, (await health.readyz(false)).status];
 }
 
 /** Returns a cluster whose nodes have the states that the letters stand for. The nodes with a dash are down. */
