@@ -42,7 +42,7 @@ class ZombieHost extends Host {
       cancelTimer: () => {},
       announce: (effect) => {
         if (effect.kind === "retired") zombie.stop();
-        if (effect.kind === "chosen" && this.node !== null) outside.announce(effect);
+        if (effect.kind === "chosen") this.options.announcedBy?.(node, effect);
       },
       stopped: () => {},
     });

@@ -5,7 +5,7 @@ import { isFetch, type PeerMessage } from "../../node/protocol/messages.ts";
 import { ChangeLog } from "../../node/replica/log/change_log.ts";
 import { checkInvariants, decodeState, encodeState, STATE_FORMAT, StateDamage } from "../../node/replica/node_state.ts";
 import type { NodeState, Owner } from "../../node/replica/node_state.ts";
-import type { Env, Input, NodeOptions, Outside, Store } from "../../node/replica/ports.ts";
+import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../../node/replica/ports.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";
 import { type Clock, HostClocks } from "./host_clocks.ts";
@@ -59,6 +59,12 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
    * @internal
    */
   readonly sent?: (message: PeerMessage) => void;
+  /**
+   * Called for an announcement of a second node that runs under this name, even if the host is down.
+   *
+   * @internal
+   */
+  readonly announcedBy?: (node: ReplicatedValue, effect: Announcement) => void;
 }
 
 /** The name of the simulated cluster. */

@@ -1,6 +1,7 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import { decodeState } from "../../node/replica/node_state.ts";
 import type { Announcement } from "../../node/replica/ports.ts";
+import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import type { Checker } from "../checkers/checker.ts";
 import { isCorrupt, repaired } from "../checkers/divergence.ts";
 import type { Violation } from "./events.ts";
@@ -47,9 +48,9 @@ export class Observer {
   }
 
   /** Checks an announcement of a host or its twin, and stops a node that retires. */
-  announced(host: Host, effect: Announcement, nowMs: number): void {
+  announced(host: Host, effect: Announcement, nowMs: number, node: ReplicatedValue = host.node!): void {
     const { name } = host;
-    const { instanceNumber, state, voter } = host.node!;
+    const { instanceNumber, state, voter } = node;
     // A new node may follow the earlier cluster for a while. A member of the live one must not.
     if (state.clusterId === EARLIER_CLUSTER && (!voter.wasMember || host !== this.hosts.get(name))) return;
     const witness = { name, instanceNumber, snapshot: repaired(state.save()) };

@@ -8,7 +8,7 @@ import { historyViolation } from "../checkers/linearizability.ts";
 import { SimClient } from "./client.ts";
 import { APPLICATION, type Content, Datagram } from "./datagram.ts";
 import type { Timer, Violation, WorldEvent } from "./events.ts";
-import { CLUSTER, Host } from "./host.ts";
+import { CLUSTER, Host, type HostOptions } from "./host.ts";
 import { applyToHost } from "./host_events.ts";
 import { Observer } from "./observer.ts";
 import { Timers } from "./timers.ts";
@@ -67,7 +67,9 @@ export class World {
       const saving = () => this.#saving(name);
       const saved = (state: NodeState) => this.#observer.check((checker) => checker.saved?.(name, state));
       const sent = (message: PeerMessage) => this.#observer.sent(name, message);
-      const hostOptions = { ...host, trueNow: () => this.nowMs, saving, saved, sent };
+      const announcedBy: HostOptions["announcedBy"] = (node, effect) =>
+        this.#observer.announced(this.hosts.get(name)!, effect, this.nowMs, node);
+      const hostOptions = { ...host, trueNow: () => this.nowMs, saving, saved, sent, announcedBy };
       this.hosts.set(name, new hostClass(hostOptions, this.#outside(name, true)));
     }
     this.#hostList = [...this.hosts.values()];

@@ -25,6 +25,25 @@ Deno.test("the checkers see the votes and decisions that a replaced host does no
   for (const genes of [asOnlyMember, asProposer]) assertEquals(new Storm(genes, subject).run().violation, null);
 });
 
+Deno.test("the checkers see a replaced host's decision while its replacement is down", () => {
+  const storm = new Storm({ seed: 61329383, forks: [] }, SUBJECTS["replaced hosts that keep running"]!);
+  const { world } = storm;
+  const step = world.step.bind(world);
+  let crashes = 0;
+  // The old A is the only member, and admits C when it gets this request.
+  world.step = (event, atMs = world.nowMs) => {
+    const datagram = event.kind === "deliver" ? world.inFlight.get(event.datagram) : undefined;
+    if (datagram?.to !== "A" || datagram.type !== "join" || atMs < 2350) return step(event, atMs);
+    crashes++;
+    step({ kind: "crash", node: "A" }, atMs);
+    const result = step(event, atMs);
+    step({ kind: "restart", node: "A" }, atMs);
+    return result;
+  };
+  assertEquals(storm.run().violation, null);
+  assert(crashes > 0);
+});
+
 // .ci/run runs 500 seeds of these two through `paxos sim`.
 Deno.test("the default node is safe and live in storms", () => {
   const seeds = 10;
