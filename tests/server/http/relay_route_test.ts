@@ -45,6 +45,7 @@ Deno.test("/rpc shares the limit on long polls, and frees a place when its clien
   const { node, store, post, leave } = setUp();
   for (let count = 1; count < MAX_LONG_POLLS; count++) store.polls.admit(OTHERS, () => {}, () => {});
   const last = post({ ...POLL, timeoutMs: 7000 });
+  await until("the poll has the last place", () => node.holds.length === 1);
   assertEquals([(await (await post(POLL)).json()).response.cause, node.holds], ["busy", [7000]]);
   leave();
   await last;
@@ -61,8 +62,9 @@ Deno.test("/rpc frees the memory of a waiting poll's body, and large answers to 
   const [read, write] = [post(GET).then(() => "read"), post(WRITE).then(() => "write")];
   assertEquals(await Promise.race([read, write]), "write");
   resolve();
+  await read;
   leave();
-  await Promise.all([read, ...polls]);
+  await Promise.all(polls);
 });
 
 Deno.test("/rpc measures the latency of reads and writes, but not of polls and redirects", async () => {
