@@ -37,7 +37,10 @@ async function fill(cluster: Cluster, value: string): Promise<string[]> {
   }
   assertEquals(new Set(outcomes), new Set(["chosen", "no_room"]));
   const keys = outcomes.flatMap((outcome, at) => outcome === "chosen" ? `k${at}` : []);
-  for (let at = 0; at < 30; at++) assertEquals(await write(cluster, keys[at % keys.length]!, value), "chosen");
+  for (let at = 0; at < 30; at++) {
+    const result = await cluster.client.propose(value, { key: keys[at % keys.length]!, timeoutMs: 30_000 });
+    assertEquals(result.outcome, "chosen", `overwrite ${at}: ${JSON.stringify(result)}`);
+  }
   return keys;
 }
 
@@ -84,6 +87,21 @@ for (const [mode, serveArgs] of [["default", []], ["master", ["--master"]]] as c
     assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
   });
 }
+
+longTest("slow deletions on small disks delay overwrites, and neither refuse them nor use up the reserve", async () => {
+  const lines: string[] = [];
+  await using cluster = await Cluster.create({
+    program: import.meta.resolve("./slow_deletion.ts"),
+    settings: (name, at) => ({ stateDir: `${at}/${name}` }),
+    printed: (_, line) => lines.push(line),
+  });
+  using mounts = new DisposableStack();
+  mountDisks(cluster, "40m", mounts);
+  await cluster.start();
+  await fill(cluster, "x".repeat(1_000_000));
+  assertEquals(lines.filter((line) => line.includes("reserve file")), []);
+  assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
+}, { needs: [MOUNTS] });
 
 longTest("disks of 7 times the quota hold a full store that is overwritten repeatedly", async () => {
   await using cluster = await Cluster.create({ settings: (name, at) => ({ stateDir: `${at}/${name}` }) });

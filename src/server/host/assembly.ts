@@ -163,7 +163,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   for (const text of saver.notices()) log.event({ kind: "notice", text });
   const monitor = new HealthMonitor(name, warn);
   monitor.isEmbedded = options.isEmbedded === true;
-  const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog);
+  const gauge: HostGauge = new HostGauge(node.state, sizes, store, saver.changeLog, saver.segments);
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
   for (const { text } of keptStateTroubles(name, store)) warn(text);

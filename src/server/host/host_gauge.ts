@@ -21,7 +21,7 @@ import type { Draft } from "../../node/state/draft.ts";
 import { COPIES } from "../../node/replica/state_copies.ts";
 import { slotBytesFor } from "../../system/storage/state_log.ts";
 import { OwnFiles } from "../../system/storage/disk_space.ts";
-import { segmentDirectory } from "../../system/storage/segment_files.ts";
+import { segmentDirectory, type SegmentStore } from "../../system/storage/segment_files.ts";
 import type { StateStore } from "../../system/storage/state_store.ts";
 import { memoryLimit } from "./memory_limit.ts";
 
@@ -67,12 +67,13 @@ export class HostGauge {
     this.#collections.register({}, null);
   });
 
-  /** `sizes` are those of the node, and `log` names the directory of its segments. */
+  /** `sizes` are those of the node, `log` names the directory of its segments, and `segments` deletes them. */
   constructor(
     private readonly state: ChainState,
     private readonly sizes: Draft<Sizes>,
     private readonly store: StateStore,
     private readonly log: { readonly directory: string },
+    private readonly segments: Pick<SegmentStore, "deletingBytes">,
   ) {
     this.#files = new OwnFiles(store.machine, store.path);
     this.#collections.register({}, null);
@@ -90,7 +91,7 @@ export class HostGauge {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
     const [disk, weight] = [this.#disk, this.state.contents?.weight ?? 0];
     if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
-    return { resource, spareWeight, entryBytes: largestEntry(disk, weight) };
+    return { resource, spareWeight, entryBytes: largestEntry(disk, weight, this.segments.deletingBytes()) };
   }
 
   limits(): Required<HostLimits> {
@@ -143,17 +144,18 @@ export function keptWeight(disk: DiskSpace, bytes: number): number {
   return Math.min(Math.max(weight, 0), DEFAULT_SIZES.kept);
 }
 
-export function largestEntry(disk: DiskSpace, storeWeight: number): number {
-  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk) <= disk.freeBytes) ?? 0;
+/** `deletingBytes` is the size of the segments that are being deleted. New segments wait for that space, but the state file does not. */
+export function largestEntry(disk: DiskSpace, storeWeight: number, deletingBytes = 0): number {
+  return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk, deletingBytes) <= disk.freeBytes) ?? 0;
 }
 
 /** Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. */
-function workingBytes(entryBytes: number, storeWeight: number, { stateFileBytes }: DiskSpace): number {
+function workingBytes(entryBytes: number, storeWeight: number, disk: DiskSpace, deletingBytes: number): number {
   const { segment } = DEFAULT_SIZES;
   const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
   const changes = Math.max(entryBytes, segment);
   const page = Math.min(storeWeight + entryBytes, 2 * changes);
-  return (fileBytes > stateFileBytes ? fileBytes : 0) + 2 * (changes + page);
+  return (fileBytes > disk.stateFileBytes ? fileBytes : 0) + Math.max(2 * (changes + page) - deletingBytes, 0);
 }
 
 /** Linux counts blocks in units of `f_frsize`, which the runtimes omit or copy from `f_bsize`. On virtiofs, that can be 256 times as much. */

@@ -63,9 +63,16 @@ export class Server {
     });
     ({ promise: this.finished, resolve: this.#finish } = Promise.withResolvers<Error | null>());
     parts.saver.resume = (run) => this.#step(run);
-    // A save may be in progress, so deliver the input in a microtask, after the save has returned.
-    parts.saver.spaceChanged = () =>
-      queueMicrotask(() => this.#step(() => this.#loop.push({ kind: "timer", name: ROOM_CHANGED })));
+    // A save may be in progress and may delete many segments, so deliver one input in a microtask, after the save has returned.
+    let isQueued = false;
+    parts.saver.spaceChanged = () => {
+      if (isQueued) return;
+      isQueued = true;
+      queueMicrotask(() => {
+        isQueued = false;
+        this.#step(() => this.#loop.push({ kind: "timer", name: ROOM_CHANGED }));
+      });
+    };
     parts.saver.failed = (error) => this.#shutDown(error);
     this.#announceAddress();
     this.#step(() => this.#loop.push({ kind: "start" }));

@@ -36,14 +36,17 @@ export class StateSaver implements Store {
     };
     this.changeLog = new ChangeLog(node, stateFile, {
       read: (...given) => segments.read(...given),
-      remove: (...given) => segments.remove(...given),
+      remove: (...given) => {
+        segments.remove(...given);
+        if (store.savesSpace) this.spaceChanged();
+      },
       list: (directory) => segments.list(directory),
       keepOnly: (...given) => segments.keepOnly(...given),
       write: (directory, name, segment, done) =>
         segments.write(directory, name, segment, (error) => {
           if (store.savesSpace && error === null) this.spaceChanged();
           this.resume(() => done(error));
-        }),
+        }, store.savesSpace),
     }, (error) => this.failed(error));
   }
 

@@ -19,6 +19,11 @@ function wantedReserve(freeBytes: number, ownBytes: number): number {
   return Math.min(Math.max(ownBytes, minBytes), maxBytes, share * (freeBytes + ownBytes));
 }
 
+/** Returns 0 if the file is missing or cannot be examined. */
+export function sizeOf({ files }: Machine, path: string): number {
+  return ignoreErrors(() => (files.statSync(path) as Deno.FileInfo).size) ?? 0;
+}
+
 /** Returns whether a `StateError` is due to a full disk. */
 export function isDiskFull(error: unknown): boolean {
   return error instanceof Error && ["ENOSPC", "EDQUOT"].includes(osCode(error.cause) ?? "");
@@ -47,12 +52,12 @@ export class OwnFiles {
     segmentDirectory: string,
     freeBytes: number,
   ): { readonly freeBytes: number; readonly ownBytes: number; readonly stateFileBytes: number } {
-    const [known, stateFileBytes] = [this.#segments, this.#sizeOf(this.statePath)];
-    let ownBytes = stateFileBytes + this.#sizeOf(sparePath(this.statePath));
+    const [known, stateFileBytes] = [this.#segments, sizeOf(this.machine, this.statePath)];
+    let ownBytes = stateFileBytes + sizeOf(this.machine, sparePath(this.statePath));
     this.#segments = new Map();
     try {
       for (const { name } of this.machine.files.readDirSync?.(segmentDirectory) ?? []) {
-        const bytes = known.get(name) ?? this.#sizeOf(join(segmentDirectory, name));
+        const bytes = known.get(name) ?? sizeOf(this.machine, join(segmentDirectory, name));
         if (name.endsWith(".json")) this.#segments.set(name, bytes);
         ownBytes += bytes;
       }
@@ -60,7 +65,7 @@ export class OwnFiles {
       // There are no segments yet, or clients hold all descriptors.
       for (const bytes of (this.#segments = known).values()) ownBytes += bytes;
     }
-    const reserveBytes = this.#sizeOf(reservePath(this.statePath));
+    const reserveBytes = sizeOf(this.machine, reservePath(this.statePath));
     const missingBytes = Math.max(wantedReserve(freeBytes + reserveBytes, ownBytes) - reserveBytes, 0);
     return { freeBytes: Math.max(freeBytes - missingBytes, 0), ownBytes, stateFileBytes };
   }
@@ -68,7 +73,7 @@ export class OwnFiles {
   /** Adds to the reserve if it is too small and the disk has room. */
   growReserve(freeBytes: number, ownBytes: number): void {
     const path = reservePath(this.statePath);
-    const bytes = this.#sizeOf(path);
+    const bytes = sizeOf(this.machine, path);
     const wanted = wantedReserve(freeBytes + bytes, ownBytes);
     if (bytes + STEP_BYTES > wanted || freeBytes < wanted + STEP_BYTES) return;
     try {
@@ -82,9 +87,5 @@ export class OwnFiles {
     } catch {
       // The node works without a reserve, and the next call tries again.
     }
-  }
-
-  #sizeOf(path: string): number {
-    return ignoreErrors(() => (this.machine.files.statSync(path) as Deno.FileInfo).size) ?? 0;
   }
 }

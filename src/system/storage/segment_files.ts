@@ -24,7 +24,7 @@ import {
 import { Scratch } from "./scratch.ts";
 import { decodeSegment, encodeSegment, repairedSegment } from "./segment_format.ts";
 import { adviceFor, REAL_HOST } from "./state_store.ts";
-import { isDiskFull, releaseReserve } from "./disk_space.ts";
+import { isDiskFull, releaseReserve, sizeOf } from "./disk_space.ts";
 
 const SEGMENT_FILE = /^\d+-\d+\.json(\.tmp)?$/;
 /** Each call of `verify` looks for this many files. */
@@ -43,6 +43,8 @@ export class SegmentStore implements SegmentFiles {
   reserveReleased: () => void = () => {};
   /** The paths of the segments that must exist. */
   readonly #paths = new Set<string>();
+  /** The paths of the segments whose deletion is queued or under way. */
+  readonly #deleting = new Set<string>();
   /** The segments whose first copy was damaged when they were read. */
   readonly #degraded: string[] = [];
   readonly #toFind = roundRobin(this.#paths);
@@ -82,11 +84,19 @@ export class SegmentStore implements SegmentFiles {
     return segment;
   }
 
-  write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void {
+  /** With `needsSpace`, the write waits for the pending deletions. */
+  write(
+    directory: string,
+    name: string,
+    segment: Segment,
+    done: (error: Error | null) => void,
+    needsSpace = false,
+  ): void {
     const path = this.pathOf(directory, name);
     const scratch = this.#scratch ?? new Scratch();
     this.#scratch = null;
-    const written = this.#create(path, () => encodeSegment(segment, scratch)).then(() => {
+    const create = () => this.#create(path, () => encodeSegment(segment, scratch));
+    const written = (needsSpace && this.#deleting.size > 0 ? this.#maintenance.then(create) : create()).then(() => {
       this.#scratch = scratch;
       this.#paths.add(path);
       done(null);
@@ -98,9 +108,15 @@ export class SegmentStore implements SegmentFiles {
     const path = this.pathOf(directory, name);
     const { files } = this.machine;
     this.#paths.delete(path);
+    this.#deleting.add(path);
     const remove = () => files.remove ? files.remove(path) : files.removeSync(path);
     // The next start deletes what remains.
-    this.#maintenance = this.#maintenance.then(remove).catch(() => {});
+    this.#maintenance = this.#maintenance.then(remove).catch(() => {}).then(() => this.#deleting.delete(path));
+  }
+
+  /** Returns the space that the pending deletions will free. */
+  deletingBytes(): number {
+    return [...this.#deleting].reduce((sum, path) => sum + sizeOf(this.machine, path), 0);
   }
 
   list(directory: string): string[] {

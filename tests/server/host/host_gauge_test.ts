@@ -17,6 +17,12 @@ Deno.test("the history and the segments of one large overwrite leave a small dis
   }
 });
 
+Deno.test("segments that are being deleted make room for an entry's segments, but not for a larger state file", () => {
+  const limitFor = (segmentBytes: number, deletingBytes: number) =>
+    largestEntry(disk(33_500_000, segmentBytes), 2_000_000, deletingBytes);
+  assertEquals([limitFor(16e6, 0), limitFor(16e6, 2e6), limitFor(26e6, 20e6)], [550_000, 1_100_000, 550_000]);
+});
+
 Deno.test("a small store gives up hardly any history, and an ample disk none", () => {
   const small = disk(30_000_000);
   assert(keptWeight(small, 10_000) > 0.99 * keptOnDisk(small, 10_000));

@@ -192,6 +192,29 @@ Deno.test("a transfer asks for more only once its segments are written, unless t
   }
 });
 
+Deno.test("on a nearly full disk, a deletion is reported and the next segment waits for it", async () => {
+  for (const savesSpace of [true, false]) {
+    const host = await running();
+    const { disk, saver } = host;
+    const [gate, remove] = [Promise.withResolvers<void>(), disk.remove.bind(disk)];
+    disk.remove = (path) => gate.promise.then(() => remove(path));
+    let reports = 0;
+    saver.spaceChanged = () => reports++;
+    host.store.savesSpace = savesSpace;
+    host.sizes.kept = 0;
+    await host.commit();
+    assertEquals(reports > 0, savesSpace);
+    const before = segmentsOf(disk);
+    for (let count = 0; count < 2; count++) host.change();
+    saver.changeLog.advance();
+    for (let turn = 0; turn < 1000; turn++) await null;
+    assertEquals(segmentsOf(disk).length === before.length, savesSpace);
+    gate.resolve();
+    await saver.segments.idle();
+    assert(segmentsOf(disk).some((path) => !before.includes(path)));
+  }
+});
+
 Deno.test("the lock is released only after the last write has finished", async () => {
   const host = await running();
   for (let count = 0; count < 2; count++) host.change();
