@@ -12,6 +12,8 @@ const COST = {
   /** These include garbage. The resident size also keeps what long runs of overwrites leave unused in the heap. */
   perByte: { heap: 1.8, memory: 2.8 },
   memoryPerKey: 300,
+  /** The least memory for a full store. Load takes memory whatever the quota, which `perByte` covers only for a large one. */
+  leastMemory: { bytes: 200_000_000, perByte: 2.5 },
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */
   diskCopies: 2,
@@ -64,8 +66,11 @@ export function capacityOf(
     const dataOf = ({ bytes, keys }: typeof now) => COST.perByte[resource] * bytes + COST.memoryPerKey * keys;
     // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is available.
     const room = Math.max(limit - COST.baseBytes, limit / 2);
-    const isNear = dataOf(now) >= WARN_FROM * room;
-    return [report(resource, limit, COST.baseBytes + dataOf(now), COST.baseBytes + dataOf(full), isNear)];
+    const atQuota = COST.baseBytes + dataOf(full);
+    // A host below `leastMemory` may never see that load, so only a measurement turns its notice into a warning.
+    const isNear = dataOf(now) >= WARN_FROM * room && atQuota > limit;
+    const least = resource === "memory" ? COST.leastMemory.bytes + COST.leastMemory.perByte * full.bytes : 0;
+    return [report(resource, limit, COST.baseBytes + dataOf(now), Math.max(atQuota, least), isNear)];
   };
   const disk = (limit: number | null): CapacityReport[] => {
     if (limit === null) return [];
@@ -135,7 +140,8 @@ function describe(name: string, report: CapacityReport): Shortage {
   const text = isNear
     ? `node ${name} may soon run out of ${what}: it has ${has}, and ${needs} at the quota`
     : `node ${name} has ${has}, and would need about ${full} if the store reached its quota`;
-  const fitsSomeQuota = limitBytes > (resource === "disk" ? COST.baseDiskBytes : COST.baseBytes);
+  const fitsSomeQuota =
+    limitBytes > ({ disk: COST.baseDiskBytes, heap: COST.baseBytes }[resource] ?? COST.leastMemory.bytes);
   const others = [...isNear ? ["delete keys"] : [], ...fitsSomeQuota ? ["lower the quota: paxos quota SIZE"] : []];
   const next = others.length === 0 ? remedy : `${remedy}, or ${others.join(" and ")}`;
   return { resource, isNear, text, next };

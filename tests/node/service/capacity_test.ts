@@ -29,6 +29,17 @@ Deno.test("an empty store on any small host is a notice, and a warning comes bef
   assertEquals(levelOf(usageOf(100 * MB), {}), "");
 });
 
+Deno.test("a small quota needs memory for load, whose lack is only a notice until it is measured", () => {
+  const small = (bytes: number, quota: number) => ({ ...usageOf(bytes * MB), quota: quota * MB });
+  const shortageOf = (usage: StoreUsage, limit: number) =>
+    shortagesOf("A", capacityOf(usage, undefined, { ...UNKNOWN, memoryBytes: limit * MB }))[0]!;
+  assertMatch(shortageOf(small(0, 16), 211).text, /211 MB of memory, and would need about 240 MB/);
+  assertEquals(shortageOf(small(0, 4), 170).next, "give A more memory");
+  assertEquals(levelOf(small(16, 16), { memoryBytes: 240 * MB, heapBytes: 200 * MB }), "ok,ok");
+  assertEquals(levelOf(small(36, 36), { memoryBytes: 287 * MB }), "notice");
+  assertEquals(levelOf(small(8, 16), { memoryBytes: 211 * MB, spare: { memory: 0 } }), "warning");
+});
+
 Deno.test("small keys need more memory than large ones of the same total size", () => {
   assertEquals(levelOf(usageOf(10 * MB, 2000), { memoryBytes: 950 * MB }), "ok");
   assertEquals(levelOf(usageOf(10 * MB, 200_000), { memoryBytes: 950 * MB }), "notice");
