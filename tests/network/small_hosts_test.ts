@@ -1,4 +1,9 @@
 // Real nodes on disks and heaps that are too small for their quota.
+import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
+import { ChainState } from "../../src/node/state/chain_state.ts";
+import { Members } from "../../src/node/state/members.ts";
+import { HostGauge } from "../../src/server/host/host_gauge.ts";
+import { StateStore } from "../../src/system/storage/state_store.ts";
 import { assert, assertEquals, assertMatch, assertThrows } from "../assert.ts";
 import { until } from "../server/consul/programs.ts";
 import { longTest, succeeds } from "../permissions.ts";
@@ -101,6 +106,22 @@ longTest("slow deletions on small disks delay overwrites, and neither refuse the
   await fill(cluster, "x".repeat(1_000_000));
   assertEquals(lines.filter((line) => line.includes("reserve file")), []);
   assertEquals(await cluster.kill(cluster.names, "SIGTERM"), [0, 0, 0]);
+}, { needs: [MOUNTS] });
+
+longTest("a node counts the segments that it is deleting as free space, and makes new ones wait for them", async () => {
+  await using cluster = await Cluster.create();
+  using mounts = new DisposableStack();
+  const [disk] = mountDisks(cluster, "5m", mounts);
+  const store = StateStore.open(`${disk}/A.json`);
+  mounts.defer(() => store.close());
+  Deno.writeFileSync(store.path, new Uint8Array(2 ** 22));
+  let deletingBytes = 0;
+  const segments = { missingBytes: 0, deletingBytes: () => deletingBytes };
+  const state = new ChainState(new Members([["A", "A"]]));
+  const gauge = new HostGauge(state, { ...DEFAULT_SIZES }, store, { directory: "d" }, segments);
+  assertEquals([gauge.room().entryBytes, segments.missingBytes], [0, 20_000_000]);
+  deletingBytes = 3_000_000;
+  assertEquals(gauge.room().entryBytes, 550_000);
 }, { needs: [MOUNTS] });
 
 longTest("disks of 7 times the quota hold a full store that is overwritten repeatedly", async () => {

@@ -12,7 +12,7 @@ const COST = {
   /** These include garbage. The resident size also keeps what long runs of overwrites leave unused in the heap. */
   perByte: { heap: 1.8, memory: 2.8 },
   memoryPerKey: 300,
-  /** The least memory for a full store. Load takes memory whatever the quota, which `perByte` covers only for a large one. */
+  /** The least memory for a full store. Handling requests takes memory too, and the factors above allow for it only in a large store. */
   leastMemory: { bytes: 200_000_000, perByte: 2.5 },
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */

@@ -34,6 +34,8 @@ const AMPLE_BYTES = 1_000_000_000;
 
 /** The limits on the size of an entry that a node may report. There are only a few, because each change of the limit costs a heartbeat. */
 const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
+/** With less free space, new segments wait for the deletion of old ones. This much holds the segments of the largest entry. */
+const WANTED_FREE_BYTES = 20_000_000;
 /** The weight of the segments for the largest value: its change, and a page of twice that size. */
 const OVERWRITE_WEIGHT = 3_300_000;
 
@@ -73,7 +75,7 @@ export class HostGauge {
     private readonly sizes: Draft<Sizes>,
     private readonly store: StateStore,
     private readonly log: { readonly directory: string },
-    private readonly segments: Pick<SegmentStore, "deletingBytes">,
+    private readonly segments: Pick<SegmentStore, "deletingBytes" | "missingBytes">,
   ) {
     this.#files = new OwnFiles(store.machine, store.path);
     this.#collections.register({}, null);
@@ -131,6 +133,7 @@ export class HostGauge {
     store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
     sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
     sizes.kept = keptWeight(disk, state.contents?.bytes ?? 0);
+    this.segments.missingBytes = Math.max(WANTED_FREE_BYTES - disk.freeBytes, 0);
     return this.#disk = disk;
   }
 }

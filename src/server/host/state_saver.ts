@@ -14,7 +14,7 @@ export class StateSaver implements Store {
   resume: (run: () => void) => void = (run) => run();
   /** Called if a background write fails while no save waits for it. */
   failed: (error: Error) => void = () => {};
-  /** Called when the free space of a nearly full disk has changed. */
+  /** Called when a segment on a nearly full disk was written, or is about to be deleted, and when the reserve was released. */
   spaceChanged: () => void = () => {};
 
   /** Takes over the store, which `close` closes. */
@@ -46,7 +46,7 @@ export class StateSaver implements Store {
         segments.write(directory, name, segment, (error) => {
           if (store.savesSpace && error === null) this.spaceChanged();
           this.resume(() => done(error));
-        }, store.savesSpace),
+        }),
     }, (error) => this.failed(error));
   }
 

@@ -41,10 +41,12 @@ export function segmentDirectory(statePath: string, id: string): string {
 export class SegmentStore implements SegmentFiles {
   /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
+  /** How much free space the disk lacks. A write waits until the pending deletions have freed that much, or have all finished. */
+  missingBytes = 0;
   /** The paths of the segments that must exist. */
   readonly #paths = new Set<string>();
-  /** The paths of the segments whose deletion is queued or under way. */
-  readonly #deleting = new Set<string>();
+  /** The pending deletions, oldest first. */
+  readonly #deletions: { readonly bytes: number; readonly finished: Promise<unknown> }[] = [];
   /** The segments whose first copy was damaged when they were read. */
   readonly #degraded: string[] = [];
   readonly #toFind = roundRobin(this.#paths);
@@ -84,19 +86,12 @@ export class SegmentStore implements SegmentFiles {
     return segment;
   }
 
-  /** With `needsSpace`, the write waits for the pending deletions. */
-  write(
-    directory: string,
-    name: string,
-    segment: Segment,
-    done: (error: Error | null) => void,
-    needsSpace = false,
-  ): void {
+  write(directory: string, name: string, segment: Segment, done: (error: Error | null) => void): void {
     const path = this.pathOf(directory, name);
     const scratch = this.#scratch ?? new Scratch();
     this.#scratch = null;
     const create = () => this.#create(path, () => encodeSegment(segment, scratch));
-    const written = (needsSpace && this.#deleting.size > 0 ? this.#maintenance.then(create) : create()).then(() => {
+    const written = (this.#neededDeletion()?.then(create) ?? create()).then(() => {
       this.#scratch = scratch;
       this.#paths.add(path);
       done(null);
@@ -108,15 +103,15 @@ export class SegmentStore implements SegmentFiles {
     const path = this.pathOf(directory, name);
     const { files } = this.machine;
     this.#paths.delete(path);
-    this.#deleting.add(path);
     const remove = () => files.remove ? files.remove(path) : files.removeSync(path);
     // The next start deletes what remains.
-    this.#maintenance = this.#maintenance.then(remove).catch(() => {}).then(() => this.#deleting.delete(path));
+    this.#maintenance = this.#maintenance.then(remove).catch(() => {}).then(() => void this.#deletions.shift());
+    this.#deletions.push({ bytes: sizeOf(this.machine, path), finished: this.#maintenance });
   }
 
   /** Returns the space that the pending deletions will free. */
   deletingBytes(): number {
-    return [...this.#deleting].reduce((sum, path) => sum + sizeOf(this.machine, path), 0);
+    return this.#deletions.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   list(directory: string): string[] {
@@ -180,6 +175,14 @@ export class SegmentStore implements SegmentFiles {
     await this.idle();
     cleanUp(() => this.#reserve?.close());
     this.#reserve = null;
+  }
+
+  /** Returns the last deletion that a write must wait for. Waiting for all would stall the node after a large store was emptied. */
+  #neededDeletion(): Promise<unknown> | undefined {
+    let freedBytes = 0;
+    if (this.missingBytes === 0) return undefined;
+    const enough = this.#deletions.find(({ bytes }) => (freedBytes += bytes) >= this.missingBytes);
+    return (enough ?? this.#deletions.at(-1))?.finished;
   }
 
   async #scrub(path: string): Promise<void> {

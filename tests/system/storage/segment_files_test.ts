@@ -192,26 +192,34 @@ Deno.test("a transfer asks for more only once its segments are written, unless t
   }
 });
 
-Deno.test("on a nearly full disk, a deletion is reported and the next segment waits for it", async () => {
+Deno.test("a save that drops segments reports that, but only on a nearly full disk", async () => {
   for (const savesSpace of [true, false]) {
     const host = await running();
-    const { disk, saver } = host;
-    const [gate, remove] = [Promise.withResolvers<void>(), disk.remove.bind(disk)];
-    disk.remove = (path) => gate.promise.then(() => remove(path));
     let reports = 0;
-    saver.spaceChanged = () => reports++;
+    host.saver.spaceChanged = () => reports++;
     host.store.savesSpace = savesSpace;
     host.sizes.kept = 0;
     await host.commit();
     assertEquals(reports > 0, savesSpace);
-    const before = segmentsOf(disk);
-    for (let count = 0; count < 2; count++) host.change();
-    saver.changeLog.advance();
-    for (let turn = 0; turn < 1000; turn++) await null;
-    assertEquals(segmentsOf(disk).length === before.length, savesSpace);
-    gate.resolve();
-    await saver.segments.idle();
-    assert(segmentsOf(disk).some((path) => !before.includes(path)));
+  }
+});
+
+Deno.test("a segment waits for only as many deletions as free the missing space", async () => {
+  for (const [missingBytes, expected] of [[0, 0], [1, 1], [1000, 1], [1001, 2], [1e6, 4]] as const) {
+    const disk = new CrashDisk(randomFrom(1));
+    const finishers: (() => void)[] = [];
+    disk.statSync = () => ({ size: 1000 });
+    disk.remove = () => new Promise((finish) => finishers.push(finish));
+    const files = new SegmentStore("A.json", { files: disk, os: "linux" });
+    for (let number = 0; number < 4; number++) files.remove("d", `1-${number}`);
+    files.missingBytes = missingBytes;
+    let outcome: Error | null | undefined;
+    files.write("d", "1-4", SEGMENT, (error) => outcome = error);
+    for (let finished = 0; finished <= 4; finished++) {
+      for (let turn = 0; turn < 1000; turn++) await null;
+      assertEquals([outcome === null, files.deletingBytes()], [finished >= expected, (4 - finished) * 1000]);
+      finishers.shift()?.();
+    }
   }
 });
 
