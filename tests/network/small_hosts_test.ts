@@ -122,6 +122,13 @@ longTest("a node counts the segments that it is deleting as free space, and make
   assertEquals([gauge.room().entryBytes, segments.missingBytes], [0, 20_000_000]);
   deletingBytes = 3_000_000;
   assertEquals(gauge.room().entryBytes, 550_000);
+  const missingOn = (size: string) => {
+    run("mount", "-o", `remount,size=${size}`, disk!);
+    gauge.room();
+    return Math.round(segments.missingBytes / 1e6);
+  };
+  // Of 20 MB, the state file and the reserve take 4 MB each.
+  assertEquals([missingOn("20000000"), missingOn("40000000")], [8, 0]);
 }, { needs: [MOUNTS] });
 
 longTest("disks of 7 times the quota hold a full store that is overwritten repeatedly", async () => {
