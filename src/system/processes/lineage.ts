@@ -55,7 +55,7 @@ export class Lineage {
   }
 }
 
-/** Omits the processes of each session whose leader has its parent among them. */
+/** Returns the processes of orphaned sessions. A session is not orphaned if the parent of its leader is in the list too. */
 export function inOrphanedSessions(processes: readonly ListedProcess[]): ListedProcess[] {
   const pids = new Set(processes.map(({ pid }) => pid));
   const leaders = processes.filter(({ pid, parent, session }) => pid === session && pids.has(parent));
