@@ -7,7 +7,8 @@ import { paxos } from "./fake_terminal.ts";
 async function errorOf(line: string): Promise<string> {
   const { code, noted } = await paxos(line.split(" "));
   assertEquals(code, 2, line);
-  return noted[0]!;
+  // Looking up a node's name waits for the members that are down, and the command may say so first.
+  return noted.find((note) => !note.startsWith("waiting: "))!;
 }
 
 systemTest("a mistyped command, subcommand or option gets the intended word", async () => {
