@@ -148,8 +148,9 @@ function modulesIn(root: string, folder: string): string[] {
     .filter((path) => path.endsWith(".ts")).map((path) => `${folder}/${path}`).sort();
 }
 
+/** Before 0.6, the folders of `tests/server` were directly in `tests`. */
 function isUnder(file: string, path: string): boolean {
-  return `${file}/`.startsWith(`${path}/`);
+  return [path, path.replace("tests/server/", "tests/")].some((place) => `${file}/`.startsWith(`${place}/`));
 }
 
 /** Runs the suite in the current directory, or the part of it under `paths`. Returns the problems. */
