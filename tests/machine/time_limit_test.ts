@@ -385,26 +385,6 @@ Deno.test("runWithin waits for its timer when the code ends after the limit, so 
   assert(performance.now() - startMs >= 295);
 });
 
-Deno.test("runWithin waits for an interruption if the process was paused just as the code returned", async () => {
-  let [nowMs, pauseMs] = [0, 0];
-  const realNow = performance.now;
-  // Each reading takes a millisecond. The module keeps the clock that it finds when it is loaded.
-  performance.now = () => {
-    const ms = nowMs;
-    [nowMs, pauseMs] = [nowMs + 1 + pauseMs, 0];
-    return ms;
-  };
-  const loaded = await import("../../src/system/platform/run_within.ts?fake-clock").finally(() =>
-    performance.now = realNow
-  );
-  const waitAfter = (ms: number) => {
-    const startMs = nowMs;
-    assertEquals(loaded.runWithin(60_000, () => void (pauseMs = ms)), 1);
-    return Math.floor((nowMs - startMs - ms) / 100) * 100;
-  };
-  assertEquals([0, 61_000, 62_000].map(waitAfter), [0, 0, 200]);
-});
-
 Deno.test("a sorted map stays correct when a search is interrupted", () => {
   const map = new SortedMap<number>(() => 0);
   const keyOf = (index: number) => String(index).padStart(5, "0");

@@ -1,6 +1,7 @@
 import { Batch } from "./batch.ts";
 import type { KeyChange } from "./store/changes.ts";
 import { Contents } from "./store/contents.ts";
+import { STEP, type StepStatus } from "./step_status.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Output, Update } from "./entry.ts";
 import { CommandWriter } from "./keyed/command_writer.ts";
@@ -30,6 +31,12 @@ export const CHANGED_IN: unique symbol = Symbol("changed in");
 
 /** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
 export class ChainState {
+  /**
+   * How far the host's latest step has come.
+   *
+   * @internal
+   */
+  [STEP]: StepStatus = "complete";
   /** The state machine, or the `Values` that holds the collections of a keyed one. */
   readonly machine: StateMachine;
   /** Removes duplicate updates. */
@@ -83,7 +90,11 @@ export class ChainState {
     const { machine, program } = this.runner;
     this.#storeRunner = storeRunnerFor(this, this.#storeRunner);
     (this as Draft<ChainState>).machine = machine;
-    if (program !== null) program.readAtNode = (key) => this.read(key);
+    if (program === null) return;
+    program.readAtNode = (key) => {
+      if (this[STEP] === "interrupted") throw new Error("the node has ended in the middle of a step: start it again");
+      return this.read(key);
+    };
   }
 
   get #commands(): CommandWriter | null {

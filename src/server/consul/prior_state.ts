@@ -2,7 +2,7 @@
 import type { KvEntry } from "../../client/client.ts";
 import { ChangeCursor } from "../../client/kv/change_cursor.ts";
 import { entryOf } from "../../client/kv/encoding.ts";
-import { hasHistoryOf } from "../http/node_view.ts";
+import { hasHistoryOf, isIntact } from "../http/node_view.ts";
 import { RequestError } from "../http/requests.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../http/store.ts";
 import { isKeyChange, type KeyChange } from "../../node/state/store/changes.ts";
@@ -32,8 +32,9 @@ export class PriorState {
 
   /** Starts from the local copy; `null` if that may be far behind. Throws if the operations read too much. */
   static fromCopy(options: StoreOptions, operations: readonly Operation[]): PriorState | null {
-    const { state: { store }, health, instanceNumber } = options.node;
-    return store !== null && health.isInTouch ? new PriorState(options, operations, store.rows, instanceNumber) : null;
+    const { state, health, instanceNumber } = options.node;
+    if (state.store === null || !isIntact(state) || !health.isInTouch) return null;
+    return new PriorState(options, operations, state.store.rows, instanceNumber);
   }
 
   /** Starts from a read that any node can answer. Throws if that fails, or the operations read too much. */

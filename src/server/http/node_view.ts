@@ -1,6 +1,6 @@
 // All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
-import { TIME_LIMIT } from "../../node/replica/commands/time_limit.ts";
+import { STEP } from "../../node/state/step_status.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ValueResult } from "../../node/protocol/requests.ts";
 import type { Traffic } from "../host/messenger.ts";
@@ -20,7 +20,7 @@ type View<T, Name extends keyof T> = Readonly<Pick<T, Name>>;
 export interface NodeView extends View<Node, "name" | "instanceNumber" | "peers" | "leaseStatus"> {
   readonly state: View<
     Node["state"],
-    "clusterId" | "version" | "quota" | "rules" | "members" | "machine" | "runner" | "store"
+    "clusterId" | "version" | "quota" | "rules" | "members" | "machine" | "runner" | "store" | typeof STEP
   >;
   readonly watchers: View<Node["watchers"], "subscribe" | "subscribeToChanges" | "hasChanges">;
   readonly health: View<Node["health"], "isInTouch" | "status">;
@@ -39,23 +39,30 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly traffic: Readonly<Traffic>;
 }
 
+/** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */
+export function isIntact(state: NodeView["state"]): boolean {
+  return state[STEP] === "complete";
+}
+
 /** Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong values. */
 export function hasCopy({ state, stateChecksums }: NodeView): boolean {
-  return state.store !== null && !state.members.isFounding && stateChecksums.outvotedAt === undefined;
+  return isIntact(state) && state.store !== null && !state.members.isFounding &&
+    stateChecksums.outvotedAt === undefined;
 }
 
 /** Returns whether the node's history of changes is that of this cluster. */
 export function hasHistoryOf({ state, stateChecksums }: NodeView, clusterId: string | undefined): boolean {
-  return state.store !== null && state.clusterId === clusterId && stateChecksums.outvotedAt === undefined;
+  return isIntact(state) && state.store !== null && state.clusterId === clusterId &&
+    stateChecksums.outvotedAt === undefined;
 }
 
-/** The value that `/status` shows. After a lost step, the machine may hold the changes of a command that was never chosen. */
+/** The value that `/status` shows. */
 export function defaultValueOf({ node }: ServerView): Pick<ValueResult, "value" | "instanceNumber"> | null {
-  return node[TIME_LIMIT]?.hasLostStep ? null : defaultKeyValue(node);
+  return isIntact(node.state) ? defaultKeyValue(node) : null;
 }
 
 /** The state with which `/events` begins. */
 export function stateOf({ node }: ServerView): NodeState {
-  if (node[TIME_LIMIT]?.hasLostStep) throw new Error("the node is stopping, because one of its steps was interrupted");
+  if (!isIntact(node.state)) throw new Error("the node is stopping, because one of its steps was interrupted");
   return shownState(node.state, node.save());
 }

@@ -1,15 +1,17 @@
 // Between a lost step and the node's exit, its machine may hold the changes of a command that was never chosen.
 import type { PaxosClient } from "../../../src/client/client.ts";
 import { defineMachine } from "../../../src/machine/machine.ts";
-import { TIME_LIMIT } from "../../../src/node/replica/commands/time_limit.ts";
+import { STEP } from "../../../src/node/state/step_status.ts";
+import { PriorState } from "../../../src/server/consul/prior_state.ts";
 import type { Access } from "../../../src/server/http/access/access.ts";
 import { EventFeed } from "../../../src/server/http/event_feed.ts";
 import { Monitoring } from "../../../src/server/http/monitoring.ts";
-import { defaultValueOf, type ServerView } from "../../../src/server/http/node_view.ts";
+import { defaultValueOf, hasCopy, hasHistoryOf, type ServerView } from "../../../src/server/http/node_view.ts";
 import type { HttpRequest } from "../../../src/server/http/requests.ts";
 import { createShares } from "../../../src/server/http/shares.ts";
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { MachineCluster } from "../../machine/machine_cluster.ts";
+import { VirtualCluster } from "../../support/virtual_cluster.ts";
 
 const Counter = defineMachine({ name: "counter", initial: { n: 0 }, commands: { add: (state) => ++state.n } });
 
@@ -18,7 +20,7 @@ function counting() {
   cluster.command("add");
   cluster.run(1000);
   const node = cluster.node("A");
-  const loseStep = () => Object.defineProperty(node[TIME_LIMIT], "hasLostStep", { value: true });
+  const loseStep = () => node.state[STEP] = "running";
   return { observed: { node } as ServerView, loseStep };
 }
 
@@ -43,4 +45,18 @@ Deno.test("/events is refused after a lost step, and the refused reader holds no
   } finally {
     feed.close();
   }
+});
+
+Deno.test("no route reads the node's own store after a lost step", () => {
+  const cluster = new VirtualCluster();
+  cluster.run(5000);
+  const node = cluster.node("A");
+  const uses = () => [
+    hasCopy(node),
+    hasHistoryOf(node, node.state.clusterId),
+    PriorState.fromCopy({ node, client: {} } as never, [{ verb: "get", key: "a" }] as never) !== null,
+  ];
+  assertEquals(uses(), [true, true, true]);
+  node.state[STEP] = "running";
+  assertEquals(uses(), [false, false, false]);
 });

@@ -41,14 +41,7 @@ export class TimeLimit {
   /** The answers to recent slow queries, by request. */
   readonly #answers = new Map<string, () => string | null>();
 
-  #unfinishedRuns = 0;
-
   constructor(private readonly node: NodeView) {}
-
-  /** Whether an interruption came too late, and ended the node's own step instead of the call. Ask between steps. */
-  get hasLostStep(): boolean {
-    return this.#unfinishedRuns > 0;
-  }
 
   get #limitMs(): number {
     return this.node.state.runner.policyOf()?.timeLimitMs ?? 0;
@@ -61,12 +54,7 @@ export class TimeLimit {
   run(limitMs: number, code: (elapsedMs: () => number) => void): number {
     const { runWithin } = this.node.options;
     if (runWithin === undefined) return (code(() => 0), 0);
-    this.#unfinishedRuns++;
-    try {
-      return runWithin(limitMs, code) ?? runWithin(limitMs, code) ?? Infinity;
-    } finally {
-      this.#unfinishedRuns--;
-    }
+    return runWithin(limitMs, code) ?? runWithin(limitMs, code) ?? Infinity;
   }
 
   /**

@@ -1,0 +1,112 @@
+// The timer of the time limit can terminate any code, without running a `catch` or `finally`.
+import vm from "node:vm";
+import { runNode } from "../../../src/embed/run_node.ts";
+import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { Table } from "../../../src/node/state/store/table.ts";
+import { Messenger } from "../../../src/server/host/messenger.ts";
+import { ignoreErrors } from "../../../src/system/platform/errors.ts";
+import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
+import { assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
+import { longTest, systemTest } from "../../permissions.ts";
+
+const Bank = defineMachine({
+  name: "bank",
+  collections: { accounts: collection<string, number>() },
+  commands: {
+    move({ accounts }) {
+      accounts.set("cash", (accounts.get("cash") ?? 100) - 10);
+      accounts.set("savings", (accounts.get("savings") ?? 0) + 10);
+    },
+  },
+  queries: { total: ({ accounts }) => accounts.get("cash")! + accounts.get("savings")! },
+});
+
+/** Once armed, terminates the next step of a node between the two writes of `move`, and then calls `after`. */
+function interrupter() {
+  const [{ run }, { set }] = [Messenger.prototype, Table.prototype];
+  let after: (() => void) | null = null;
+  Table.prototype.set = function (key, item) {
+    while (after !== null && key.endsWith("savings"));
+    return set.call(this, key, item);
+  };
+  Messenger.prototype.run = function (received) {
+    return run.call(this, (inputs) => {
+      const then = after;
+      if (then === null) return received(inputs);
+      try {
+        vm.runInNewContext("step()", { step: () => received(inputs) }, { timeout: 1000 });
+      } catch {
+        after = null;
+        then();
+      }
+    });
+  };
+  return {
+    arm: (then: () => void) => after = then,
+    [Symbol.dispose]() {
+      Messenger.prototype.run = run;
+      Table.prototype.set = set;
+    },
+  };
+}
+
+for (const next of ["query", "stop"]) {
+  longTest(`a ${next} after an interrupted step ends the node, which restarts with a whole state`, async () => {
+    using directory = temporaryDirectory("paxos-test-");
+    using steps = interrupter();
+    const machine = new Bank();
+    await using node = await runNode({ machine, stateDir: directory.path, log() {} });
+    await node.client.propose("move");
+    const answers: Promise<unknown>[] = [];
+    const query = () => node.client.get({ key: '["total"]', local: true }).then((found) => Object(found).value);
+    const interrupted = new Promise<void>((resolve) =>
+      steps.arm(() => {
+        if (next === "stop") node.stop();
+        else answers.push(query());
+        resolve();
+      })
+    );
+    const moved = node.client.propose("move");
+    await interrupted;
+    for (const answer of answers) assertEquals(await answer, undefined);
+    assertStringIncludes(String(await node.finished), "interrupted the node's own code");
+    assertEquals((await moved).outcome, "unknown");
+    assertThrows(() => machine.ask("total"), Error, "in the middle of a step");
+    await using restarted = await runNode({ machine: Bank, stateDir: directory.path });
+    assertEquals(Object(await restarted.client.get({ key: '["total"]' })).value, "100");
+  });
+}
+
+systemTest("a node that is stopped from within its own step ends without an error", async () => {
+  let stop = () => {};
+  const node = await runNode({ machine: Bank, log: ({ kind }) => kind === "chosen" && stop() });
+  stop = () => void node.stop();
+  await node.client.propose("move");
+  assertEquals(await node.finished, null);
+});
+
+longTest("a process survives pauses that begin just as a timed call returns", async () => {
+  const program = `
+    const now = performance.now.bind(performance);
+    let isDue = false;
+    performance.now = () => {
+      const ms = now();
+      if (isDue) {
+        isDue = false;
+        Deno.kill(Deno.pid, "SIGSTOP");
+      }
+      return ms;
+    };
+    const { runWithin } = await import(${
+    JSON.stringify(import.meta.resolve("../../../src/system/platform/run_within.ts"))
+  });
+    for (let round = 0; round < 20; round++) {
+      runWithin(20, () => void (isDue = true));
+      await new Promise((resolve) => setTimeout(resolve));
+    }
+    console.log("survived");`;
+  const child = new Deno.Command(Deno.execPath(), { args: ["eval", "--no-config", program], stdout: "piped" }).spawn();
+  const resume = setInterval(() => ignoreErrors(() => child.kill("SIGCONT")), 170);
+  const { code, stdout } = await child.output().finally(() => clearInterval(resume));
+  assertEquals([code, new TextDecoder().decode(stdout)], [0, "survived\n"]);
+});
