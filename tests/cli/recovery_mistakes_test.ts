@@ -2,10 +2,11 @@
 import { cpSync, existsSync, rmSync } from "node:fs";
 import type { PaxosClient } from "../../src/client/client.ts";
 import { volatileFileSystemOf } from "../../src/server/host/host_gauge.ts";
+import { ConfigurationError } from "../../src/system/platform/errors.ts";
 import { keepState } from "../../src/system/storage/kept_state.ts";
 import { readState } from "../../src/system/storage/saved_state.ts";
 import { REAL_HOST } from "../../src/system/storage/state_store.ts";
-import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { paxos } from "./fake_terminal.ts";
@@ -57,6 +58,58 @@ longTest(
     assertStringIncludes(status.printed.join("\n"), "the state file of node B goes on to");
   },
 );
+
+/** Recovers A from a backup that lacks the last write, lets B and C meet it, and stops it. */
+async function replaceCluster(servers: Servers): Promise<string[]> {
+  const [client, config, file] = [await bootstrap(servers), configure(servers), `${servers.directory}/values.json`];
+  await write(servers, client, "k", "saved", "ABC");
+  assertEquals((await paxos(["backup", file, ...config])).code, 0);
+  await write(servers, client, "k", "later", "ABC");
+  for (const name of "ABC") await servers.stop(name);
+  assertEquals((await paxos(["recover", "A", "--from", file, ...config])).code, 0);
+  await servers.start("A", { join: true });
+  for (const name of "BC") {
+    Deno.renameSync(`${servers.stateFile(name)}.before-recovery-1`, servers.stateFile(name));
+    assertEquals(Object(await (await servers.start(name, { join: true })).finished).exitCode, 2);
+  }
+  await servers.stop("A");
+  return config;
+}
+
+const refusalOf = (servers: Servers, name: string) =>
+  assertRejects(() => servers.start(name, { join: true }), ConfigurationError, "its cluster was replaced");
+
+longTest(
+  "replaced nodes refuse to restart while the new cluster is down, until their markers are deleted",
+  async () => {
+    await using servers = new Servers();
+    const config = await replaceCluster(servers);
+    const refusals = await Promise.all([refusalOf(servers, "B"), refusalOf(servers, "C")]);
+    const markers = refusals.map(({ message }) => /run rm (\S+),/.exec(message)![1]!);
+    // A full disk leaves the marker empty.
+    Deno.truncateSync(markers[0]!);
+    assertStringIncludes((await paxos(["doctor", "--json", ...config])).printed[0]!, `rm ${markers[0]}`);
+    for (const marker of markers) Deno.removeSync(marker);
+    for (const name of "BC") await servers.start(name, { join: true });
+    const found = await (await servers.client()).get({ key: "k", timeoutMs: 20_000 });
+    assertEquals(Object(found).value, "later");
+  },
+);
+
+longTest("a replaced node tells a restarted successor of its newer file, and joins once that is renamed", async () => {
+  await using servers = new Servers();
+  const config = await replaceCluster(servers);
+  await servers.start("A", { join: true });
+  const [, path, aside] = /mv -i (\S+) (\S+),/.exec((await refusalOf(servers, "B")).message)!;
+  assertStringIncludes((await paxos(["status", ...config])).printed.join("\n"), "the state file of node B goes on to");
+  Deno.renameSync(path!, aside!);
+  const { node } = await servers.start("B", { join: true });
+  await servers.until("B has joined", () => node.voter.hasVote);
+  assertEquals(node.state.read("k"), "saved");
+  await servers.stop("B");
+  Deno.renameSync(aside!, path!);
+  await refusalOf(servers, "B");
+});
 
 longTest("a node keeps the store that two restored nodes contradict, and recover reads it", async () => {
   await using servers = new Servers();

@@ -90,6 +90,7 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
   const file = `node ${name} is not running, and its state in ${stateDir}`;
   switch (state) {
     case "usable": {
+      if (probe.replacement) return ["not_running", probe.replacement.reason, probe.replacement.advice];
       const unread = probe.unreadSegments ? `; its start will verify the last ${probe.unreadSegments} segments` : "";
       return ["not_running", `node ${name} is not running${unread}`, start];
     }

@@ -6,6 +6,7 @@ import { serverPlatform } from "../../system/platform/server_platform.ts";
 import { newestText } from "../../system/storage/state_slots.ts";
 import { cleanUp, exists } from "../../system/storage/atomic_file.ts";
 import { leaseWindowOfFormat1 } from "../../system/storage/format_1.ts";
+import { ReplacementMarker } from "../../system/storage/replacement_marker.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { REAL_HOST, statePath } from "../../system/storage/state_store.ts";
 import { checkSegments } from "./segments.ts";
@@ -32,6 +33,8 @@ export interface Inspection {
   readonly isNew?: boolean;
   /** The number of segments that exist, but were not verified for lack of time. */
   readonly unreadSegments?: number;
+  /** Present if the node refuses to start, because a recovery has replaced its cluster. */
+  readonly replacement?: { readonly reason: string; readonly advice: string };
   /** The large store that a process without its port may still be loading. */
   readonly loading?: string | null;
 }
@@ -117,14 +120,17 @@ function processOf(lockPath: string): Inspection["process"] {
 function readState(
   path: string,
   owner: { name: string; cluster: string },
-): Pick<Inspection, "state" | "why" | "hasLease" | "unreadSegments"> {
+): Pick<Inspection, "state" | "why" | "hasLease" | "unreadSegments" | "replacement"> {
   const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
   try {
     const newest = newestText(Deno.readFileSync(path));
     if ("damage" in newest) return unusable("damaged", newest.damage);
-    const { leaseWindowMs, log } = decodeState(newest.text, owner);
+    const { leaseWindowMs, log, memory } = decodeState(newest.text, owner);
     const unreadSegments = log ? checkSegments(path, log) : 0;
-    return { state: "usable", why: null, hasLease: leaseWindowMs > 0, unreadSegments };
+    const marker = new ReplacementMarker({ path, machine: REAL_HOST }, memory);
+    const reason = marker.read();
+    const replaced = reason !== null && { replacement: { reason, advice: marker.advice } };
+    return { state: "usable", why: null, hasLease: leaseWindowMs > 0, unreadSegments, ...replaced };
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return unusable("none", null);
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));

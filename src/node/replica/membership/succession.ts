@@ -60,10 +60,8 @@ export class Succession {
     }
     // A node that was never admitted has nothing to serve, and turns to the new cluster by itself.
     if (successor === undefined || !this.own.wasMember || this.#hasEnded || !this.isPeer(from, successor)) return;
-    const reason = this.reasonToEnd(from, successor);
-    if (reason === null) return;
-    const text =
-      `${reason}. If the recovery behind node ${from} was a mistake, stop its nodes, rename their state files, and start all nodes`;
+    const text = this.reasonToEnd(from, successor);
+    if (text === null) return;
     this.#hasEnded = true;
     this.node.out.put({ kind: "retired", text, isReplaced: true, isSuperseded: true });
   }

@@ -1,0 +1,44 @@
+// A file that says that a recovery has replaced a node's cluster. Without it, old nodes that restart while the new
+// cluster is down would form their old quorum, and acknowledge writes that vanish.
+import { ignoreErrors } from "../platform/errors.ts";
+import { dirname } from "../platform/paths.ts";
+import { quoted } from "../platform/shell.ts";
+import { closing, inheritOwner, openFile, readIfExists, step, syncDirectory, writeAll } from "./atomic_file.ts";
+import { segmentDirectory } from "./segment_files.ts";
+import { nameBeforeRecovery, type StateStore } from "./state_store.ts";
+
+/** Its name has the storage ID, so it does not hinder a new state file, and applies again if the old one is put back. */
+export class ReplacementMarker {
+  readonly #path: string;
+
+  constructor(private readonly state: Pick<StateStore, "path" | "machine">, storageId: string) {
+    this.#path = segmentDirectory(state.path, storageId).replace(/log$/, "replaced");
+  }
+
+  /** Returns why the node has stopped; `null` if there is no marker. Throws a `StateError`. */
+  read(): string | null {
+    const bytes = readIfExists(this.state.machine, this.#path);
+    if (bytes === null) return null;
+    return new TextDecoder().decode(bytes).trim() || "this node stops, because its cluster was replaced by a recovery";
+  }
+
+  /** Creates the marker durably. Throws a `StateError`. */
+  write(reason: string): void {
+    const { machine } = this.state;
+    closing(openFile(machine, this.#path, { write: true, create: true, mode: 0o600 }), (file) => {
+      inheritOwner(machine, this.#path);
+      // An empty file counts too, and fits on a full disk.
+      ignoreErrors(() => writeAll(file, new TextEncoder().encode(`${reason}\n`)));
+      step("sync", this.#path, () => file.syncSync());
+    });
+    syncDirectory(machine, dirname(this.#path));
+  }
+
+  /** The operator's two choices. */
+  get advice(): string {
+    const { path, machine } = this.state;
+    return `To join the new cluster, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}, and ` +
+      "start this node again. If the recovery was a mistake, stop its nodes and rename their state files instead; " +
+      `then run rm ${quoted(this.#path)}, and start all nodes`;
+  }
+}
