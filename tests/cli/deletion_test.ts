@@ -1,5 +1,7 @@
+import { isOwnBackup } from "../../src/client/backup/lineage.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import { Servers } from "../support/servers.ts";
 import { startStore } from "../support/store.ts";
 import { FakeTerminal, paxos } from "./fake_terminal.ts";
 
@@ -188,6 +190,47 @@ systemTest(
     }
   },
 );
+
+systemTest("another cluster's backup needs --force on a terminal to empty a prefix, and for nothing else", async () => {
+  for (const isAttended of [true, false]) {
+    await using store = await start(isAttended);
+    const backup = withKeys(await store.output("backup -"), "app/a", "prod/a");
+    const line = "restore - --overwrite --delete --prefix";
+    for (const origin of [{ cluster_id: "other" }, { cluster: "staging", cluster_id: "other" }]) {
+      const foreign = edited(backup, origin);
+      if (isAttended) await store.needsForce(`${line} test/`, foreign, "from another cluster", "-test/old");
+      else await store.changes(`${line} test/`, foreign, "-test/old", "no key");
+      await store.changes(`${line} prod/`, foreign, "-prod/b");
+      await store.changes(`${line} unused/`, foreign, "", "no key");
+    }
+  }
+});
+
+systemTest("a backup from before a recovery empties a prefix on a terminal without --force", async () => {
+  await using old = await start();
+  await using servers = new Servers("renamed");
+  const { cluster, nodes, directory: stateDir } = servers;
+  const [file, config] = [`${stateDir}/values.json`, `${stateDir}/paxos.json`];
+  Deno.writeTextFileSync(file, await old.output("backup -"));
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, stateDir, join: true }));
+  assertEquals((await paxos(["recover", "A", "--from", file, "--config", config])).code, 0);
+  await servers.start("A", { join: true });
+  const { kv } = await servers.client();
+  assertEquals((await kv.put("new/a", "1")).outcome, "chosen");
+  const terminal = Object.assign(new FakeTerminal(), { isAttended: () => true });
+  const { code } = await paxos(["restore", file, "--prefix", "new/", "--delete", "--config", config], terminal);
+  assertEquals([code, Object(await kv.list("new/")).entries], [0, []]);
+});
+
+Deno.test("a backup is related by the cluster's name if it has no ID, or the cluster was rebuilt without a record", () => {
+  const status = { clusterId: "new", nodeInstanceNumber: 1e11 };
+  const origin = { cluster: "shop", cluster_id: "old", instance: 7 };
+  assert(isOwnBackup({ cluster: "shop" }, "shop", status));
+  assert(!isOwnBackup({ cluster: "staging" }, "shop", status));
+  assert(isOwnBackup(origin, "shop", status));
+  assert(!isOwnBackup(origin, "shop", { ...status, nodeInstanceNumber: 100_000 }));
+  assert(!isOwnBackup(origin, "shop", { ...status, predecessors: [["other", 7]] }));
+});
 
 systemTest("--strip-prefix leaves out a job's record, and --prefix alone copies it with warnings", async () => {
   await using store = await start();

@@ -40,8 +40,8 @@ export class Deletion {
     }
   }
 
-  /** Call this before any write. Throws a `ConfigurationError` if the deletions cannot be meant. */
-  review(plan: Plan): void {
+  /** Call this before any write. Rejects with a `ConfigurationError` if the deletions cannot be meant. */
+  async review(plan: Plan, isOwnBackup: () => Promise<boolean>): Promise<void> {
     const { source: name, isIntact, origin: { prefix: saved } } = this.file;
     if (this.prefix !== this.#covered) this.#checkCopy(plan);
     else if (saved) this.#checkExport(plan, saved);
@@ -54,8 +54,13 @@ export class Deletion {
         "Check that it lacks no keys",
       );
     }
-    if (this.source.count === 0 && this.selection.strip !== "") {
-      this.#refuseIfAttended(plannedKeys(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
+    if (this.source.count > 0 || !this.options.isAttended) return;
+    if (this.selection.strip !== "") {
+      this.#refuseAny(plannedKeys(plan, "delete"), `${name} has no keys in ${this.#covered}`, "Check --prefix");
+    } else if (this.selection.only !== "" && !await isOwnBackup()) {
+      // Only the cluster's own backup proves that the prefix was once empty.
+      const problem = `${name} was saved from another cluster and has no keys in ${this.#covered}`;
+      this.#refuseAny(plannedKeys(plan, "delete"), problem, "Check that it is the right backup");
     }
   }
 

@@ -1,5 +1,6 @@
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Decision } from "./decision.ts";
+import type { Predecessor } from "./successor.ts";
 import type { Member } from "../state/members.ts";
 import type { Diagnostic } from "./diagnostic.ts";
 import type { KeyLease, KeyLeaseDetails, Row, StepFailure, Tombstone } from "../state/store/steps.ts";
@@ -170,6 +171,12 @@ export interface StatusResult extends Result<"status"> {
   readonly capacity?: readonly CapacityReport[];
   /** The type of the file system that holds the node's state, if that does not outlast a reboot or a container. */
   readonly volatileFileSystem?: string;
+  /**
+   * The clusters that recoveries have replaced with this one. Releases up to 0.6 do not report them.
+   *
+   * @internal
+   */
+  readonly predecessors?: readonly Predecessor[];
   /** Present if the node has `--http`. */
   readonly credentials?: {
     /** A fingerprint of the named tokens and their rights, or "none"; `null` if the node asks for no token at all. */

@@ -24,7 +24,7 @@ import {
   unionOf,
   whole,
 } from "./shapes.ts";
-import { member, name, proposalId, update } from "./peer_shapes.ts";
+import { member, name, predecessors, proposalId, update } from "./peer_shapes.ts";
 import { detailedLease, keyChange, leaseId, revision, row } from "./store_shapes.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -176,6 +176,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       noQuota: text(),
       capacity,
       volatileFileSystem: text(),
+      predecessors,
       credentials: openRecord({
         tokens: orNull(text()),
         certificateExpiresMs: orNull(whole()),

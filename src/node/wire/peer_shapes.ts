@@ -122,7 +122,7 @@ const progress = recordOf<Progress>("remove", {
 });
 /** A monotonic clock has an arbitrary origin, so readings may be negative. */
 const clockReading = typed("number");
-const predecessors = listOf(tuple([name, whole()]), 64);
+export const predecessors: Shape = listOf(tuple([name, whole()]), 64);
 const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks: flag }, {
   program: text(64),
   founders: listOf(name),
