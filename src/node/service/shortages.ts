@@ -28,7 +28,9 @@ export function shortageFindings(name: string, status: Levels): ShortageFinding[
     )),
     ...status.volatileFileSystem === undefined ? [] : [volatileState(name, status.volatileFileSystem)],
     ...store.map((report): ShortageFinding => ({ ...report, level: "warning", source: "store" })),
-    ...refusals.map((report): ShortageFinding => ({ ...report, level: "warning", source: "refusals" })),
+    ...refusals.map((report): ShortageFinding => (
+      { ...report, level: report.code === WRITE_REFUSED ? "notice" : "warning", source: "refusals" }
+    )),
   ];
 }
 
