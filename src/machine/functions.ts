@@ -4,10 +4,6 @@ import type { Applied, Command, CommandPlace, PlacedMachine } from "../node/stat
 import { Handlers } from "./handlers.ts";
 import { fromJson } from "../node/state/json.ts";
 
-function refuseTimers(): never {
-  throw new Error("a machine with initial has no timers: move its state into collections");
-}
-
 /** A `Definition` with its type parameters erased. */
 export interface Functions {
   readonly initial: unknown;
@@ -28,8 +24,7 @@ export class FunctionMachine implements PlacedMachine {
   }
 
   apply(command: Command): Applied {
-    const timers = { schedule: refuseTimers, cancel: refuseTimers };
-    const result = this.#handlers.command(this.#state, command, this[PLACE], timers);
+    const result = this.#handlers.command(this.#state, command, this[PLACE]);
     return { applied: true, ...(result !== undefined && { result }) };
   }
 

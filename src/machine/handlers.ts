@@ -4,6 +4,7 @@ import { parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./keyed/definition.ts";
 import { Random } from "./random.ts";
+import { timersArgument } from "./timers_argument.ts";
 
 type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment: Moment, timers?: Timers) => unknown>>;
 
@@ -23,11 +24,14 @@ export class Handlers {
   }
 
   /** Runs the command, or the list of commands, that the value contains. */
-  command(state: unknown, command: Command, place: CommandPlace, timers: Timers): string | undefined {
+  command(state: unknown, command: Command, place: CommandPlace, timers?: Timers): string | undefined {
     const { calls, isList } = parseCommands(command, Object.keys(this.#commands), this.isObject);
     const moment = momentAt(place);
     const results = calls.map(([name, argument]) =>
-      synchronous(name, this.#commands[name]!(state, argument, moment, timers))
+      synchronous(
+        name,
+        this.#commands[name]!(state, argument, moment, ...timersArgument(this.#commands[name]!, timers)),
+      )
     );
     const text: string | undefined = JSON.stringify(isList ? results : results[0]);
     const bytes = utf8Bytes(text ?? "");

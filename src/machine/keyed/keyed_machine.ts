@@ -12,6 +12,7 @@ import { Contents } from "../../node/state/store/contents.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { Store } from "../../node/state/store/store.ts";
 import { Handlers, momentAt, synchronous } from "../handlers.ts";
+import { timersArgument } from "../timers_argument.ts";
 import { checkJson, StoredCollection } from "./collection.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
@@ -42,8 +43,8 @@ function createProgram(definition: KeyedFunctions): Program {
       handlers.command(open(keys), command, place, timersOf(keys, definition.commands, place)),
     query: (keys, key, place) => handlers.query(open(keys), key, place),
     upgrade(keys, old, place) {
-      const timers = timersOf(keys, definition.commands, place);
-      synchronous("upgrade", definition.upgrade?.(open(keys), old as never, momentAt(place), timers));
+      const timers = timersArgument(definition.upgrade, timersOf(keys, definition.commands, place)) as [Timers];
+      synchronous("upgrade", definition.upgrade?.(open(keys), old as never, momentAt(place), ...timers));
     },
     inspect(saved) {
       const { rows } = new Contents();
