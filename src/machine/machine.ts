@@ -48,6 +48,7 @@ import type { Commands, Definition, Edition, MachineClass, Queries } from "./def
 import { FunctionMachine, type Functions } from "./functions.ts";
 import type * as keyed from "./keyed/definition.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
+import { tieUpgradeToVersion } from "./own_upgrade.ts";
 import { DUE, Versions } from "./versions.ts";
 import { fromJson } from "../node/state/json.ts";
 
@@ -82,8 +83,9 @@ export function defineMachine<
 /** Wraps a custom `StateMachine` class with a name and versions. */
 export function defineMachine(definition: ClassDefinition): new () => StateMachine;
 export function defineMachine(
-  definition: Edition & Functions | KeyedFunctions | ClassDefinition,
+  given: Edition & Functions | KeyedFunctions | ClassDefinition,
 ): new () => StateMachine {
+  const definition = tieUpgradeToVersion(given);
   if ("class" in definition) {
     const { class: Custom } = definition;
     return class extends Versions {
@@ -144,7 +146,7 @@ export function setTime(machine: StateMachine, now: number): void {
   if (failures.length > 0) throw new Error(failures[0]);
 }
 
-/** A definition that spreads the previous one must not repeat its migration. */
+/** Since 0.5, a keyed machine skips the previous version's migration even if it names that function again. */
 function withOwnUpgrade(definition: KeyedFunctions): KeyedFunctions {
   const { upgrade, ...rest } = definition;
   return upgrade === Object(definition.previous).definition?.upgrade ? rest : definition;
