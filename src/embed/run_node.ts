@@ -27,6 +27,7 @@ import { absolutePath } from "../system/platform/runtime.ts";
 import { serverPlatform } from "../system/platform/server_platform.ts";
 import { temporaryDirectory } from "../system/storage/temporary_directory.ts";
 import { ClusterLog } from "../server/host/cluster_log.ts";
+import { COMMANDS_RUN_ONCE } from "../server/host/execution_notice.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
 import { catchingErrors, openLocalClient, untilReady } from "./own_node.ts";
@@ -137,6 +138,9 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     if (event.kind === "retired") removal = event.text;
     // Copying runs the event's getters now, before the node's state changes.
     if (options.log) log({ ...event });
+    else if (event.kind === "notice" && event.change === COMMANDS_RUN_ONCE) {
+      console.error(`Node ${name}: ${event.text}`);
+    }
   };
   const server = await Server.start({
     name,
