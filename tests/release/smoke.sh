@@ -81,6 +81,9 @@ for _ in $(seq 60); do "$@" kv put size large "${config[@]}" && break || sleep 1
 test "$("$@" kv get size "${config[@]}")" = large
 "$@" kv export "${config[@]}" | grep '"size"'
 "$@" kv history size "${config[@]}" | grep large
+# A build that lacked the YAML parser would still start.
+echo "release: 1.10" | "$@" kv import - --format yaml "${config[@]}"
+test "$("$@" kv get release "${config[@]}")" = 1.10
 
 # Each platform has its own limit on datagrams, and its own ways to lock, replace and measure files.
 seq 20000 >"$dir/numbers"

@@ -1,7 +1,9 @@
 // The only file that uses @std/yaml. Its failsafe schema keeps `1.10` and `007`, but the result shows neither lines nor
 // quotes nor aliases. So the text gets marks with line numbers before it is parsed, and `unmarked` removes them again.
-import { parseAll } from "@std/yaml/parse";
 import type { Collector } from "./collector.ts";
+
+// A project that links the checkout without JSR lists our imports itself, and its list may be older than this one.
+const std: typeof import("@std/yaml/parse") | Error = await import("@std/yaml/parse").catch((error: Error) => error);
 
 /** Its strings have marks, and its merge keys are not applied. */
 export type YamlNode = string | null | YamlNode[] | { [name: string]: YamlNode };
@@ -23,6 +25,12 @@ const PLACES = new RegExp(`\n|${ALIAS.source}|${WORD}|${END_OF_NAME}|${EMPTY_ELE
 
 /** Returns the documents. The lines of `text` must end in `\n`. */
 export function parseYaml(text: string, keys: Collector): YamlNode[] {
+  if (std instanceof Error) {
+    const [reason] = std.message.split("\n", 1);
+    const entry = '"@std/yaml/parse": "npm:deno-std@1.4.0/yaml/parse.js"';
+    const advice = `in a Deno project without access to JSR, add ${entry} to the scope for paxos in deno.json`;
+    keys.refuse(0, `the YAML parser cannot be loaded (${reason}): ${advice}`);
+  }
   if (/\ufdd0|\\u(0000)?fdd0/i.test(text)) keys.refuse(0, "it has the reserved character U+FDD0: remove it");
   let [line, warnings] = [1, 0];
   const marked = text.replace(PLACES, (found) => {
@@ -35,7 +43,7 @@ export function parseYaml(text: string, keys: Collector): YamlNode[] {
   // The parser builds an error for each warning, which takes longer than reading the line.
   const onWarning = () => ++warnings > 20_000 && keys.refuse(0, "over 20000 lines lack indentation: indent them");
   try {
-    return parseAll(marked, { schema: "failsafe", onWarning }) as YamlNode[];
+    return std.parseAll(marked, { schema: "failsafe", onWarning }) as YamlNode[];
   } catch (error) {
     if (!(error instanceof SyntaxError && "line" in error)) throw error;
     // The rest of the message quotes the file, which may hold secrets.
