@@ -19,6 +19,16 @@ jobs:
           fetch-depth: 0
       - run: .ci/run
 
+  # .ci/run has only a copy of the standard library, and our own declarations for it.
+  plain-test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - run: npm install --global --no-fund --no-audit deno@2.9.6
+      - run: deno test
+      - run: deno check main.ts src tests/std
+
   smoke:
     strategy:
       fail-fast: false

@@ -8,6 +8,7 @@ import { selfCommand, V8_FLAGS } from "../../src/cli/shared/self.ts";
 import { VERSION } from "../../src/version.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
+import typedMap from "../std/import_map.json" with { type: "json" };
 import { documents, read } from "../support/documents.ts";
 
 const root = new URL("../../", import.meta.url);
@@ -38,6 +39,21 @@ Deno.test("each import map resolves itself, the package's exports and the import
   }
 });
 
+Deno.test("the typed import map leads each standard module through tests/std to the npm copy", () => {
+  const entries = (imports: Record<string, string>) =>
+    Object.entries(imports).filter(([name]) => name.startsWith("@std/"));
+  const declared = entries(typedMap.imports).filter(([, target]) => target.startsWith("./"));
+  assertEquals(declared.map(([name]) => name), entries(deno.imports).map(([name]) => name));
+  assertEquals(entries(typedMap.scopes["./"]), entries(map.imports));
+  assertEquals(typedMap.imports["playwright-core"], map.imports["playwright-core"]);
+});
+
+systemTest("each export of tests/std states its type, because it would otherwise be `any`", () => {
+  for (const target of Object.values(typedMap.imports).filter((target) => target.startsWith("./"))) {
+    assertEquals(read(`tests/std/${target}`).text.match(/^export (?!const \w+: ).*/gm), null, target);
+  }
+});
+
 systemTest("package.json, the documents and the release workflow pin the Deno version that CI tests", () => {
   const tested = /^deno_version=(.*)$/m.exec(read(".ci/common").text)![1];
   assertEquals(npm.peerDependencies.deno, tested);
@@ -46,11 +62,12 @@ systemTest("package.json, the documents and the release workflow pin the Deno ve
   }
 });
 
-Deno.test("every task that loads modules uses the npm import map", () => {
+Deno.test("every task that loads modules uses the npm import map, or the typed one to check types", () => {
   for (const [name, task] of Object.entries(deno.tasks)) {
     for (const command of task.command.split("&&")) {
       const loads = /^\s*deno (run|test|check|doc|compile) /.test(command);
-      assertEquals(command.includes("--import-map=src/npm_import_map.json"), loads, `${name}: ${command}`);
+      const path = command.includes("deno check ") ? "tests/std/import_map.json" : "src/npm_import_map.json";
+      assertEquals(command.includes(`--import-map=${path}`), loads, `${name}: ${command}`);
     }
   }
 });

@@ -162,7 +162,7 @@ scaledTest("damaged YAML is read or refused, and the marks do not change what th
     const text = SETTINGS.slice(0, at) + inserted + SETTINGS.slice(at + random.below(3));
     if (read(text).values === null) continue;
     using _ = Collector.collect("in", { warn: () => {} }, (keys) => {
-      assertEquals(withoutMarks(parseYaml(text, keys)), parseAll(text, { schema: "failsafe" }), text);
+      assertEquals<unknown>(withoutMarks(parseYaml(text, keys)), parseAll(text, { schema: "failsafe" }), text);
     });
     compared++;
   }
