@@ -10,8 +10,10 @@ const MAX_STATE_BYTES = 2000;
 
 /** Gives the state a small store, and with `crowded` a session table that grows like a server's but is soon full. */
 export function withSmallLimits(state: ChainState, crowded: boolean): ChainState {
-  const shrink = (rules: Rules): Rules =>
-    rules.hasTransactions ? { ...rules, maxStateBytes: MAX_STATE_BYTES, ...(crowded && CROWDED) } : rules;
+  // The store is small in every protocol version. If an upgrade lowered the limit, it could leave the store full for good.
+  const shrink = (rules: Rules): Rules => (
+    { ...rules, maxStateBytes: MAX_STATE_BYTES, ...(crowded && rules.hasTransactions && CROWDED) }
+  );
   let [given, small] = [state.rules, shrink(state.rules)];
   Object.defineProperty(state, "quota", {
     get: () => Reflect.get(ChainState.prototype, "quota", state) && MAX_STATE_BYTES,

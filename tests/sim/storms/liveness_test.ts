@@ -3,6 +3,7 @@ import { replay } from "../../../src/sim/shrink/replay.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step } from "../shrink/schedule_builder.ts";
+import { assertStormsPass } from "./storms.ts";
 
 /** Proposes one update at a time, like a node with the tiny entries of `--faults log`. */
 class UnbatchedNode extends FollowingNode {
@@ -11,6 +12,10 @@ class UnbatchedNode extends FollowingNode {
     return entry?.updates ? { ...entry, updates: entry.updates.slice(0, 1) } : entry;
   }
 }
+
+longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
+  assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
+});
 
 longTest("working off a storm's queued writes does not count as a livelock", () => {
   const steps = Array.from({ length: 900 }, (_, index): Step[] => {
