@@ -1,4 +1,6 @@
 // HTTP/2 with and without TLS, through the runtime's client and as raw frames.
+import { Buffer } from "node:buffer";
+import { withoutResets } from "../../../src/server/http/connections/http2_resets.ts";
 import { bodyOf } from "../../../src/server/http/requests.ts";
 import { text, withBody } from "../../../src/server/http/responses.ts";
 import type { Exchange } from "../../../src/server/http/connections/exchange.ts";
@@ -6,11 +8,13 @@ import { assert, assertEquals, assertRejects } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { until } from "../../support/until.ts";
 import {
+  ACK,
   CANCEL,
   DATA,
   END_STREAM,
   frame,
   framesOf,
+  GOAWAY,
   HEADERS,
   INTERNAL_ERROR,
   NO_ERROR,
@@ -20,6 +24,7 @@ import {
   request,
   reset,
   RST_STREAM,
+  SETTINGS,
   WINDOW_UPDATE,
 } from "./frames.ts";
 import { echo, openPort, type RawClient, streamed, TRANSPORTS, untilDisconnected } from "./port.ts";
@@ -31,6 +36,44 @@ async function ping(client: RawClient): Promise<void> {
   await client.send(frame(PING, 0, 0, "12345678"));
   await client.receive(() => count() > before);
 }
+
+const goaways = (client: RawClient) => framesOf(client.received, 0).filter(({ type }) => type === GOAWAY);
+
+Deno.test("resets are taken out of HTTP/2 input in order, however it is split", async () => {
+  const before = PREFACE + request(1, "PUT") + frame(DATA, 0, 1, reset(1, CANCEL).repeat(30));
+  const invalid = reset(0, CANCEL) + reset(2, CANCEL) + reset(5, CANCEL) + frame(RST_STREAM, 0, 1, "12345");
+  const input = Buffer.from(before + reset(1, CANCEL) + invalid + reset(3, NO_ERROR) + reset(1, CANCEL), "latin1");
+  async function* split(size: number): AsyncGenerator<Uint8Array> {
+    const reused = new Uint8Array(size);
+    for (let at = 0; at < input.length; at += size) yield reused.subarray(0, input.copy(reused, 0, at));
+  }
+  for (let size = 1; size <= input.length; size++) {
+    const parts: Uint8Array[] = [];
+    const cancel = (id: number) => parts.push(Buffer.from(`<${id}>`));
+    for await (const part of withoutResets(split(size), () => 3, cancel)) parts.push(part);
+    assertEquals(Buffer.concat(parts).toString("latin1"), `${before}<1>${invalid}<3><1>`, `parts of ${size} bytes`);
+  }
+});
+
+systemTest("HTTP/2 takes a request with 256 headers, and resets only the stream of one with more", async () => {
+  await using port = openPort("plain", echo);
+  const client = await port.connect("h2");
+  const headers = (length: number) => Object.fromEntries(Array.from({ length }, (_, index) => [`x-${index}`, "1"]));
+  await client.send(PREFACE + request(1, "GET", "/", headers(257)) + request(3, "GET", "/", headers(256)));
+  await client.receive(() => framesOf(client.received, 3).length);
+  assertEquals([1, 3].map((id) => framesOf(client.received, id)[0]?.type), [RST_STREAM, HEADERS]);
+});
+
+systemTest("HTTP/2 takes more than 1,000 empty DATA frames in the life of a connection", async () => {
+  await using port = openPort("plain", echo);
+  const client = await port.connect("h2");
+  await client.send(PREFACE + request(1, "PUT") + frame(DATA, 0, 1).repeat(990));
+  await ping(client);
+  // nghttp2 allows 33 more for each full second on its own clock.
+  await new Promise((resolve) => setTimeout(resolve, 1050));
+  await client.send(frame(DATA, 0, 1).repeat(30) + frame(DATA, END_STREAM, 1, "whole"));
+  await client.receive(/whole/);
+});
 
 for (const transport of TRANSPORTS) {
   const test = (name: string, fn: () => Promise<void>) => systemTest(`HTTP/2 on a ${transport} port ${name}`, fn);
@@ -173,6 +216,50 @@ for (const transport of TRANSPORTS) {
     assert(!polls[2]!.signal.aborted);
     client.connection.close();
     await until("the last poll is aborted", () => polls[2]!.signal.aborted);
+  });
+
+  test("keeps a connection whose client cancels 2,000 long polls, and ends each of them", async () => {
+    let [begun, ended, newestId] = [0, 0, 1];
+    const change = Promise.withResolvers<void>();
+    await using port = openPort(transport, (exchange) => {
+      if (exchange.url.endsWith("/kept")) return change.promise.then(() => text(200, "changed"));
+      begun++;
+      exchange.onEnd = () => ended++;
+      return untilDisconnected(exchange);
+    });
+    const client = await port.connect("h2");
+    await client.send(PREFACE + request(1, "GET", "/kept"));
+    await ping(client);
+    await client.send(frame(SETTINGS, ACK, 0));
+    // All 200 streams are in use, so each new poll needs the place of the one that was cancelled just before it.
+    let ids = Array.from({ length: 199 }, () => newestId += 2);
+    await client.send(ids.map((id) => request(id, "GET")).join(""));
+    for (let cancelled = 0;; cancelled += ids.length) {
+      await client.receive(() =>
+        goaways(client).length > 0 || (begun === cancelled + ids.length && ended === cancelled)
+      );
+      assertEquals(goaways(client), []);
+      if (cancelled >= 2000) break;
+      const old = ids;
+      ids = old.map(() => newestId += 2);
+      await client.send(ids.map((id, index) => reset(old[index]!, CANCEL) + request(id, "GET")).join(""));
+    }
+    // A reset can also cross its response, and then names a closed stream.
+    await client.send(reset(3, CANCEL).repeat(2000));
+    await ping(client);
+    change.resolve();
+    await client.receive(/changed/);
+    assertEquals([goaways(client), framesOf(client.received, 3)], [[], []]);
+  });
+
+  test("sends GOAWAY to a client that resets 1,500 requests as it sends them", async () => {
+    await using port = openPort(transport, untilDisconnected);
+    const client = await port.connect("h2");
+    const ids = Array.from({ length: 1500 }, (_, index) => 2 * index + 1);
+    await client.send(
+      PREFACE + request(1, "GET") + ids.map((id) => request(id + 2, "GET") + reset(id + 2, CANCEL)).join(""),
+    );
+    await client.receive(() => goaways(client).length);
   });
 
   test("streams a body, breaks a failed one off, and cancels an abandoned one", async () => {

@@ -5,7 +5,7 @@ import { RequestError } from "../requests.ts";
 
 const REQUEST_LINE = /^([\w!#$%&'*+.^`|~-]+) ([!-~\x80-\xff]+) HTTP\/1\.([01])\r?$/;
 const FIELD = /^[\w!#$%&'*+.^`|~-]+:[\t -~\x80-\xff]*\r?$/;
-const MAX_FIELDS = 256;
+export const MAX_FIELDS = 256;
 
 export interface RequestHead {
   readonly method: string;

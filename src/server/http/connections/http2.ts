@@ -5,7 +5,8 @@ import { nextTurn } from "../../../system/net/tls_termination.ts";
 import type { ByteStream } from "../../../system/platform/platform.ts";
 import { RequestError } from "../requests.ts";
 import { currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
-import { decodeTarget, Fields } from "./http1_head.ts";
+import { decodeTarget, Fields, MAX_FIELDS } from "./http1_head.ts";
+import { resetStreamOf, withoutResets } from "./http2_resets.ts";
 
 /** An upload that waits for its turn buffers a whole window. So a connection with more than a few large ones gets narrow windows. */
 const [WIDE_BYTES, NARROW_BYTES, FEW_UPLOADS] = [2 ** 20, 2 ** 16, 4];
@@ -13,7 +14,13 @@ const OPTIONS = {
   settings: { maxConcurrentStreams: 200, initialWindowSize: WIDE_BYTES },
   /** In megabytes. Each stream may have one piece of its response queued. */
   maxSessionMemory: 64,
+  /** As many as in HTTP/1.1, and the four pseudo-headers. Each cookie may be a header of its own. */
+  maxHeaderListPairs: MAX_FIELDS + 4,
+  /** This count never falls, and includes empty DATA frames, which are valid. nghttp2 still limits their rate. */
+  maxSessionInvalidFrames: 2 ** 32 - 1,
 };
+/** `close` would end a stream first, and a client would take a part of the response for the whole. So it is destroyed with this. */
+const BROKEN_OFF = new Error("the exchange was broken off");
 
 /** Resolves when the connection should be closed. */
 export async function serveHttp2(
@@ -29,10 +36,17 @@ export async function serveHttp2(
   // Resolves when the latest write is sent. Reads and responses wait for it, because `node:http2` ignores the socket's backpressure.
   let sent: Promise<unknown> = Promise.resolve();
   let turn: Promise<unknown> | null = null;
+  const requests = new Map<number, ServerHttp2Stream>();
+  let [newestId, cancelledId] = [0, 0];
+  const frames = withoutResets(input, () => newestId, (id) => {
+    cancelledId = id;
+    requests.get(id)?.destroy(BROKEN_OFF);
+  });
   const socket = new Duplex({
-    // Copy the bytes, because the read buffer is reused.
-    read: () => void sent.then(() => input.next()).then(({ value }) => value ? socket.push(value.slice()) : end(), end),
+    read: () => void sent.then(() => frames.next()).then(({ value }) => value ? socket.push(value) : end(), end),
     write(bytes, _, done) {
+      // Each write is one frame. A reset must not be answered with a reset (RFC 9113, section 5.4.2).
+      if (resetStreamOf(bytes) === cancelledId) return done();
       // Write the frames of one turn together. Nagle's algorithm, which `Deno.TlsConn` cannot turn off, would delay separate writes.
       turn ??= nextTurn().then(() => turn = null);
       sent = turn.then(() => stream.write(bytes)).catch(end);
@@ -54,7 +68,9 @@ export async function serveHttp2(
   };
   socket.on("error", end).on("close", end).on("finish", end);
   session.on("error", end).on("stream", async (request: ServerHttp2Stream, headers: IncomingHttpHeaders) => {
-    request.on("error", () => {});
+    const id = newestId = request.id!;
+    requests.set(id, request);
+    request.on("error", () => {}).on("close", () => requests.delete(id));
     // Leave nghttp2's callback first, because nothing may be sent from within it. A microtask is not enough: Deno runs those there too.
     await nextTurn();
     const exchange = exchangeOf(request, headers, link);
@@ -85,8 +101,7 @@ function exchangeOf(request: ServerHttp2Stream, given: IncomingHttpHeaders, link
   const headers = new Fields();
   for (const [name, value] of Object.entries(given)) headers.add(name, `${value}`);
   const url = `http://${given[":authority"] ?? given.host}${path}`;
-  // `close` would end the stream first, and a client would take a part of the response for the whole.
-  const reset = (): void => void request.destroy(new Error("the exchange was broken off"));
+  const reset = (): void => void request.destroy(BROKEN_OFF);
   const exchange = new Exchange(given[":method"]!, url, headers, { link, reset });
   request.on("close", () => exchange.disconnected());
   if (!request.endAfterHeaders) exchange.body = partsOf(request, exchange);
