@@ -1,5 +1,6 @@
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import { describeEntry, type Entry } from "../../node/state/entry.ts";
+import type { Member } from "../../node/state/members.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { Effect } from "../../node/replica/ports.ts";
@@ -8,20 +9,30 @@ import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
 
+/** Stands for the storage ID of a host that has reported no save. Its votes count, because a custom host may never report one. */
+const UNKNOWN = "";
+
 interface Ballot {
   readonly proposal: string;
   readonly proposer: string;
   entry: Entry | null;
-  readonly acceptors: Set<string>;
+  /** The storage IDs that have voted under each name. */
+  readonly acceptors: Map<string, readonly string[]>;
 }
 
 /**
  * Agreement: no instance ever decides two values.
  *
  * It counts the votes of the acceptors, so it knows a decision before any node does. What the nodes announce must match.
+ * A vote counts only if the member list of its instance allows the storage ID that cast it.
  */
 export class AgreementChecker implements Checker {
   #ballots = new Map<number, Map<string, Ballot>>();
+  /**
+   * The storage IDs in each name's last two saves. Messages name none, but a node saves right before it reveals a new vote. It may have
+   * cast that vote under the previous ID, and then learned that its state file was rolled back.
+   */
+  #storageIds = new Map<string, readonly [latest: string, previous: string]>();
 
   constructor(readonly chain: TrueChain) {}
 
@@ -29,7 +40,7 @@ export class AgreementChecker implements Checker {
     if (message.type !== "accept" && message.type !== "accepted") return null;
     const ballot = this.#ballot(message.instanceNumber, message.proposalId);
     if (message.type === "accept") ballot.entry ??= message.value;
-    else ballot.acceptors.add(name);
+    else this.#addVote(ballot, name);
     return this.#count(message.instanceNumber, ballot);
   }
 
@@ -40,12 +51,18 @@ export class AgreementChecker implements Checker {
   }
 
   /** Counts a saved vote, since a proposer need not send its own. */
-  saved(name: string, { instanceNumber, acceptor: { acceptedId, acceptedValue } }: NodeState): Violation | null {
+  saved(name: string, { memory, instanceNumber, acceptor }: NodeState): Violation | null {
+    const { acceptedId, acceptedValue } = acceptor;
+    this.#storageIds.set(name, [memory, this.#storageIds.get(name)?.[0] ?? memory]);
     if (acceptedId === null) return null;
     const ballot = this.#ballot(instanceNumber, acceptedId);
     ballot.entry ??= acceptedValue;
-    ballot.acceptors.add(name);
+    this.#addVote(ballot, name);
     return this.#count(instanceNumber, ballot);
+  }
+
+  lost(name: string): void {
+    this.#storageIds.delete(name);
   }
 
   announced({ name }: Witness, effect: Effect): Violation | null {
@@ -54,7 +71,8 @@ export class AgreementChecker implements Checker {
     // A proposer that votes last decides in the same step. It saves the decision, and its vote is neither saved nor sent.
     if (!effect.beforeSave && !this.chain.decisions.has(instanceNumber)) {
       const ballots = [...this.#ballots.get(instanceNumber)?.values() ?? []];
-      ballots.findLast(({ proposer }) => proposer === name)?.acceptors.add(name);
+      const own = ballots.findLast(({ proposer }) => proposer === name);
+      if (own !== undefined) this.#addVote(own, name);
     }
     // Count all ballots again, because the members of this instance may have become known only now.
     for (const ballot of this.#ballots.get(instanceNumber)?.values() ?? []) {
@@ -62,7 +80,9 @@ export class AgreementChecker implements Checker {
       if (violation !== null) return violation;
     }
     // A cluster of one sends nothing before it decides.
-    if (this.chain.before(instanceNumber)?.members.members.length === 1 && !this.chain.decisions.has(instanceNumber)) {
+    const members = this.chain.before(instanceNumber)?.members.members;
+    const sole = members?.length === 1 ? members[0] : undefined;
+    if (sole?.name === name && mayVote(sole, this.#idsOf(name)) && !this.chain.decisions.has(instanceNumber)) {
       this.chain.decisions.set(instanceNumber, { entry, proposal: "its own proposal", acceptors: [name] });
     }
     const decision = this.chain.decisions.get(instanceNumber);
@@ -76,13 +96,21 @@ export class AgreementChecker implements Checker {
   #ballot(instanceNumber: number, id: ProposalId): Ballot {
     const ballots = getOrInsert(this.#ballots, instanceNumber, () => new Map<string, Ballot>());
     const proposal = formatProposalId(id);
-    return getOrInsert(ballots, proposal, () => ({ proposal, proposer: id.node, entry: null, acceptors: new Set() }));
+    return getOrInsert(ballots, proposal, () => ({ proposal, proposer: id.node, entry: null, acceptors: new Map() }));
+  }
+
+  #addVote({ acceptors }: Ballot, name: string): void {
+    acceptors.set(name, [...acceptors.get(name) ?? [], ...this.#idsOf(name)]);
+  }
+
+  #idsOf(name: string): readonly string[] {
+    return this.#storageIds.get(name) ?? [UNKNOWN];
   }
 
   #count(instanceNumber: number, { proposal, entry, acceptors }: Ballot): Violation | null {
     const members = this.chain.before(instanceNumber)?.members.members;
     if (members === undefined || entry === null) return null;
-    const voters = members.filter(({ name }) => acceptors.has(name));
+    const voters = members.filter((member) => mayVote(member, acceptors.get(member.name) ?? []));
     if (2 * voters.length <= members.length) return null;
     const before = this.chain.decisions.get(instanceNumber);
     const decision = { entry, proposal, acceptors: voters.map(({ name }) => name) };
@@ -91,6 +119,11 @@ export class AgreementChecker implements Checker {
     const message = `instance ${instanceNumber} is decided twice: ${describe(before)}, and ${describe(decision)}`;
     return { kind: "agreement", message };
   }
+}
+
+/** Whether one of the storage IDs may vote in the member's seat. Any may take an open seat. */
+function mayVote({ memory }: Member, storageIds: readonly string[]): boolean {
+  return storageIds.some((id) => memory === null || id === memory || id === UNKNOWN);
 }
 
 function describe({ entry, proposal, acceptors }: Decision): string {

@@ -14,6 +14,7 @@ import { PromiseChecker } from "../../../src/sim/checkers/promises.ts";
 import { ProposalChecker } from "../../../src/sim/checkers/proposals.ts";
 import { TrueChain } from "../../../src/sim/checkers/true_chain.ts";
 import { ValidityChecker } from "../../../src/sim/checkers/validity.ts";
+import { bootstrappedStates } from "../../../src/sim/world/bootstrap.ts";
 import type { Violation } from "../../../src/sim/world/events.ts";
 import { runStorm } from "../../../src/sim/storms/storm.ts";
 import type { Subject } from "../../../src/sim/storms/subject.ts";
@@ -130,6 +131,64 @@ Deno.test("the agreement checker counts a vote that was saved but not sent befor
   decide(agreement, ["A", "B"], 0, 1, "A", "x");
   assertEquals(agreement.survived("B", stateFile([], [2, "C", "y"])), null);
   assertViolation(agreement.survived("C", stateFile([], [2, "C", "y"])), "agreement", "decided twice");
+});
+
+/** An agreement checker for members with the storage IDs a0, b0 and so on. */
+function agreementOf(...names: string[]): AgreementChecker {
+  const state = stateAfter();
+  state.restore(bootstrappedStates(names).get("A")!.snapshot);
+  return new AgreementChecker(new TrueChain(state));
+}
+
+/** The ways in which B's vote for x shows, after which B announces the decision. */
+const VOTES: Record<string, (agreement: AgreementChecker, memory: string) => void> = {
+  "saved vote": (agreement, memory) => {
+    decide(agreement, ["A"], 0, 1, "A", "x");
+    agreement.saved("B", { ...stateFile([], [1, "A", "x"]), memory });
+  },
+  "sent vote": (agreement, memory) => {
+    agreement.saved("B", { ...stateFile(["x"]), memory });
+    decide(agreement, ["A", "B"], 0, 1, "A", "x");
+  },
+  "proposer's deciding vote": (agreement, memory) => {
+    decide(agreement, ["A"], 0, 1, "B", "x");
+    agreement.saved("B", { ...stateFile(["x"]), memory });
+  },
+};
+
+for (const [kind, vote] of Object.entries(VOTES)) {
+  Deno.test(`the agreement checker counts a ${kind} only from the member's storage ID`, () => {
+    const verdict = (memory: string, before: (agreement: AgreementChecker) => void = () => {}) => {
+      const agreement = agreementOf("A", "B", "C");
+      agreement.saved("B", { ...stateFile([]), memory: "b0" });
+      before(agreement);
+      vote(agreement, memory);
+      return agreement.announced(witness("B", "x"), chosen("x"));
+    };
+    assertEquals(verdict("b0"), null);
+    assertEquals(verdict("b1"), null, "B may vote and then take a new storage ID before it saves");
+    const afterWipe = verdict("b1", (agreement) => agreement.lost("B"));
+    const afterRenewal = verdict("b1", (agreement) => agreement.saved("B", { ...stateFile([]), memory: "b1" }));
+    for (const violation of [afterWipe, afterRenewal]) assertViolation(violation, "agreement", "nothing is decided");
+  });
+}
+
+Deno.test("the agreement checker keeps the vote of a lost disk when its replacement votes too", () => {
+  const agreement = agreementOf("A", "B", "C");
+  for (const [name, memory] of [["B", "b0"], ["B", "b1"], ["C", "c0"]] as const) {
+    agreement.saved(name, { ...stateFile([], [1, "A", "x"]), memory });
+    agreement.lost(name);
+  }
+  assertEquals(agreement.chain.decisions.get(0)?.acceptors, ["B", "C"]);
+});
+
+Deno.test("the agreement checker lets only the sole member's storage ID decide alone", () => {
+  const kinds = ([["A", "a0"], ["A", "a1"], ["B", "b0"]] as const).map(([name, memory]) => {
+    const agreement = agreementOf("A");
+    agreement.saved(name, { ...stateFile(["x"]), memory });
+    return agreement.announced(witness(name, "x"), chosen("x"))?.kind;
+  });
+  assertEquals(kinds, [undefined, "agreement", "agreement"]);
 });
 
 Deno.test("the validity checker detects a chosen value that was never proposed", () => {
