@@ -228,13 +228,17 @@ export class LivenessPhase implements Scheduler {
       this.#step({ kind: "crash", node });
       this.#step({ kind: "configure", node, founders });
     }
+    // A node that has voted keeps its wrong list. Only a heartbeat shows that its file was corrected, and release 0.1 has none.
+    const keepsWrongList = ({ node }: Host): boolean =>
+      node !== null && node.state.members.names.join() !== founders.join();
+    if (this.world.options.apart?.founded.size === 0) this.#upgradeAll(keepsWrongList);
   }
 
-  /** Once the protocol upgrade has begun, nodes that were downgraded must be upgraded again. */
-  #upgradeAll(): void {
+  /** Installs the newest release everywhere if some host needs that: by default, once the protocol upgrade has begun. */
+  #upgradeAll(isNeededBy: (host: Host) => boolean = needsNewest): void {
     const hosts = [...this.world.hosts.values()];
     const old = hosts.filter(({ program }) => program === "first");
-    if (old.length === 0 || !hosts.some(needsNewest)) return;
+    if (old.length === 0 || !hosts.some(isNeededBy)) return;
     for (const { name: node } of old) {
       this.#step({ kind: "crash", node });
       this.#step({ kind: "install", node, program: "newest" });

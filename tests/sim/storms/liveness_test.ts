@@ -1,5 +1,6 @@
 import { FollowingNode } from "../../../src/mod.ts";
 import { replay } from "../../../src/sim/shrink/replay.ts";
+import { runStorm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { scheduleOf, type Step } from "../shrink/schedule_builder.ts";
@@ -15,6 +16,10 @@ class UnbatchedNode extends FollowingNode {
 
 longTest("large values from before a protocol upgrade do not fill a storm's small store", () => {
   assertStormsPass({ faults: ["store", "links", "versions"] }, 6, 2);
+});
+
+longTest("release 0.1 is not expected to finish a bootstrap after a vote with the wrong initial members", () => {
+  assertEquals(runStorm({ seed: 83, forks: [] }, { faults: ["files", "versions"] }).violation, null);
 });
 
 longTest("working off a storm's queued writes does not count as a livelock", () => {
