@@ -59,6 +59,11 @@ export interface ServerPlatform {
   readKernelFiles(paths: readonly string[]): string;
   /** Returns the resident memory of the process; 0 if it is unknown. */
   residentBytes(): number;
+  /**
+   * Calls `run`, and throws `null` if the timer of a `node:vm` script interrupts it, which no `catch` would otherwise
+   * see. Node.js does not need this, because its timer never outlives the script.
+   */
+  throwOnInterruption?(run: () => void): void;
 }
 
 export function startTimeout(delayMs: number, fire: () => void): () => void {

@@ -21,5 +21,7 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
     // Deno itself opens these only with --allow-all.
     readKernelFiles: (paths) => serverPlatform.outputOf("cat", paths),
     residentBytes: () => Deno.memoryUsage().rss,
+    // Deno does not document that a custom inspector has this effect, so a test pins it.
+    throwOnInterruption: (run) => void Deno.inspect({ [Symbol.for("Deno.customInspect")]: () => (run(), "") }),
   }
   : (await import("./node_server_platform.ts")).serverPlatform;
