@@ -36,7 +36,7 @@ export class ChainState {
    *
    * @internal
    */
-  [STEP]: StepStatus = "complete";
+  [STEP]: StepStatus = undefined;
   /** The state machine, or the `Values` that holds the collections of a keyed one. */
   readonly machine: StateMachine;
   /** Removes duplicate updates. */

@@ -6,6 +6,7 @@ export const STEP: unique symbol = Symbol("step");
 
 /**
  * Code outside a step that finds `running` knows that the step was interrupted. The state may then hold half a command,
- * and must be neither served nor saved. The host sets `interrupted` when it notices.
+ * and must be neither served nor saved. The host sets `interrupted` when it notices. A step that completes leaves
+ * `undefined`.
  */
-export type StepStatus = "complete" | "running" | "interrupted";
+export type StepStatus = "running" | "interrupted" | undefined;

@@ -41,7 +41,7 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */
 export function isIntact(state: NodeView["state"]): boolean {
-  return state[STEP] === "complete";
+  return state[STEP] === undefined;
 }
 
 /** Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong values. */

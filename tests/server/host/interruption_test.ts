@@ -5,6 +5,7 @@ import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { Table } from "../../../src/node/state/store/table.ts";
 import { Messenger } from "../../../src/server/host/messenger.ts";
 import { ignoreErrors } from "../../../src/system/platform/errors.ts";
+import { Timers } from "../../../src/system/platform/timers.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
 import { assertEquals, assertStringIncludes, assertThrows } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
@@ -23,29 +24,38 @@ const Bank = defineMachine({
 
 /** Once armed, terminates the next step of a node between the two writes of `move`, and then calls `after`. */
 function interrupter() {
-  const [{ run }, { set }] = [Messenger.prototype, Table.prototype];
+  const [{ run }, { set }, { set: setTimer }] = [Messenger.prototype, Table.prototype, Timers.prototype];
   let after: (() => void) | null = null;
+  let isTimed = false;
+  const interruptible = (step: () => void) => {
+    const then = after;
+    if (then === null) return step();
+    try {
+      isTimed = true;
+      vm.runInNewContext("step()", { step }, { timeout: 1000 });
+    } catch {
+      after = null;
+      then();
+    } finally {
+      isTimed = false;
+    }
+  };
   Table.prototype.set = function (key, item) {
-    while (after !== null && key.endsWith("savings"));
+    if (isTimed && key.endsWith("savings")) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20_000);
     return set.call(this, key, item);
   };
   Messenger.prototype.run = function (received) {
-    return run.call(this, (inputs) => {
-      const then = after;
-      if (then === null) return received(inputs);
-      try {
-        vm.runInNewContext("step()", { step: () => received(inputs) }, { timeout: 1000 });
-      } catch {
-        after = null;
-        then();
-      }
-    });
+    return run.call(this, (inputs) => interruptible(() => received(inputs)));
+  };
+  Timers.prototype.set = function (name, delayMs, fire) {
+    setTimer.call(this, name, delayMs, () => interruptible(fire));
   };
   return {
     arm: (then: () => void) => after = then,
     [Symbol.dispose]() {
       Messenger.prototype.run = run;
       Table.prototype.set = set;
+      Timers.prototype.set = setTimer;
     },
   };
 }
@@ -67,7 +77,7 @@ for (const next of ["query", "stop"]) {
       })
     );
     const moved = node.client.propose("move");
-    await interrupted;
+    assertEquals(await Promise.race([interrupted, moved]), undefined);
     for (const answer of answers) assertEquals(await answer, undefined);
     assertStringIncludes(String(await node.finished), "interrupted the node's own code");
     assertEquals((await moved).outcome, "unknown");
