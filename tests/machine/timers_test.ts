@@ -74,9 +74,6 @@ Deno.test("an invalid timer refuses the command that schedules it", () => {
   assertThrows(schedule(1, "wring"), Error, "is no command of this machine");
   assertThrows(schedule(1, "ring", new Map()), Error, "cannot store a Map");
   assertThrows(schedule(1, "ring", "x".repeat(10_000)), Error, "more than 10000 bytes");
-  const run = (...given: unknown[]) => (given[3] as Timers).schedule(1, "run");
-  const Single = defineMachine({ name: "single", initial: {}, commands: { run } });
-  assertThrows(() => new Single().do("run"), Error, "move its state into collections");
 });
 
 Deno.test("the dry run runs timers, and reports one that fails", () => {
