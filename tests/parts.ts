@@ -1,4 +1,4 @@
-// Divides the long suite between .ci/run and .ci/soak, so that each file runs in exactly one of them.
+// Divides the long suite between .ci/run and .ci/soak, so that each test runs in exactly one of them.
 
 /** The files whose long tests run in each part of the soak. */
 export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
@@ -47,9 +47,12 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The part with all other files, which runs for every change. */
-const DEFAULT_PART = "change";
+export const DEFAULT_PART = "change";
 
-export const PARTS: readonly string[] = [DEFAULT_PART, ...Object.keys(SOAK_PARTS)];
+/** The part of the soak with the tests that those files register with `repeatedTest` or `scaledTest`. */
+export const REPETITIONS = "repetitions";
+
+export const PARTS: readonly string[] = [DEFAULT_PART, REPETITIONS, ...Object.keys(SOAK_PARTS)];
 
 export function partOf(file: string): string {
   return Object.keys(SOAK_PARTS).find((part) => SOAK_PARTS[part]!.includes(file)) ?? DEFAULT_PART;

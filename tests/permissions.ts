@@ -1,4 +1,5 @@
 // Registers tests that cannot run everywhere. A skipped test says in its name what it needs.
+import { DEFAULT_PART } from "./parts.ts";
 
 /** False under a plain `deno test`, which then runs only the tests that use no sockets, files or processes. */
 export const hasPermissions: boolean = (["net", "read", "write", "run", "env"] as const)
@@ -6,6 +7,10 @@ export const hasPermissions: boolean = (["net", "read", "write", "run", "env"] a
 
 /** Appended to the names of long tests, so that the long suite can select them with `--filter`. */
 export const LONG_TAG = "[long]";
+export const REPETITION_TAG = "[repetition]";
+
+/** The part of the long suite that the runner was asked for. */
+const part = hasPermissions ? Deno.env.get("TEST_PART") : undefined;
 
 /** Something that the host must provide. `isMet` is called only with permissions. */
 export interface Requirement {
@@ -48,13 +53,21 @@ export function longTest(name: string, fn: TestBody, options: TestOptions = {}):
   register(name, fn, options, true);
 }
 
+/**
+ * Registers a long test that repeats other work with more seeds, in another mode or order, or for another release. It
+ * runs in the soak instead of .ci/run. Call it from the test file itself, too.
+ */
+export function repeatedTest(name: string, fn: TestBody, options: TestOptions = {}): void {
+  if (part !== DEFAULT_PART) register(`${name} ${REPETITION_TAG}`, fn, options, true);
+}
+
 /** Returns its first argument in the short suite, and its second in the long one. */
 export type Scale = <T>(short: T, long: T) => T;
 
 /** Registers a test without I/O in both suites. It uses `scale` to choose how many seeds or cases it runs. */
 export function scaledTest(name: string, fn: (scale: Scale) => void | Promise<void>): void {
   Deno.test(name, () => fn((short) => short));
-  longTest(name, () => fn((_, long) => long));
+  repeatedTest(name, () => fn((_, long) => long));
 }
 
 function register(name: string, fn: TestBody, { needs = [], ...options }: TestOptions, isLong: boolean): void {

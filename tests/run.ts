@@ -5,8 +5,8 @@
 // Tests run concurrently only in separate processes. With threads, a child that one test is spawning would briefly hold
 // the sockets and locks of all the others, and a port that a test has just closed would still be in use.
 import { quoted } from "../src/cli/shared/self.ts";
-import { partOf, PARTS } from "./parts.ts";
-import { LONG_TAG } from "./permissions.ts";
+import { DEFAULT_PART, partOf, PARTS, REPETITIONS } from "./parts.ts";
+import { LONG_TAG, REPETITION_TAG } from "./permissions.ts";
 import type { Failure } from "./support/failures.ts";
 import { runTests, type TestReport } from "./support/test_process.ts";
 
@@ -52,7 +52,7 @@ if (args.some((arg) => arg.startsWith("-"))) {
 const paths = args.map((path) => path.replace(/^\.\/|\/$/g, ""));
 const files = testsIn("tests").sort()
   .filter((file) => paths.length === 0 || paths.some((path) => `${file}/`.startsWith(`${path}/`)))
-  .filter((file) => part === null || partOf(file) === part)
+  .filter((file) => part === null || isInPart(file, part))
   .filter((file) => isLong ? hasLongTests(file) : !isInLongFolder(file));
 if (files.length === 0) {
   console.error(
@@ -61,6 +61,7 @@ if (files.length === 0) {
   Deno.exit(2);
 }
 Deno.env.set("PAXOS_LONG", isLong ? "1" : "0");
+Deno.env.set("TEST_PART", part ?? "");
 
 // Download the packages once, instead of in several processes at the same time.
 await new Deno.Command(Deno.execPath(), {
@@ -105,7 +106,8 @@ console.log(`\n${sum("failed") === 0 ? "ok" : "FAILED"} | ${summary} (${Math.rou
 Deno.exit(sum("failed") === 0 ? 0 : 1);
 
 async function runBatch(batch: string[]): Promise<void> {
-  const filter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
+  const longFilter = isLong && !batch.some(isInLongFolder) ? [`--filter=${LONG_TAG}`] : [];
+  const filter = part === REPETITIONS ? [`--filter=${REPETITION_TAG}`] : longFilter;
   const startMs = performance.now();
   reports.push(await runTests(batch, ["-A", "--no-check", IMPORT_MAP, ...filter]));
   times.push({ file: batch[0]!, seconds: Math.round((performance.now() - startMs) / 1000) });
@@ -129,12 +131,17 @@ function batchesOf(files: readonly string[], count: number): string[][] {
   return [...Map.groupBy(shared, (_, index) => index % count).values(), ...alone.map((file) => [file])];
 }
 
+function isInPart(file: string, part: string): boolean {
+  if (part !== REPETITIONS) return partOf(file) === part;
+  return partOf(file) === DEFAULT_PART && /\b(repeated|scaled)Test\b/.test(Deno.readTextFileSync(file));
+}
+
 function isInLongFolder(file: string): boolean {
   return file.startsWith("tests/long/");
 }
 
 function hasLongTests(file: string): boolean {
-  return isInLongFolder(file) || /\b(long|scaled|browser|chromium)Test\b/.test(Deno.readTextFileSync(file));
+  return isInLongFolder(file) || /\b(long|repeated|scaled|browser|chromium)Test\b/.test(Deno.readTextFileSync(file));
 }
 
 /** Returns the command that reruns one failed test. */

@@ -17,6 +17,9 @@ jobs:
         with:
           # The upgrade tests build past releases from their commits.
           fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
       - run: .ci/run
 
   # .ci/run has only a copy of the standard library, and our own declarations for it.

@@ -32,6 +32,9 @@ jobs:
         run: |
           grep -F "\"version\": \"${GITHUB_REF_NAME#v}\"" deno.json
           grep -F "## [${GITHUB_REF_NAME#v}] - " CHANGELOG.md
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
       - run: .ci/run
       - run: deno task release
       - run: deno task package

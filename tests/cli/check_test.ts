@@ -3,7 +3,7 @@ import { runJobs } from "../../src/cli/check/pool.ts";
 import { exitCodeOf, reportLines } from "../../src/cli/check/report.ts";
 import { PLAIN_STYLE } from "../../src/sim/report/diagram.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { longTest } from "../permissions.ts";
+import { longTest, repeatedTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
 longTest("check prints the state count and bounds of a complete search, and exits with code 0", async () => {
@@ -74,7 +74,7 @@ Deno.test("check exits with code 2 on invalid arguments", async () => {
 
 const JOBS = ["decision", "restart"].map((plan) => ({ plan, nodes: 3, bug: null, maxStates: 30_000 }));
 
-longTest(
+repeatedTest(
   "check returns the same counts in the same order on one core and on two",
   async () => {
     const counts = async (cores: number) => {

@@ -2,7 +2,7 @@
 import { isOurFault } from "../../src/server/user_code/user_file.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
 import { paxos } from "./fake_terminal.ts";
 import { withFiles } from "./user_files.ts";
@@ -63,15 +63,18 @@ systemTest("sim --node has no warning for a correct node", async () => {
   });
 });
 
-longTest("sim --node names the line of an async hook's error in a later storm, which a worker may run", async () => {
-  // The first storm has no node G.
-  const source = node('async start() { super.start(); await 0; if (this.name === "G") this.absent(); }');
-  await withFiles({ "m.ts": source }, async (cwd) => {
-    const { code, stdout, stderr } = await runPaxos(["sim", "--seeds", "100", "--node", "m.ts"], { cwd });
-    assertEquals([code, stdout], [2, ""]);
-    assertMatch(stderr, /^warning: .*\nerror: m\.ts:3: this\.absent is not a function\n {2}3 \| .*\n$/);
-  });
-});
+repeatedTest(
+  "sim --node names the line of an async hook's error in a later storm, which a worker may run",
+  async () => {
+    // The first storm has no node G.
+    const source = node('async start() { super.start(); await 0; if (this.name === "G") this.absent(); }');
+    await withFiles({ "m.ts": source }, async (cwd) => {
+      const { code, stdout, stderr } = await runPaxos(["sim", "--seeds", "100", "--node", "m.ts"], { cwd });
+      assertEquals([code, stdout], [2, ""]);
+      assertMatch(stderr, /^warning: .*\nerror: m\.ts:3: this\.absent is not a function\n {2}3 \| .*\n$/);
+    });
+  },
+);
 
 const STARTER = new URL("../../src/learn/lab/page/my_strategy.ts", import.meta.url);
 

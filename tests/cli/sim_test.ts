@@ -3,7 +3,7 @@ import { sweep } from "../../src/cli/sim/pool.ts";
 import { replayCommand } from "../../src/cli/sim/finding.ts";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../permissions.ts";
 import { paxos } from "./fake_terminal.ts";
 
 longTest("sim prints a summary and exits with code 0 when it finds no violation", async () => {
@@ -78,7 +78,7 @@ async function sweepOn(cores: number, shard?: { index: number; of: number }): Pr
   return outcomes;
 }
 
-longTest("a seed sweep gives the same outcomes on one core, on two, and in shards", async () => {
+repeatedTest("a seed sweep gives the same outcomes on one core, on two, and in shards", async () => {
   const alone = await sweepOn(1);
   assertEquals(alone.length, 70);
   assertEquals(await sweepOn(2), alone);

@@ -1,4 +1,5 @@
 // Tests the runner behind `deno task test`.
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
 import { assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { failuresIn } from "../support/failures.ts";
@@ -87,4 +88,16 @@ systemTest("runTests names the file of each failure, although the files share a 
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+});
+
+systemTest("in a batch, only the tests that ask for permissions have them", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const files = ["Deno.test", "systemTest"].map((register, index) => {
+    const file = `${directory.path}/${index}_test.ts`;
+    const imports = `import { systemTest } from "${import.meta.resolve("../permissions.ts")}";`;
+    Deno.writeTextFileSync(file, `${imports} ${register}("${register}", () => void Deno.statSync("."));`);
+    return file;
+  });
+  const { passed, failures } = await runTests(files, ["-A", "--no-check"], () => {});
+  assertEquals([passed, failures.map(({ test }) => test)], [1, ["Deno.test"]]);
 });

@@ -8,11 +8,12 @@ import { HttpService } from "../../src/server/http/http_service.ts";
 import { loadConfiguration, parseConfiguration } from "../../src/system/config/configuration.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../permissions.ts";
+import { RELEASES } from "../support/releases.ts";
 import { limitedTo, Servers } from "../support/servers.ts";
 import { type CommandLine, type Datagram, type Exchange, request, TRACE, UdpProbe } from "./conversation.ts";
 import { corrected, jsonDifference, withoutNumbers } from "./differences.ts";
-import { copy, here, namesIn, read, releasesWith } from "./recordings.ts";
+import { copy, here, isNewest, namesIn, read, releasesWith } from "./recordings.ts";
 import { askPastGaps } from "./store_calls.ts";
 
 /** Bootstrap without waiting for node B, which is not running. */
@@ -97,7 +98,8 @@ const REPLAYS = [
 ];
 
 for (const { release, hasOldMember } of REPLAYS) {
-  longTest(
+  const test = isNewest(release) || release === RELEASES["0.1"] ? longTest : repeatedTest;
+  test(
     `commands, datagrams and HTTP requests of ${release} get compatible responses ${
       hasOldMember ? "at protocol version 1" : "from a new cluster"
     }`,

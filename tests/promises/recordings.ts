@@ -1,5 +1,6 @@
 // Reads the recordings. Each folder here holds one, named after its version or, before 0.4, its commit.
 import { hasPermissions } from "../permissions.ts";
+import { PREVIOUS_RELEASE } from "../support/releases.ts";
 
 export const here: URL = new URL("./", import.meta.url);
 
@@ -7,6 +8,11 @@ export const here: URL = new URL("./", import.meta.url);
 export function releasesWith(file: string): string[] {
   if (!hasPermissions) return [];
   return namesIn("").filter((name) => !/\.(ts|json)$/.test(name) && namesIn(`${name}/`).includes(file));
+}
+
+/** Returns whether this is a recording of the newest release. */
+export function isNewest(release: string): boolean {
+  return release.startsWith(`${PREVIOUS_RELEASE}.`);
 }
 
 export function read<T>(release: string, file: string): T {

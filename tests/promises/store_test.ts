@@ -2,10 +2,10 @@
 import { fromFileUrl } from "@std/path";
 import { assert, assertEquals } from "../assert.ts";
 import { paxos } from "../cli/fake_terminal.ts";
-import { longTest, systemTest } from "../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
 import { CLUSTER, NODES } from "./checkout.ts";
-import { copy, here, read, releasesWith } from "./recordings.ts";
+import { copy, here, isNewest, read, releasesWith } from "./recordings.ts";
 import { callNewCluster, type RecordedCall } from "./store_calls.ts";
 import { type Contents, contentsOf, keysOf, type StoredKey } from "./store_contents.ts";
 import { replyDifference } from "./store_differences.ts";
@@ -94,7 +94,8 @@ const replays = new Map<string, Promise<RecordedCall[]>>();
 
 for (const file of ["store.json", "store_more.json"]) {
   for (const release of releasesWith(file)) {
-    longTest(`the store commands, datagrams and routes of ${release}/${file} get the recorded replies`, async () => {
+    const test = isNewest(release) ? longTest : repeatedTest;
+    test(`the store commands, datagrams and routes of ${release}/${file} get the recorded replies`, async () => {
       const recorded = read<RecordedCall[]>(release, file);
       const calls = recorded.map(({ call }) => call);
       const replay = () => callNewCluster(fromFileUrl(new URL("../..", here)), calls);

@@ -2,11 +2,12 @@
 import { assertEquals } from "../../assert.ts";
 import { Site } from "../../operator/site.ts";
 import { Volume } from "../../operator/volume.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
 
 for (const master of [false, true]) {
   for (const fault of ["a power cut of all nodes", "a refill of each node"]) {
-    longTest(`idle watchers get no gap from ${fault}, ${master ? "with" : "without"} a master`, async () => {
+    const test = master ? repeatedTest : longTest;
+    test(`idle watchers get no gap from ${fault}, ${master ? "with" : "without"} a master`, async () => {
       using site = new Site({ seed: 1, master });
       await site.run(async () => {
         await site.bootstrap();

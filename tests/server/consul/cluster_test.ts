@@ -7,7 +7,7 @@ import { responseTo } from "../../../src/server/http/requests.ts";
 import { withBody } from "../../../src/server/http/responses.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { HttpCluster, pollsOf } from "../http/service.ts";
-import { longTest, systemTest } from "../../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { ask, until } from "./programs.ts";
 import { fullAccess } from "../http/access.ts";
@@ -30,7 +30,8 @@ systemTest("the cluster routes show the members, and the master as their leader"
 });
 
 for (const master of [false, true]) {
-  longTest(`without a quorum, stale reads answer from the local copy and say so (master: ${master})`, async () => {
+  const test = master ? repeatedTest : longTest;
+  test(`without a quorum, stale reads answer from the local copy and say so (master: ${master})`, async () => {
     await using http = await HttpCluster.start({ master });
     const [a] = http.urls;
     const stale = async (path: string, init?: RequestInit) => {

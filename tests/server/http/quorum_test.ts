@@ -2,7 +2,7 @@
 import { linesOf } from "../../../src/cli/shared/lines.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { ask } from "../consul/programs.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { HttpCluster, pollsOf } from "./service.ts";
 
@@ -85,7 +85,8 @@ Deno.test("the loss of one peer wakes no long poll, and a node without any sends
 });
 
 for (const master of [false, true]) {
-  longTest(`every waiting client outlasts one node, and learns of a lost quorum (master: ${master})`, async () => {
+  const test = master ? repeatedTest : longTest;
+  test(`every waiting client outlasts one node, and learns of a lost quorum (master: ${master})`, async () => {
     await using http = await HttpCluster.start({ master });
     const [, tag] = await http.ask("PUT", "/values/k", { body: "old" });
     const first = [...http.servers.running].find(([, { node }]) => node.isMaster)?.[0] ?? "C";

@@ -1,9 +1,9 @@
 import { blockOf, Search } from "../../../src/sim/storms/search.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals, assertNotEquals } from "../../assert.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
 
-longTest("Search gives the same result for a seed alone, in order or in reverse order", () => {
+repeatedTest("Search gives the same result for a seed alone, in order or in reverse order", () => {
   const inOrder = new Search();
   const results = Array.from({ length: 25 }, (_, seed) => inOrder.run(seed));
   assertEquals(new Search().run(24), results[24]!);
