@@ -48,7 +48,7 @@ import type { Commands, Definition, Edition, MachineClass, Queries } from "./def
 import { FunctionMachine, type Functions } from "./functions.ts";
 import type * as keyed from "./keyed/definition.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
-import { tieUpgradeToVersion } from "./own_upgrade.ts";
+import { tieUpgradeToVersion, withOwnUpgrade } from "./own_upgrade.ts";
 import { DUE, Versions } from "./versions.ts";
 import { fromJson } from "../node/state/json.ts";
 
@@ -90,14 +90,14 @@ export function defineMachine(
     const { class: Custom } = definition;
     return class extends Versions {
       constructor() {
-        super(definition as Edition, new Custom());
+        super(withOwnUpgrade(definition) as Edition, new Custom());
       }
     };
   }
   if (definition.previous && "initial" in definition && "collections" in definition) {
     throw new Error(`${definition.name} has both initial and collections: do not spread a definition with initial`);
   }
-  const functions = "initial" in definition ? definition : withOwnUpgrade(definition);
+  const functions = withOwnUpgrade(definition);
   return class extends Versions {
     static readonly definition = definition;
     readonly definition = definition;
@@ -144,10 +144,4 @@ export function setTime(machine: StateMachine, now: number): void {
     return applied || result === undefined ? [] : [`the timer ${timer.value} has failed: ${result}`];
   });
   if (failures.length > 0) throw new Error(failures[0]);
-}
-
-/** Since 0.5, a keyed machine skips the previous version's migration even if it names that function again. */
-function withOwnUpgrade(definition: KeyedFunctions): KeyedFunctions {
-  const { upgrade, ...rest } = definition;
-  return upgrade === Object(definition.previous).definition?.upgrade ? rest : definition;
 }

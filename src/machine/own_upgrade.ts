@@ -1,27 +1,37 @@
-// Ties a migration to its version. A new version is written by spreading an earlier definition, which would otherwise
-// copy that one's `upgrade`, and convert the data a second time.
+// Ties a migration to its version. A new version is written by spreading an earlier definition, which copies that
+// one's `upgrade` too. Running it would convert the data a second time.
 
-/** Carries the migration through a spread that keeps the version, as in `{ ...V2.definition, everyNode: true }`. */
 const ORIGIN: unique symbol = Symbol.for("paxos.upgrade") as never;
 
 interface Versioned {
   readonly version?: number;
+  readonly previous?: unknown;
   readonly upgrade?: unknown;
-  readonly [ORIGIN]?: { readonly version: number; readonly upgrade: unknown };
 }
 
 /**
- * Makes `upgrade` non-enumerable, so that a spread into a later version leaves it behind, while a function that two
- * versions name on purpose runs in both. It changes the given object, because programs spread that one too.
+ * Replaces `upgrade` by a function that knows its version. A spread copies that one, unlike a later version that names
+ * the original on purpose. It changes the given object if it can, because programs spread that one too.
  */
 export function tieUpgradeToVersion<Definition extends Versioned>(given: Definition): Definition {
-  const { version = 1, [ORIGIN]: origin }: Versioned = given;
-  const inherited = origin !== undefined && version <= origin.version ? origin.upgrade : undefined;
-  const upgrade = "upgrade" in given ? given.upgrade : inherited;
+  const { version = 1, upgrade }: Versioned = given;
   // Version 1 never runs its `upgrade`, so that can only be meant for a later one.
-  if (version === 1 || (upgrade === undefined && origin === undefined)) return given;
-  return Object.defineProperties(Object.isExtensible(given) ? given : { ...given }, {
-    upgrade: { value: upgrade, enumerable: false, writable: true, configurable: true },
-    [ORIGIN]: { value: { version, upgrade }, enumerable: true, configurable: true },
-  });
+  if (version === 1 || typeof upgrade !== "function" || ORIGIN in upgrade) return given;
+  const tied = Object.assign(upgrade.bind(given), { [ORIGIN]: { version, upgrade } });
+  return Reflect.set(given, "upgrade", tied) ? given : { ...given, upgrade: tied };
+}
+
+/** Returns the definition with the migration that its version runs: the original function, or none. */
+export function withOwnUpgrade<Definition extends Versioned>(definition: Definition): Definition {
+  const { version, upgrade } = originOf(definition);
+  if (upgrade === undefined) return definition;
+  const isInherited = version < (definition.version ?? 1);
+  // Since 0.5, a keyed machine skips the previous version's migration even if it names that function again.
+  const isRepeated = "collections" in definition &&
+    upgrade === originOf(Object(definition.previous).definition).upgrade;
+  return Object.create(definition, { upgrade: { value: isInherited || isRepeated ? undefined : upgrade } });
+}
+
+function originOf({ version = 1, upgrade }: Versioned = {}): { version: number; upgrade: unknown } {
+  return Object(upgrade)[ORIGIN] ?? { version, upgrade };
 }

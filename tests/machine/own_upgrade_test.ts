@@ -60,6 +60,10 @@ for (const [kind, { first, times }] of Object.entries(KINDS)) {
   Deno.test(`a migration runs in a later version that names it, and in a copy of its own version (${kind})`, () => {
     assertEquals(after(define({ ...V2.definition, version: 4, previous: V3, upgrade: toCents })), [4, 750_000]);
     assertEquals(after(define(Object.freeze({ ...V2.definition, timeLimitMs: 9000 }))), [2, 2500]);
-    assertEquals(after(define({ ...V2.definition, upgrade: undefined })), [2, 25]);
+  });
+
+  Deno.test(`a migration that is taken out of a definition stays out (${kind})`, () => {
+    const { upgrade: _, ...rest } = second;
+    assertEquals(after(define(rest)), [2, 25]);
   });
 }
