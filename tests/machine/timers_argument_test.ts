@@ -1,3 +1,4 @@
+import { findingLostChanges } from "../../src/cli/sim/lost_changes.ts";
 import { collection, defineMachine, withSchema } from "../../src/machine/machine.ts";
 import { Random } from "../../src/machine/random.ts";
 import { assertEquals } from "../assert.ts";
@@ -8,7 +9,10 @@ const compile = (source: string) => Function(`return ${source}`)();
 
 function resultOf(run: unknown, state: object = KEYED): unknown {
   const Machine = defineMachine({ ...state as typeof KEYED, commands: { run: run as () => unknown } });
-  return new Machine().do("run");
+  const simulated = findingLostChanges(() => new Machine(), new Map())() as InstanceType<typeof Machine>;
+  const result = new Machine().do("run");
+  assertEquals(simulated.do("run"), result, "paxos sim passes other arguments");
+  return result;
 }
 
 Deno.test("a fourth parameter keeps its default", () => {

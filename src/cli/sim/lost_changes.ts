@@ -1,6 +1,7 @@
 // Finds commands that change a value of a collection and do not store it afterwards.
-import { type Collection, defineMachine, type Key } from "../../machine/machine.ts";
+import { type Collection, defineMachine, type Key, type Moment, type Timers } from "../../machine/machine.ts";
 import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
+import { timersArgument } from "../../machine/timers_argument.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { formatPlace, userFrame } from "../../server/user_code/user_sources.ts";
 
@@ -25,10 +26,10 @@ export function findingLostChanges(
   if (!definition?.collections || !definition.commands || "initial" in definition) return createMachine;
   const commands = Object.entries(definition.commands).map(([command, run]) => [
     command,
-    (collections: Readonly<Record<string, Items>>, ...rest: unknown[]): unknown => {
+    (collections: Readonly<Record<string, Items>>, argument: unknown, moment: Moment, timers: Timers): unknown => {
       const snapshots = new Map<object, unknown[]>();
       const watched = Object.entries(collections).map(([name, items]) => [name, watch(items, snapshots)] as const);
-      const result = run.call(definition.commands, collections, ...rest);
+      const result = run.call(definition.commands, collections, argument, moment, ...timersArgument(run, timers));
       for (const items of Object.values(collections)) {
         items.set = items.delete = () => (onLateWrite(command, new Error()), false);
       }
