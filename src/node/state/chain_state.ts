@@ -1,7 +1,7 @@
 import { Batch } from "./batch.ts";
 import type { KeyChange } from "./store/changes.ts";
 import { Contents } from "./store/contents.ts";
-import { STEP, type StepStatus } from "./step_status.ts";
+import { INTERRUPTED_STEP, STEP, type StepStatus } from "./step_status.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Output, Update } from "./entry.ts";
 import { CommandWriter } from "./keyed/command_writer.ts";
@@ -92,7 +92,7 @@ export class ChainState {
     (this as Draft<ChainState>).machine = machine;
     if (program === null) return;
     program.readAtNode = (key) => {
-      if (this[STEP] === "interrupted") throw new Error("the node has ended in the middle of a step: start it again");
+      if (this[STEP] === "interrupted") throw new Error(INTERRUPTED_STEP);
       return this.read(key);
     };
   }

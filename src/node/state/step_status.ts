@@ -10,3 +10,5 @@ export const STEP: unique symbol = Symbol("step");
  * `undefined`.
  */
 export type StepStatus = "running" | "interrupted" | undefined;
+
+export const INTERRUPTED_STEP = "the node was interrupted in the middle of a step: start it again";

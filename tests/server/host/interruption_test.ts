@@ -71,6 +71,7 @@ for (const next of ["query", "stop"]) {
     const query = () => node.client.get({ key: '["total"]', local: true }).then((found) => Object(found).value);
     const interrupted = new Promise<void>((resolve) =>
       steps.arm(() => {
+        answers.push(Promise.resolve(ignoreErrors(() => machine.ask("total")) ?? undefined));
         if (next === "stop") node.stop();
         else answers.push(query());
         resolve();

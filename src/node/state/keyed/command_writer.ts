@@ -1,5 +1,6 @@
 import type { Entry, Output, Update, Write } from "../entry.ts";
 import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, maxLeaseBytesOf } from "../limits.ts";
+import { INTERRUPTED_STEP } from "../step_status.ts";
 import { causeOfResult, REFUSALS } from "../refusals.ts";
 import type { Applied, Command, CommandPlace } from "../state_machine.ts";
 import { DirectWriter } from "../store/direct_writer.ts";
@@ -19,6 +20,8 @@ export class CommandWriter extends DirectWriter {
   shortage: Entry["shortage"];
   #origin: "client" | "restore" | "command" | "upgrade" = "client";
   #resultGrowth = 0;
+  /** Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices. */
+  #isCommitting = false;
 
   /** `refusalFor` turns what a command throws into its result. */
   constructor(
@@ -89,6 +92,7 @@ export class CommandWriter extends DirectWriter {
   }
 
   query(key: string, place: CommandPlace): string | null {
+    if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
     try {
       if (this.isRestoring) throw new Error(REFUSALS.restoring.text());
@@ -105,7 +109,12 @@ export class CommandWriter extends DirectWriter {
     if (header === undefined ? steps.some(({ op }) => op === "set") : header !== this.header) {
       steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
     }
-    return super.apply({ value: null, steps }, place, revision);
+    this.#isCommitting = true;
+    try {
+      return super.apply({ value: null, steps }, place, revision);
+    } finally {
+      this.#isCommitting = false;
+    }
   }
 
   /** Refuses a prefix that covers the machine's keys before checking its size. After "too large", a client would delete it in batches. */
