@@ -1,4 +1,3 @@
-import { isOwnBackup } from "../../src/client/backup/lineage.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { Servers } from "../support/servers.ts";
@@ -196,13 +195,14 @@ systemTest("another cluster's backup needs --force on a terminal to empty a pref
     await using store = await start(isAttended);
     const backup = withKeys(await store.output("backup -"), "app/a", "prod/a");
     const line = "restore - --overwrite --delete --prefix";
-    for (const origin of [{ cluster_id: "other" }, { cluster: "staging", cluster_id: "other" }]) {
+    for (const origin of [{ cluster: "staging", cluster_id: undefined }, { cluster_id: "other" }]) {
       const foreign = edited(backup, origin);
       if (isAttended) await store.needsForce(`${line} test/`, foreign, "from another cluster", "-test/old");
       else await store.changes(`${line} test/`, foreign, "-test/old", "no key");
       await store.changes(`${line} prod/`, foreign, "-prod/b");
       await store.changes(`${line} unused/`, foreign, "", "no key");
     }
+    await store.changes(`${line} test/`, edited(backup, { cluster_id: undefined }), "-test/old", "no key");
   }
 });
 
@@ -220,16 +220,6 @@ systemTest("a backup from before a recovery empties a prefix on a terminal witho
   const terminal = Object.assign(new FakeTerminal(), { isAttended: () => true });
   const { code } = await paxos(["restore", file, "--prefix", "new/", "--delete", "--config", config], terminal);
   assertEquals([code, Object(await kv.list("new/")).entries], [0, []]);
-});
-
-Deno.test("a backup is related by the cluster's name if it has no ID, or the cluster was rebuilt without a record", () => {
-  const status = { clusterId: "new", nodeInstanceNumber: 1e11 };
-  const origin = { cluster: "shop", cluster_id: "old", instance: 7 };
-  assert(isOwnBackup({ cluster: "shop" }, "shop", status));
-  assert(!isOwnBackup({ cluster: "staging" }, "shop", status));
-  assert(isOwnBackup(origin, "shop", status));
-  assert(!isOwnBackup(origin, "shop", { ...status, nodeInstanceNumber: 100_000 }));
-  assert(!isOwnBackup(origin, "shop", { ...status, predecessors: [["other", 7]] }));
 });
 
 systemTest("--strip-prefix leaves out a job's record, and --prefix alone copies it with warnings", async () => {

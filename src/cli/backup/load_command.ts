@@ -10,7 +10,6 @@ import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../client/backup/item.ts";
 import { isOwnBackup } from "../../client/backup/lineage.ts";
-import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../client/backup/load.ts";
 import type { Deletion, DeletionOptions } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
@@ -18,8 +17,6 @@ import { MachineRestore } from "../../client/backup/machine_restore.ts";
 import { planWrites, WRITES } from "../../client/backup/plan.ts";
 import { ReadError } from "../../client/backup/store_contents.ts";
 import { TaskProgress } from "./task_progress.ts";
-
-const STATUS_MS = 1000;
 
 export const LOAD_OPTIONS = {
   force: "with --delete: go on even if the deletions look like a mistake",
@@ -86,10 +83,7 @@ export class LoadCommand implements ReadOptions, Disposable {
         if (origin.backup_machine && !plan.hasTransactions) {
           return refuse(`it needs a cluster that runs the keyed machine ${origin.backup_machine}: see paxos status`);
         }
-        await deletion?.review(plan, async () => {
-          const reports = await askNodes(client, { timeoutMs: STATUS_MS, reach: false });
-          return answersOf(reports).some((status) => isOwnBackup(origin, configuration.cluster, status));
-        });
+        await deletion?.review(plan, () => isOwnBackup(origin, client, configuration.cluster));
         const { writes, counts: { same, expiring } } = plan;
         report.unchanged += same;
         if (isDryRun) {
