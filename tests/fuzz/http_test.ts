@@ -8,7 +8,7 @@ import { assert, assertEquals } from "../assert.ts";
 import * as h2 from "../server/http/frames.ts";
 import { serveInMemory } from "../server/http/memory_connection.ts";
 import { echo, openPort, type Transport, TRANSPORTS, untilDisconnected } from "../server/http/port.ts";
-import { longTest, scaledTest, systemTest } from "../permissions.ts";
+import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";
 import { until } from "../support/until.ts";
 
 const REQUESTS = [
@@ -124,5 +124,5 @@ async function fuzzHttp2(transport: Transport, seeds: number): Promise<void> {
 for (const transport of TRANSPORTS) {
   const name = `a ${transport} port survives damaged HTTP/2 frames, and keeps no claim`;
   systemTest(name, () => fuzzHttp2(transport, transport === "plain" ? 100 : 20));
-  longTest(name, () => fuzzHttp2(transport, 1000));
+  repeatedTest(name, () => fuzzHttp2(transport, 1000));
 }

@@ -1,6 +1,6 @@
 import { fromFileUrl } from "@std/path";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
-import { systemTest } from "../permissions.ts";
+import { repeatedTest, systemTest } from "../permissions.ts";
 import { askIsolatedNode } from "../torture/scripted_partition.ts";
 import { torture, type TortureOptions } from "../torture/torture.ts";
 
@@ -15,7 +15,8 @@ async function findIn(file: string, type: "read" | "write"): Promise<string> {
   return text;
 }
 
-systemTest("a short torture run injects faults, completes operations and finds no violation", async () => {
+// .ci/run has two longer runs.
+repeatedTest("a short torture run injects faults, completes operations and finds no violation", async () => {
   const { violations, operations, instances, faults } = await torture(SHORT);
   assertEquals(violations, [], `seed ${SHORT.seed}`);
   // One round reaches these counts on any host: every fault has a turn, and then ten clients write one after another.

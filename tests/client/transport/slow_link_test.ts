@@ -4,7 +4,7 @@ import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { platform } from "../../../src/system/platform/platform.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { Site, type SiteOptions } from "../../operator/site.ts";
-import { longTest } from "../../permissions.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
 
 const LARGE = "x".repeat(1_000_000);
 const BYTES_PER_MS = 625;
@@ -76,7 +76,8 @@ function scenario(
   options: Partial<SiteOptions> = {},
 ): void {
   for (const master of [false, true]) {
-    longTest(`${name}, ${master ? "with" : "without"} a master`, async () => {
+    const test = master ? repeatedTest : longTest;
+    test(`${name}, ${master ? "with" : "without"} a master`, async () => {
       using site = new Site({ seed: 1, master, ...options });
       const link = new SlowLink(site);
       await site.run(async () => {

@@ -2,7 +2,7 @@
 import { BUGS, findBug } from "../../../src/sim/bugs/index.ts";
 import { runStorm } from "../../../src/sim/storms/storm.ts";
 import { assert, assertEquals } from "../../assert.ts";
-import { longTest, systemTest } from "../../permissions.ts";
+import { longTest, repeatedTest, systemTest } from "../../permissions.ts";
 import { findPin } from "./find_pin.ts";
 import { MAX_STORY_EVENTS, PIN_AGAIN, PINNED_BUGS, readPins, stormShows, storyShows } from "./pins.ts";
 
@@ -12,7 +12,9 @@ const pinOf = (name: string) => (pins ??= readPins()).get(name);
 for (const [index, bug] of PINNED_BUGS.entries()) {
   // The short suite has a sample.
   const test = index % 16 === 0 ? systemTest : longTest;
-  test(`the pinned storm detects ${bug.name} and passes without the bug`, () => {
+  // The story detects the same bug in far less time.
+  const stormTest = test === longTest ? repeatedTest : test;
+  stormTest(`the pinned storm detects ${bug.name} and passes without the bug`, () => {
     const storm = pinOf(bug.name)?.storm;
     assert(storm !== undefined, `no storm is pinned: ${PIN_AGAIN}`);
     assert(stormShows(bug, storm), `the pinned storm does not show the bug any more: ${PIN_AGAIN}`);
