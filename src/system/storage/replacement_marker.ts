@@ -37,8 +37,9 @@ export class ReplacementMarker {
   /** The operator's two choices. */
   get advice(): string {
     const { path, machine } = this.state;
-    return `To join the new cluster, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}, and ` +
-      "start this node again. If the recovery was a mistake, stop its nodes and rename their state files instead; " +
-      `then run rm ${quoted(this.#path)}, and start all nodes`;
+    return `To join the other cluster, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}, and ` +
+      "start this node again. To keep this node's cluster instead, stop the nodes of the other one and move their " +
+      "state files away, give the earlier state files (*.before-recovery-*) their names back, " +
+      `run rm ${quoted(this.#path)}, and start all nodes`;
   }
 }
