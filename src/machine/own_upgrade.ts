@@ -1,5 +1,7 @@
 // Ties a migration to its version. A new version is written by spreading an earlier definition, which copies that
 // one's `upgrade` too. Running it would convert the data a second time.
+import type { Timers } from "./keyed/definition.ts";
+import { timersArgument } from "./timers_argument.ts";
 
 const ORIGIN: unique symbol = Symbol.for("paxos.upgrade") as never;
 
@@ -17,11 +19,15 @@ export function tieUpgradeToVersion<Definition extends Versioned>(given: Definit
   const { version = 1, upgrade }: Versioned = given;
   // Version 1 never runs its `upgrade`, so that can only be meant for a later one.
   if (version === 1 || typeof upgrade !== "function" || ORIGIN in upgrade) return given;
-  const tied = Object.assign(upgrade.bind(given), { [ORIGIN]: { version, upgrade } });
+  const tied = function (this: unknown, ...args: unknown[]): unknown {
+    return upgrade.call(this, ...args.slice(0, 3), ...timersArgument(upgrade, args[3] as Timers | undefined));
+  };
+  // Nodes compare the source text of their migrations.
+  Object.assign(tied, { [ORIGIN]: { version, upgrade }, toString: () => String(upgrade) });
   return Reflect.set(given, "upgrade", tied) ? given : { ...given, upgrade: tied };
 }
 
-/** Returns the definition with the migration that its version runs: the original function, or none. */
+/** Returns the definition without a migration that belongs to an earlier version. */
 export function withOwnUpgrade<Definition extends Versioned>(definition: Definition): Definition {
   const { version, upgrade } = originOf(definition);
   if (upgrade === undefined) return definition;
@@ -29,7 +35,7 @@ export function withOwnUpgrade<Definition extends Versioned>(definition: Definit
   // Since 0.5, a keyed machine skips the previous version's migration even if it names that function again.
   const isRepeated = "collections" in definition &&
     upgrade === originOf(Object(definition.previous).definition).upgrade;
-  return Object.create(definition, { upgrade: { value: isInherited || isRepeated ? undefined : upgrade } });
+  return isInherited || isRepeated ? { ...definition, upgrade: undefined } : definition;
 }
 
 function originOf({ version = 1, upgrade }: Versioned = {}): { version: number; upgrade: unknown } {

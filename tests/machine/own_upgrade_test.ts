@@ -67,3 +67,12 @@ for (const [kind, { first, times }] of Object.entries(KINDS)) {
     assertEquals(after(define(rest)), [2, 25]);
   });
 }
+
+Deno.test("a migration keeps its source text, and gets the this of its caller", () => {
+  function upgrade(this: unknown) {
+    return this;
+  }
+  const { definition } = defineMachine({ name: "shop", version: 2, collections: {}, commands: {}, upgrade });
+  assertEquals(String(definition.upgrade), String(upgrade));
+  assertEquals(Reflect.apply(definition.upgrade!, "caller", []), "caller");
+});
