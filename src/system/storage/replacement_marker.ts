@@ -40,6 +40,6 @@ export class ReplacementMarker {
     return `To join the other cluster, run mv -i ${quoted(path)} ${quoted(nameBeforeRecovery(path, machine))}, and ` +
       "start this node again. To keep this node's cluster instead, stop the nodes of the other one and move their " +
       "state files away, give the earlier state files (*.before-recovery-*) their names back, " +
-      `run rm ${quoted(this.#path)}, and start all nodes`;
+      `run rm ${quoted(this.#path)}, delete the *.replaced files of its peers too, and start all nodes`;
   }
 }
