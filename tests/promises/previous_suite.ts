@@ -24,6 +24,8 @@ export const SUITE: readonly (readonly [path: string, filter?: string])[] = [
 
 /** Files of the release that are left out, with the reason. The unit tests of a deleted internal module belong here. */
 export const OMITTED: Readonly<Record<string, string>> = {
+  "tests/cli/late_interruption_test.ts": "its only test expects a node to exit, which now survives that interruption",
+  "tests/server/http/lost_step_test.ts": "it sets the deleted internal hasLostStep; today's suite has the same tests",
   "src/docs/internals/contributing.md": "its commands run the project's tests",
   "src/docs/internals/testing.md": "its commands run the fault tests",
   "tests/http/access_test.ts": "its only test expects 401 under /v1/; today's suite has it with Consul's 403",
@@ -234,6 +236,13 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
       file: "tests/consul/cluster_test.ts",
       test: "a node that is outvoted while a stale query waits does not answer from its own copy",
       reason: "internal routes no longer use the runtime's Response; today's suite has the same test",
+    },
+  ],
+  "0.6": [
+    {
+      file: "tests/server/http/findings_test.ts",
+      test: "a write that is too large for the remaining room is a finding until the quota is raised",
+      reason: "it is a notice, so that doctor exits with 0 as in 0.5",
     },
   ],
 };
