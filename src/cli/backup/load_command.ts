@@ -9,7 +9,7 @@ import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
 import { onStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import type { Items, Origin, ReadOptions } from "../../client/backup/item.ts";
-import { isOwnBackup } from "../../client/backup/lineage.ts";
+import { isOwnBackup } from "./lineage.ts";
 import { INTERRUPTED, Loader, needsBatches } from "../../client/backup/load.ts";
 import type { Deletion, DeletionOptions } from "./deletion.ts";
 import { LoadReport, type Wording } from "./load_report.ts";
