@@ -1,7 +1,15 @@
 import { UsageError } from "../system/platform/errors.ts";
 import { didYouMean } from "../system/platform/spelling.ts";
-import { command, EXIT, loadSubcommands, select, VERBS } from "./shared/command.ts";
-import type { Command, CommandRegistry, ListedCommand } from "./shared/command.ts";
+import {
+  type Command,
+  command,
+  type CommandRegistry,
+  EXIT,
+  type ListedCommand,
+  loadSubcommands,
+  select,
+  VERBS,
+} from "./shared/command.ts";
 import { KV_SYNONYMS, suggestSynonym } from "./shared/hints.ts";
 import { asTyped, ENVIRONMENT_VARIABLES } from "./shared/self.ts";
 import { optionsOf } from "./shared/arguments.ts";

@@ -7,8 +7,14 @@ import { type Command, command, CONNECTION, EXIT, QUIET } from "./shared/command
 import { colours, escapeForTerminal } from "../system/platform/escape.ts";
 import { textField } from "./shared/listing.ts";
 import { commandLine, type Finding, findingsOf, noticesOf } from "../client/diagnosis/findings.ts";
-import { answersOf, askNodes, membersOf, programOf } from "../client/diagnosis/reports.ts";
-import type { Answer, NodeReport } from "../client/diagnosis/reports.ts";
+import {
+  type Answer,
+  answersOf,
+  askNodes,
+  membersOf,
+  type NodeReport,
+  programOf,
+} from "../client/diagnosis/reports.ts";
 import { asTyped } from "./shared/self.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../client/diagnosis/summary.ts";
 import { usageSummary } from "../client/diagnosis/usage.ts";

@@ -15,18 +15,28 @@ import type { Question } from "./transport/exchange.ts";
 import type { Verdict } from "./transport/failover.ts";
 import { changesJudge, type ChangesOptions, type ChangesOutcome } from "./kv/changes.ts";
 import { createKvClient, type KvClient } from "./kv/kv.ts";
-import type {
-  CallOptions,
-  ClientOptions,
-  GetOptions,
-  ProposeOptions,
-  StatusOptions,
-  WatchOptions,
+import {
+  type CallOptions,
+  type ClientOptions,
+  DEFAULT_TIMEOUT_MS,
+  type GetOptions,
+  type ProposeOptions,
+  readOptions,
+  refuseIgnored,
+  type StatusOptions,
+  type UrlOptions,
+  type WatchOptions,
 } from "./api/options.ts";
-import { DEFAULT_TIMEOUT_MS, readOptions, refuseIgnored, type UrlOptions } from "./api/options.ts";
 import { OutageMonitor } from "./calls/outages.ts";
-import type { GetOutcome, ProposeOutcome, QuotaOutcome, RefusalCause, WatchEvent } from "./api/outcomes.ts";
-import { WatchGapError, WatchRefusedError } from "./api/outcomes.ts";
+import {
+  type GetOutcome,
+  type ProposeOutcome,
+  type QuotaOutcome,
+  type RefusalCause,
+  type WatchEvent,
+  WatchGapError,
+  WatchRefusedError,
+} from "./api/outcomes.ts";
 import { writeTimeoutMs } from "./transport/large_writes.ts";
 import { readQuota, setQuota } from "./calls/quota.ts";
 import { RollCall } from "./routing/roll_call.ts";

@@ -1,6 +1,11 @@
 import { MAX_RESULT_BYTES } from "../node/state/limits.ts";
-import { PLACE } from "../node/state/state_machine.ts";
-import type { Applied, Command, CommandPlace, PlacedMachine } from "../node/state/state_machine.ts";
+import {
+  type Applied,
+  type Command,
+  type CommandPlace,
+  PLACE,
+  type PlacedMachine,
+} from "../node/state/state_machine.ts";
 import { Handlers } from "./handlers.ts";
 import { fromJson } from "../node/state/json.ts";
 

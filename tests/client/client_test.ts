@@ -1,5 +1,4 @@
-import { ConfigurationError } from "../../src/client/client.ts";
-import type { ProposeOutcome, StatusResult } from "../../src/client/client.ts";
+import { ConfigurationError, type ProposeOutcome, type StatusResult } from "../../src/client/client.ts";
 import type { ClientResult } from "../../src/node/protocol/requests.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { RESPONSES } from "../node/wire/samples.ts";

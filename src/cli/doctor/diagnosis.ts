@@ -2,8 +2,13 @@
 import type { GetOutcome } from "../../client/client.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { type Inspection, probeWrite } from "./inspection.ts";
-import { backupSteps, commandLine, unreachable } from "../../client/diagnosis/findings.ts";
-import type { Finding, StartOptions } from "../../client/diagnosis/findings.ts";
+import {
+  backupSteps,
+  commandLine,
+  type Finding,
+  type StartOptions,
+  unreachable,
+} from "../../client/diagnosis/findings.ts";
 import { answersOf, membersOf, type NodeReport, reachedBy } from "../../client/diagnosis/reports.ts";
 
 export interface NodeProbe extends Inspection {

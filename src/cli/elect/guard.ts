@@ -3,8 +3,13 @@ import { integerInRange } from "../shared/arguments.ts";
 import { startCommand } from "../shared/child.ts";
 import { type Command, command } from "../shared/command.ts";
 import { linesOf } from "../shared/lines.ts";
-import { Descendants, describeProcesses, GRACE_MS, markerFor } from "../../system/processes/descendants.ts";
-import type { Origin } from "../../system/processes/descendants.ts";
+import {
+  Descendants,
+  describeProcesses,
+  GRACE_MS,
+  markerFor,
+  type Origin,
+} from "../../system/processes/descendants.ts";
 import type { KnownProcesses } from "../../system/processes/lineage.ts";
 import { OrphanKiller } from "../shared/orphan_killer.ts";
 import { signalGroup } from "../../system/processes/process_group.ts";

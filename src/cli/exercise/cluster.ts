@@ -2,8 +2,13 @@
 import { BaseEffectLoop } from "../../paxos/chain/effect_loop.ts";
 import type { BaseEffect, DurableState } from "../../paxos/chain/ports.ts";
 import { EXERCISES } from "../../learn/exercises/catalog.ts";
-import { NODES, SETTINGS } from "../../learn/exercises/exercise_chain.ts";
-import type { Entry, ExerciseChain, Response } from "../../learn/exercises/exercise_chain.ts";
+import {
+  type Entry,
+  type ExerciseChain,
+  NODES,
+  type Response,
+  SETTINGS,
+} from "../../learn/exercises/exercise_chain.ts";
 import { compose, WITH_LEASE, WITH_SKIPPING } from "../../learn/exercises/parts.ts";
 import type { Message } from "../../learn/exercises/run.ts";
 import { describeEffect, describeMessage } from "../../learn/exercises/wording.ts";

@@ -6,8 +6,17 @@ import { type Command, command, EXIT } from "../shared/command.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
-import { answerPath, DIRECTORY, exists, findExercise, loadAnswer, loadAnswers } from "./files.ts";
-import { answerDirectory, starterOf, writeFile } from "./files.ts";
+import {
+  answerDirectory,
+  answerPath,
+  DIRECTORY,
+  exists,
+  findExercise,
+  loadAnswer,
+  loadAnswers,
+  starterOf,
+  writeFile,
+} from "./files.ts";
 import { writeProject } from "./project.ts";
 import { describeMistakes } from "./slips.ts";
 import { gradeAsJson, printResults } from "./report.ts";

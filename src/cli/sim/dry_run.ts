@@ -4,8 +4,17 @@ import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { definitionOf } from "./machine_definition.ts";
-import { ASYNC_RULE, MIN_ROUND, PAUSES, ReplicaPair, UPGRADE, UPGRADE_RULE, upgraded } from "./replica_pair.ts";
-import type { Diagnosis, Failure } from "./replica_pair.ts";
+import {
+  ASYNC_RULE,
+  type Diagnosis,
+  type Failure,
+  MIN_ROUND,
+  PAUSES,
+  ReplicaPair,
+  UPGRADE,
+  UPGRADE_RULE,
+  upgraded,
+} from "./replica_pair.ts";
 import { newTally, type Tally } from "./tallies.ts";
 import { resetTimeLimit } from "./time_limit.ts";
 

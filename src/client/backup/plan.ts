@@ -17,8 +17,15 @@ import { firstOfMachine } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
 import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { Spool } from "./spool.ts";
-import { describeStore, KeyLookup, lookUp, pairedWith, ReadError } from "./store_contents.ts";
-import type { StoredItem, StorePage } from "./store_contents.ts";
+import {
+  describeStore,
+  KeyLookup,
+  lookUp,
+  pairedWith,
+  ReadError,
+  type StoredItem,
+  type StorePage,
+} from "./store_contents.ts";
 import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../../node/state/store/row.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
 

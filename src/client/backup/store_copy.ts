@@ -12,8 +12,16 @@ import { revisionAt } from "../../node/state/store/steps.ts";
 import { namesHolder } from "./holders.ts";
 import type { Item, OnProgress, Origin } from "./item.ts";
 import { Spool } from "./spool.ts";
-import { describeStore, itemOf, orThrow, ReadError, readPage } from "./store_contents.ts";
-import type { PageOptions, StoredItem, StorePage } from "./store_contents.ts";
+import {
+  describeStore,
+  itemOf,
+  orThrow,
+  type PageOptions,
+  ReadError,
+  readPage,
+  type StoredItem,
+  type StorePage,
+} from "./store_contents.ts";
 import { pickContent } from "../../node/state/store/row.ts";
 
 /** The lasting keys of a store. They can be read repeatedly until the copy is disposed. */

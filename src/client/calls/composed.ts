@@ -3,8 +3,13 @@ import { DeprecatedCalls } from "../api/deprecated.ts";
 import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
 import type { LastRead } from "../leases/holder_writes.ts";
 import { Term, warnOfMisspeltTimeout } from "../leases/term.ts";
-import { refuseMisspeltTtl } from "../api/options.ts";
-import type { CallOptions, GetOptions, UpdateOptions, WatchOptions } from "../api/options.ts";
+import {
+  type CallOptions,
+  type GetOptions,
+  refuseMisspeltTtl,
+  type UpdateOptions,
+  type WatchOptions,
+} from "../api/options.ts";
 import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError, queryTooLong } from "../../node/state/limits.ts";

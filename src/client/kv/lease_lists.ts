@@ -3,8 +3,16 @@ import type { LeasesRequest, LeasesResult } from "../../node/protocol/requests.t
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
-import { checkCount, isReplaced, isTooLarge, MAX_LIMIT, REPLACED, withDeadline } from "./lists.ts";
-import type { Answer, Lists } from "./lists.ts";
+import {
+  type Answer,
+  checkCount,
+  isReplaced,
+  isTooLarge,
+  type Lists,
+  MAX_LIMIT,
+  REPLACED,
+  withDeadline,
+} from "./lists.ts";
 import type * as Kv from "./types.ts";
 
 /** From this protocol version on, all members know `maxKeys`. A node of 0.3 would discard the whole datagram. */

@@ -1,5 +1,9 @@
-import { compareProposalIds, formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
+import {
+  compareProposalIds,
+  formatProposalId,
+  type ProposalId,
+  sameProposalId,
+} from "../../paxos/instance/proposal_id.ts";
 import type { Miscount } from "./counter.ts";
 import type { Entry, ExerciseChain } from "./exercise_chain.ts";
 import type { Message, Problem, RunEvent } from "./run.ts";

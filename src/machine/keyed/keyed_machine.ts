@@ -6,8 +6,13 @@ import { Workspace } from "../../node/state/keyed/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
 import { describeBuiltInError, refusalOf } from "../../node/state/machine_errors.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
-import { PLACE } from "../../node/state/state_machine.ts";
-import type { Applied, Command, CommandPlace, PlacedMachine } from "../../node/state/state_machine.ts";
+import {
+  type Applied,
+  type Command,
+  type CommandPlace,
+  PLACE,
+  type PlacedMachine,
+} from "../../node/state/state_machine.ts";
 import { Contents } from "../../node/state/store/contents.ts";
 import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { Store } from "../../node/state/store/store.ts";

@@ -1,8 +1,17 @@
 import { type Program, programOf } from "./keyed/program.ts";
 import { DEFAULT_TIME_LIMIT_MS } from "./limits.ts";
 import type { Rules } from "./rules.ts";
-import { NAMELESS_MACHINE, PLACE, USUAL_MACHINE, VERSIONS } from "./state_machine.ts";
-import type { MachineIdentity, Policy, RunningMachine, StateMachine, VersionedMachine } from "./state_machine.ts";
+import {
+  type MachineIdentity,
+  NAMELESS_MACHINE,
+  PLACE,
+  type Policy,
+  type RunningMachine,
+  type StateMachine,
+  USUAL_MACHINE,
+  type VersionedMachine,
+  VERSIONS,
+} from "./state_machine.ts";
 import { overrides, storeOf, Values } from "./values.ts";
 
 const DEFAULT_POLICY: Policy = { timeLimitMs: DEFAULT_TIME_LIMIT_MS, everyNode: false };

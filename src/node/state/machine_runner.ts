@@ -4,8 +4,14 @@ import { utf8Bytes } from "./limits.ts";
 import { checkedResult } from "./results.ts";
 import type { Rules } from "./rules.ts";
 import { type MeasuredList, measureList } from "./sizes.ts";
-import { PLACE } from "./state_machine.ts";
-import type { Applied, Command, CommandPlace, PlacedMachine, StateMachine } from "./state_machine.ts";
+import {
+  type Applied,
+  type Command,
+  type CommandPlace,
+  PLACE,
+  type PlacedMachine,
+  type StateMachine,
+} from "./state_machine.ts";
 import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
 import { Values } from "./values.ts";
 import { REFUSALS } from "./refusals.ts";

@@ -4,8 +4,17 @@ import { MAX_PARTS } from "../state/store/listing.ts";
 import { MAX_SKIP_TO } from "../protocol/instance_numbers.ts";
 import type { Decision } from "../protocol/decision.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
-import type { ClientRequest, ClientResponse, PeerReport, SecretsReport, StaleKeyClient } from "../protocol/requests.ts";
-import type { CapacityReport, StoreUsage, TransferReport, VersionReport } from "../protocol/requests.ts";
+import type {
+  CapacityReport,
+  ClientRequest,
+  ClientResponse,
+  PeerReport,
+  SecretsReport,
+  StaleKeyClient,
+  StoreUsage,
+  TransferReport,
+  VersionReport,
+} from "../protocol/requests.ts";
 import { MAX_KEY_UNITS, MAX_QUERY_UNITS } from "../state/limits.ts";
 import {
   anything,

@@ -3,8 +3,15 @@ import type { KvEntry, KvStep, KvWriteOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { type HttpRequest, parseDuration, parseJson, parseNumber, RequestError, validate } from "../http/requests.ts";
 import { type Body, HttpResponse, withBody } from "../http/responses.ts";
-import { CUT_OFF, readKeys, TOO_MANY_POLLS } from "../http/store.ts";
-import type { KeyQuery, ReadFailure, StoreOptions, Wait } from "../http/store.ts";
+import {
+  CUT_OFF,
+  type KeyQuery,
+  type ReadFailure,
+  readKeys,
+  type StoreOptions,
+  TOO_MANY_POLLS,
+  type Wait,
+} from "../http/store.ts";
 import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
 import type { Access } from "../http/access/access.ts";
 import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";

@@ -1,7 +1,13 @@
 import { flowOf, type PeerMessage, type SyncMessage } from "../../node/protocol/messages.ts";
 import type { Input } from "../../node/replica/ports.ts";
-import { ANY_CLUSTER, decodeDatagram, encodePeerMessage, encodeResponses } from "../../node/wire/datagram.ts";
-import type { Decoded, Sender } from "../../node/wire/datagram.ts";
+import {
+  ANY_CLUSTER,
+  type Decoded,
+  decodeDatagram,
+  encodePeerMessage,
+  encodeResponses,
+  type Sender,
+} from "../../node/wire/datagram.ts";
 import { formatAddress } from "../../system/net/addresses.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { type Connection, MAX_LINE_BYTES } from "../../system/net/connection.ts";

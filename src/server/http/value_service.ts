@@ -21,8 +21,16 @@ import type { RequestTarget } from "./request_target.ts";
 import type { HttpRequest, Requester } from "./requests.ts";
 import { keyOf, writeOf } from "./value_requests.ts";
 import { type Body, type HttpResponse, notAllowed, notModified, text, TRY_AGAIN } from "./responses.ts";
-import { CUT_OFF, LONG_POLL_MS, readFailureResponse, TIMEOUT_MS, TOO_MANY_POLLS, writeResponse } from "./store.ts";
-import type { ReadFailure, StoreOptions } from "./store.ts";
+import {
+  CUT_OFF,
+  LONG_POLL_MS,
+  type ReadFailure,
+  readFailureResponse,
+  type StoreOptions,
+  TIMEOUT_MS,
+  TOO_MANY_POLLS,
+  writeResponse,
+} from "./store.ts";
 import { entryToJson } from "./store_json.ts";
 import type { Access } from "./access/access.ts";
 import { type Write, writeKey } from "./writes.ts";

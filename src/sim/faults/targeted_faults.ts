@@ -3,8 +3,14 @@ import { Lease } from "../../node/strategies/lease/lease.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Clock, Host } from "../world/host.ts";
 import type { Random } from "../../machine/random.ts";
-import { drawClocks, drawProfile, LEASE_STORM_SETTINGS } from "./fault_profile.ts";
-import type { Fault, FaultProfile, Plan } from "./fault_profile.ts";
+import {
+  drawClocks,
+  drawProfile,
+  type Fault,
+  type FaultProfile,
+  LEASE_STORM_SETTINGS,
+  type Plan,
+} from "./fault_profile.ts";
 
 const WINDOW_MS = LEASE_STORM_SETTINGS.leaseWindowMs;
 

@@ -3,8 +3,12 @@ import type { Decision } from "../../node/protocol/decision.ts";
 import { describeEntry, type Entry } from "../../node/state/entry.ts";
 import { describeApplied } from "../../node/state/entry_text.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { compareProposalIds, formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
-import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
+import {
+  compareProposalIds,
+  formatProposalId,
+  type ProposalId,
+  sameProposalId,
+} from "../../paxos/instance/proposal_id.ts";
 import { tryParse } from "../../node/state/json.ts";
 import { decodeDatagram } from "../../node/wire/datagram.ts";
 import { name as isName, proposalId as isProposalId } from "../../node/wire/peer_shapes.ts";

@@ -1,7 +1,12 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import { jsonBytes } from "../../node/state/limits.ts";
-import { decodeDatagram, encodePeerMessage, encodeRequests, encodeResponses } from "../../node/wire/datagram.ts";
-import type { Decoded } from "../../node/wire/datagram.ts";
+import {
+  type Decoded,
+  decodeDatagram,
+  encodePeerMessage,
+  encodeRequests,
+  encodeResponses,
+} from "../../node/wire/datagram.ts";
 
 /** A decoded payload. */
 export type Content = Exclude<Decoded, { readonly kind: "bad" }>;

@@ -3,8 +3,15 @@ import { type Clocks, envOf } from "../../node/replica/clock.ts";
 import { EffectLoop } from "../../node/replica/effect_loop.ts";
 import { isFetch, type PeerMessage } from "../../node/protocol/messages.ts";
 import { ChangeLog } from "../../node/replica/log/change_log.ts";
-import { checkInvariants, decodeState, encodeState, STATE_FORMAT, StateDamage } from "../../node/replica/node_state.ts";
-import type { NodeState, Owner } from "../../node/replica/node_state.ts";
+import {
+  checkInvariants,
+  decodeState,
+  encodeState,
+  type NodeState,
+  type Owner,
+  STATE_FORMAT,
+  StateDamage,
+} from "../../node/replica/node_state.ts";
 import type { Announcement, Env, Input, NodeOptions, Outside, Store } from "../../node/replica/ports.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { SimDisk } from "./disk.ts";

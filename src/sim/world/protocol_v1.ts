@@ -1,7 +1,18 @@
 // The frozen message schema of protocol version 1. Nodes of that version drop messages with unknown keys.
 import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { anything, listOf, oneOf, orNull, record, text, tuple, typed, variant, whole } from "../../node/wire/shapes.ts";
-import type { Shape } from "../../node/wire/shapes.ts";
+import {
+  anything,
+  listOf,
+  oneOf,
+  orNull,
+  record,
+  type Shape,
+  text,
+  tuple,
+  typed,
+  variant,
+  whole,
+} from "../../node/wire/shapes.ts";
 
 /** The release that a host runs. `first` supports only protocol version 1. */
 export type Program = "first" | "newest";

@@ -2,8 +2,13 @@
 import { DEFAULT_SETTINGS, type Settings } from "../../node/replica/ports.ts";
 import type { NodeAddress } from "../net/addresses.ts";
 import { ConfigurationError, isNamed, osCode, osReason } from "../platform/errors.ts";
-import { APPLICATION_KEYS, CLUSTER_KEYS, ENVIRONMENT_SOURCE, environmentDocument } from "./environment.ts";
-import type { Environment } from "./environment.ts";
+import {
+  APPLICATION_KEYS,
+  CLUSTER_KEYS,
+  type Environment,
+  ENVIRONMENT_SOURCE,
+  environmentDocument,
+} from "./environment.ts";
 import { fieldsOf, type JsonDocument, parseJson, refuse } from "./json_document.ts";
 import { dirname, isAbsolute, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";

@@ -1,5 +1,13 @@
-import { formatAddress, isLoopback, isLoopbackHost, lacksIpv6, literal, resolveAddresses } from "./addresses.ts";
-import type { Lookup, NodeAddress } from "./addresses.ts";
+import {
+  formatAddress,
+  isLoopback,
+  isLoopbackHost,
+  lacksIpv6,
+  literal,
+  type Lookup,
+  type NodeAddress,
+  resolveAddresses,
+} from "./addresses.ts";
 import type { DatagramSocket } from "./datagram_socket.ts";
 import { ConfigurationError, isNamed, UsageError } from "../platform/errors.ts";
 import { serverPlatform } from "../platform/server_platform.ts";

@@ -1,6 +1,12 @@
 import type { ChangeLog } from "../../node/replica/log/change_log.ts";
-import { decodeState, encodeState, ownerOf, StateDamage } from "../../node/replica/node_state.ts";
-import type { NodeState, Owner } from "../../node/replica/node_state.ts";
+import {
+  decodeState,
+  encodeState,
+  type NodeState,
+  type Owner,
+  ownerOf,
+  StateDamage,
+} from "../../node/replica/node_state.ts";
 import { ConfigurationError, ignoreErrors, StateError } from "../platform/errors.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
 import { absentAsNull } from "./atomic_file.ts";

@@ -1,6 +1,5 @@
 import type { Update } from "../../../src/node/state/entry.ts";
-import { MAX_SESSION_BYTES } from "../../../src/node/state/limits.ts";
-import { MAX_SESSIONS } from "../../../src/node/state/limits.ts";
+import { MAX_SESSION_BYTES, MAX_SESSIONS } from "../../../src/node/state/limits.ts";
 import { Values } from "../../../src/node/state/values.ts";
 import { rulesOf } from "../../../src/node/state/rules.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";

@@ -1,6 +1,5 @@
 // Variables that are meant for other Deno programs do not change where or how `paxos` serves HTTP.
-import { get } from "node:http";
-import type { IncomingMessage } from "node:http";
+import { get, type IncomingMessage } from "node:http";
 import { assertEquals, assertStringIncludes } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";

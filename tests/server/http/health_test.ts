@@ -1,9 +1,8 @@
-import type { StatusOptions, StatusResult } from "../../../src/client/client.ts";
+import { PaxosClient, type StatusOptions, type StatusResult } from "../../../src/client/client.ts";
 import type { Diagnostic } from "../../../src/node/protocol/diagnostic.ts";
 import { Health } from "../../../src/server/http/health.ts";
 import { Monitoring, type MonitoringOptions } from "../../../src/server/http/monitoring.ts";
 import type { Shares } from "../../../src/server/http/shares.ts";
-import { PaxosClient } from "../../../src/client/client.ts";
 import { openSocket } from "../../../src/system/net/datagram_socket.ts";
 import { newSecret } from "../../../src/system/security/secret.ts";
 import { encodePeerMessage } from "../../../src/node/wire/datagram.ts";

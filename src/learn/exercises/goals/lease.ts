@@ -2,8 +2,20 @@ import type { Random } from "../../../machine/random.ts";
 import { LEASE_MS, NODES } from "../exercise_chain.ts";
 import { forParts, type Goal } from "../goal.ts";
 import { WITH_LEASE } from "../parts.ts";
-import { after, crash, isolate, MASTER, pause, type Plan, planOf, request, requests, seeded, stall } from "../plan.ts";
-import type { Step } from "../plan.ts";
+import {
+  after,
+  crash,
+  isolate,
+  MASTER,
+  pause,
+  type Plan,
+  planOf,
+  request,
+  requests,
+  seeded,
+  stall,
+  type Step,
+} from "../plan.ts";
 import type { Problem, Run, RunEvent } from "../run.ts";
 import { storm } from "../storms.ts";
 import { describeTime, MARKS } from "../wording.ts";

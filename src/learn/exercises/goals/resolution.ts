@@ -4,8 +4,20 @@ import { after, crash, isolate, lose, planOf, request, requests, seeded } from "
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import { RESETS_BACKOFF, VARIES_BACKOFF } from "./backoff.ts";
-import { finishes, late, messagesPerDecision, MINUTE_MS, needless, safe, sentSince } from "./shared.ts";
-import { slowest, survivesDuel, tally, unanswered, unlearned } from "./shared.ts";
+import {
+  finishes,
+  late,
+  messagesPerDecision,
+  MINUTE_MS,
+  needless,
+  safe,
+  sentSince,
+  slowest,
+  survivesDuel,
+  tally,
+  unanswered,
+  unlearned,
+} from "./shared.ts";
 
 /** By then the timers that the nodes set at startup have expired, so none of them takes over by luck. */
 const QUIET_MS = 8000;

@@ -4,8 +4,18 @@ import { BASIC } from "../parts.ts";
 import { crash, delay, isolate, lose, planOf, request, requests, seeded } from "../plan.ts";
 import type { Run } from "../run.ts";
 import { describeTime } from "../wording.ts";
-import { finishes, late, messagesPerDecision, MINUTE_MS, needless, safe, sentSince } from "./shared.ts";
-import { slowest, tally, unlearned } from "./shared.ts";
+import {
+  finishes,
+  late,
+  messagesPerDecision,
+  MINUTE_MS,
+  needless,
+  safe,
+  sentSince,
+  slowest,
+  tally,
+  unlearned,
+} from "./shared.ts";
 
 /** C is away until then, and misses a decision. */
 const RETURN_MS = 1000;

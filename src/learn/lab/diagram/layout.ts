@@ -1,7 +1,16 @@
 // Lays out a space-time diagram. Time runs down, one row per event. It is not to scale, because milliseconds and seconds matter alike.
 import { type Chart, type ChartEvent, decisionOf, formatMs, isMinor, type LaneState } from "./chart.ts";
-import { collide, cornersOf, LINE_HEIGHT, ShapeIndex, wrap } from "./labels.ts";
-import type { Label, Measure, Point, Shape } from "./labels.ts";
+import {
+  collide,
+  cornersOf,
+  type Label,
+  LINE_HEIGHT,
+  type Measure,
+  type Point,
+  type Shape,
+  ShapeIndex,
+  wrap,
+} from "./labels.ts";
 
 /** An event, at the place on its lane where it happens. */
 export interface Row extends Point {

@@ -1,7 +1,21 @@
 // The passive chain, and the two strategies that keep it moving.
 import { SYNC_PAUSE_MS } from "../../../paxos/strategies/synchronization.ts";
-import { arrived, cut, decide, deliver, dropAll, handle, holds, knows, mend } from "../model/actions.ts";
-import { settle, submit, switchOff, wait, wires } from "../model/actions.ts";
+import {
+  arrived,
+  cut,
+  decide,
+  deliver,
+  dropAll,
+  handle,
+  holds,
+  knows,
+  mend,
+  settle,
+  submit,
+  switchOff,
+  wait,
+  wires,
+} from "../model/actions.ts";
 import type { Run } from "../model/run.ts";
 import { finishAlone, overtake, proposeBoth } from "./backoff.ts";
 import { ask, inOrder, type Lesson, once, right, wrong } from "./lesson.ts";

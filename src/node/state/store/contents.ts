@@ -1,5 +1,15 @@
-import { changeBytes, isKeyChange, OVERHEAD_BYTES, weightOf } from "./changes.ts";
-import type { Change, Cursor, Digest, InstanceChanges, Page, StoredLease } from "./changes.ts";
+import {
+  type Change,
+  changeBytes,
+  type Cursor,
+  type Digest,
+  type InstanceChanges,
+  isKeyChange,
+  OVERHEAD_BYTES,
+  type Page,
+  type StoredLease,
+  weightOf,
+} from "./changes.ts";
 import { leaseHash } from "./digest.ts";
 import { Groups } from "./groups.ts";
 import { History } from "./history.ts";

@@ -1,8 +1,17 @@
 // The record of a key. Its layout, size and hash are stored and compared between nodes, so those of existing rows must never change.
 import { scalarBytes } from "../sizes.ts";
 import { addNumber, addText, addWord, finish } from "./digest.ts";
-import { instanceOf, POSITIONS, revisionAt, revisionOf } from "./steps.ts";
-import type { KeyAttributes, KeyValue, Row, SetStep, Tombstone } from "./steps.ts";
+import {
+  instanceOf,
+  type KeyAttributes,
+  type KeyValue,
+  POSITIONS,
+  revisionAt,
+  revisionOf,
+  type Row,
+  type SetStep,
+  type Tombstone,
+} from "./steps.ts";
 
 interface Attribute {
   /** Whether it belongs to the value: a `set` step gives it, and backups keep it. Otherwise it is valid only in this cluster. */

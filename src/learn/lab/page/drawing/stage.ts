@@ -5,8 +5,18 @@ import { colourOf, isSeen, keyOf, labelOf, seenFlights, type Visibility } from "
 import { Card } from "./card.ts";
 import { colourOfValue } from "./colours.ts";
 import { fill, h, put, s } from "../../../../server/ui/dom.ts";
-import type { Box, Layout, Point, Size, Wire } from "./geometry.ts";
-import { middleOf, nearestFree, overlap, placeMessages, placeNodes } from "./geometry.ts";
+import {
+  type Box,
+  type Layout,
+  middleOf,
+  nearestFree,
+  overlap,
+  placeMessages,
+  placeNodes,
+  type Point,
+  type Size,
+  type Wire,
+} from "./geometry.ts";
 import { Bands } from "./bands.ts";
 
 /** Click handlers. Elements without a handler are not rendered as buttons. */
