@@ -64,7 +64,8 @@ export const recover: Command = command(
       using progress = new TaskProgress();
       const search = { configuration, stateDir, warn: progress.around(note), onProgress: progress.report };
       const local = localSurvivors(search);
-      const [nowMs, highest] = [Date.now(), Math.max(Number(above), local[0]?.instanceNumber ?? 0)];
+      const nowMs = Date.now();
+      const highest = Math.max(Number(above), local[0]?.instanceNumber ?? 0);
       const writtenAt = (instanceNumber: number) => instanceAfterRecovery(Math.max(instanceNumber, highest), nowMs) - 1;
       using named = from === undefined ? null : readSurvivor(from, writtenAt, search);
       const source = named ?? local.find((found) => isIntact(found, search));

@@ -7,7 +7,8 @@ import { answersOf, askNodes, membersOf } from "../client/diagnosis/reports.ts";
 import { pollUntil } from "./shared/poll.ts";
 import { failureText, WRITE_EXIT } from "./shared/requests.ts";
 
-const [POLL_MS, STATUS_TIMEOUT_MS] = [50, 500];
+const POLL_MS = 50;
+const STATUS_TIMEOUT_MS = 500;
 
 export const remove: Command = command({
   name: "remove",

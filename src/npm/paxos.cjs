@@ -75,7 +75,8 @@ function bypassNode(link, text) {
   try {
     const folder = fs.realpathSync(dirname(link));
     if (resolve(folder, fs.readlinkSync(link)) !== __filename) return false;
-    const [newScript, newLink] = [`${script}.${process.pid}`, `${link}.${process.pid}`];
+    const newScript = `${script}.${process.pid}`;
+    const newLink = `${link}.${process.pid}`;
     fs.writeFileSync(newScript, text, { mode: 0o755 });
     fs.renameSync(newScript, script);
     fs.symlinkSync(relative(folder, script), newLink);

@@ -48,7 +48,8 @@ abstract class Bank {
     let writes = 0;
     await Promise.all(clients.map(async (transfer) => {
       while (!isOver()) {
-        const [from, amount] = [below(expected.length), 1 + below(100)];
+        const from = below(expected.length);
+        const amount = 1 + below(100);
         const to = (from + 1 + below(expected.length - 1)) % expected.length;
         if (!await transfer(nameOf(from), nameOf(to), amount, isOver)) return;
         expected[from]! -= amount;
@@ -95,7 +96,9 @@ export class PaxosBank extends Bank {
 }
 
 /** The field numbers of `TxnRequest`. */
-const [IF, THEN, ELSE] = [1, 2, 3];
+const IF = 1;
+const THEN = 2;
+const ELSE = 3;
 /** In a `Compare`: the target is the revision of the last change, and the tag of that revision. */
 const MOD_REVISION_IS = Uint8Array.of(0x10, 2, 0x30);
 /** In a `RangeRequest`. It saves a round trip to the followers, and the comparison catches a stale value. */

@@ -50,7 +50,8 @@ function parseOptions() {
       if (Number.isInteger(value) && value >= min && value <= max) return value;
       throw new Error(`--${name} takes a whole number from ${min} to ${max}`);
     };
-    const [keys, valueBytes] = [number("keys", CLIENTS, MAX_KEYS - 1), number("value-bytes", 20, 8000)];
+    const keys = number("keys", CLIENTS, MAX_KEYS - 1);
+    const valueBytes = number("value-bytes", 20, 8000);
     if (keys * (KEY_OVERHEAD_BYTES + valueBytes) >= MAX_QUOTA_BYTES) {
       throw new Error(`the data must be smaller than the largest quota, ${MAX_QUOTA_BYTES} bytes`);
     }
@@ -197,7 +198,8 @@ async function measurePauses(): Promise<void> {
 async function measureDisk(): Promise<void> {
   const endMs = performance.now() + options.overwriteMs;
   const isDone = (written: number) => options.overwriteMs > 0 ? performance.now() > endMs : written >= options.keys;
-  let [highest, isOver] = [0, false];
+  let highest = 0;
+  let isOver = false;
   const overwriting = profiled("overwriting", full, () => full.overwrite(isDone)).finally(() => isOver = true);
   const watch = async () => {
     for (; !isOver; await sleep(1000)) highest = Math.max(highest, await diskRatio(full));

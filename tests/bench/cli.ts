@@ -13,7 +13,8 @@ import { formatTable, median, ratioCell, rounded, withBestInBold } from "./table
 
 /** The first run of a command fills Deno's caches, and makes the npm launcher build its bundle and bypass Node.js. */
 const WARM_UP_ROUNDS = 2;
-const [KEY, VALUE] = ["color", "red"];
+const KEY = "color";
+const VALUE = "red";
 
 type Line = readonly string[];
 

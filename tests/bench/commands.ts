@@ -48,7 +48,8 @@ function parseOptions() {
     };
     if (![undefined, "hot", "many"].includes(values.only)) throw new Error("--only takes hot or many");
     if (values.write && values.profile) throw new Error("--write and --profile exclude each other");
-    const [keys, rounds] = [number("keys", 1000, 1_800_000), number("rounds", 1, 100)];
+    const keys = number("keys", 1000, 1_800_000);
+    const rounds = number("rounds", 1, 100);
     return { ...values, keys, rounds, roundMs: 1000 * number("seconds", 1, 3600) };
   } catch (error) {
     console.error(`error: ${(error as Error).message}\nThe options are at the top of tests/bench/commands.ts.`);
@@ -129,7 +130,8 @@ async function hotAccounts(): Promise<Table> {
 
 async function manyAccountsIn(flags: string[]): Promise<Result[]> {
   await using stack = new AsyncDisposableStack();
-  const [plain, system] = [await start(stack, flags), await start(stack, flags, BANK)];
+  const plain = await start(stack, flags);
+  const system = await start(stack, flags, BANK);
   const bank = new PaxosBank(system, options.keys);
   const alone = new DataSet(plain, options.keys, VALUE_BYTES);
   // Puts cannot write accounts, and a second million would exceed the limit on keys.

@@ -30,7 +30,8 @@ async function receivesChange(connection: Deno.Conn): Promise<boolean> {
 /** `flags` is `null` for a plain port. */
 async function kilobytesEach(flags: readonly string[] | null, protocol: "http/1.1" | "h2"): Promise<string> {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
-  const [authority, port] = [new Authority(), freePorts(1)[0]!];
+  const authority = new Authority();
+  const port = freePorts(1)[0]!;
   const files = Object.entries(authority.issue()).flatMap(([name, text]) => {
     Deno.writeTextFileSync(`${cluster.directory}/${name}`, text, { mode: 0o600 });
     return [`--http-${name}`, `${cluster.directory}/${name}`];
@@ -42,7 +43,8 @@ async function kilobytesEach(flags: readonly string[] | null, protocol: "http/1.
   await sleep(SETTLE_MS);
 
   const { pid } = cluster.running.get("A")!;
-  const [beforeMiB, answers] = [residentMiB(pid), [] as Promise<boolean>[]];
+  const beforeMiB = residentMiB(pid);
+  const answers = [] as Promise<boolean>[];
   const address = { hostname: "127.0.0.1", port };
   for (let count = 0; count < CONNECTIONS; count++) {
     const connection = flags === null

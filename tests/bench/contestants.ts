@@ -77,7 +77,8 @@ async function tcpTransport(port: number): Promise<Transport> {
   return {
     send: (line) => writer.write(line),
     async receiveAll(received) {
-      const [buffer, decoder] = [new Uint8Array(2 ** 16), new TextDecoder()];
+      const buffer = new Uint8Array(2 ** 16);
+      const decoder = new TextDecoder();
       let rest = "";
       for (let count; (count = await connection.read(buffer)) !== null;) {
         const lines = (rest + decoder.decode(buffer.subarray(0, count))).split("\n");
@@ -90,7 +91,8 @@ async function tcpTransport(port: number): Promise<Transport> {
 }
 
 function udpTransport(port: number): Transport {
-  const [socket, decoder] = [openSocket(addressAt(0)), new TextDecoder()];
+  const socket = openSocket(addressAt(0));
+  const decoder = new TextDecoder();
   return {
     resendMs: 200,
     send: (line) => socket.send(line, addressAt(port)),

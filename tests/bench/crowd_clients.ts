@@ -12,7 +12,8 @@ export interface Writer {
   close(): void;
 }
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 const BUFFER_BYTES = 1024;
 
 /** A TCP connection with one request in flight. */

@@ -72,7 +72,9 @@ export class DataSet {
   async atRate(perSecond: number, work: () => Promise<void>): Promise<{ perSecond: number; slowestMs: number }> {
     const clients = await this.#clients(CLIENTS);
     const startMs = performance.now();
-    let [writes, slowestMs, isOver] = [0, 0, false];
+    let writes = 0;
+    let slowestMs = 0;
+    let isOver = false;
     const writers = clients.map(async (client, number) => {
       for (let turn = number; !isOver; turn += CLIENTS, writes++) {
         const waitMs = startMs + 1000 * turn / perSecond - performance.now();
@@ -103,7 +105,8 @@ export class DataSet {
   }
 
   async #write(client: Client, operation: "put" | "compareAndSet", index: number): Promise<boolean> {
-    const [key, version] = [keyOf(index), this.#versions[index]!];
+    const key = keyOf(index);
+    const version = this.#versions[index]!;
     const value = this.#valueOf(index, version + 1);
     const succeeded =
       await (operation === "put"

@@ -34,7 +34,8 @@ const SEED = 1;
 const ROUND_MS = 1500;
 const OCCASIONAL_WRITES_PER_ROUND = 20;
 /** The range of the time between two occasional writes. */
-const [MIN_INTERVAL_MS, MAX_INTERVAL_MS] = [350, 1050];
+const MIN_INTERVAL_MS = 350;
+const MAX_INTERVAL_MS = 1050;
 const WARM_UP = { clientsPerNode: 8, put: 3000, get: 500 };
 /** Outlasts the time in which new peers also use TCP. */
 const SETTLE_MS = 3000;
@@ -100,7 +101,8 @@ function parseOptions() {
         etcd: { type: "string", default: "etcd" },
       },
     });
-    const [roundTripsMs, nodeCounts] = [values.rtt.split(",").map(Number), values.nodes.split(",").map(Number)];
+    const roundTripsMs = values.rtt.split(",").map(Number);
+    const nodeCounts = values.nodes.split(",").map(Number);
     if (!roundTripsMs.every((ms) => ms === 0 || (ms >= 1 && ms <= 100))) {
       throw new Error("--rtt takes 0 or milliseconds from 1 to 100, as in --rtt 2,20");
     }
@@ -113,7 +115,8 @@ function parseOptions() {
       throw new Error(`--only matches none of: ${WORKLOADS.map(({ title }) => title).join("; ")}`);
     }
     const systems = values.systems.split(",");
-    const [modes, withEtcd] = [MODES.filter(({ name }) => systems.includes(name)), systems.includes("etcd")];
+    const modes = MODES.filter(({ name }) => systems.includes(name));
+    const withEtcd = systems.includes("etcd");
     if (!systems.every((system) => system === "etcd" || modes.some(({ name }) => name === system))) {
       throw new Error("--systems takes etcd, default or master, as in --systems etcd,default");
     }
@@ -168,7 +171,8 @@ let requests = 0;
 
 /** Returns the latency of one request in milliseconds. Each client has its own key, and each put a new value. */
 async function timed({ heading }: RunningSystem, client: LocalClient, operation: Operation, key: number) {
-  const [value, sentMs] = [String(requests++).padStart(100, "0"), performance.now()];
+  const value = String(requests++).padStart(100, "0");
+  const sentMs = performance.now();
   try {
     await client[operation](`k${key}`, value);
   } catch (error) {
@@ -215,7 +219,9 @@ async function occasionalLoad(systems: readonly RunningSystem[], { at, operation
   for (const system of systems) clients.push(await connect(stack, system, at, 1));
   const beganMs = performance.now();
   return await Promise.all(systems.map(async (system, index) => {
-    const [own, random, latenciesMs] = [clients[index]!, new Random(SEED), [] as number[]];
+    const own = clients[index]!;
+    const random = new Random(SEED);
+    const latenciesMs = [] as number[];
     // The first pause is longer, so that the cluster no longer counts as being under load.
     let dueMs = beganMs + MAX_INTERVAL_MS + MIN_INTERVAL_MS * index / systems.length;
     for (let turn = 0; latenciesMs.length < options.rounds * OCCASIONAL_WRITES_PER_ROUND;) {

@@ -68,7 +68,9 @@ export async function startDistantPaxos(
   program: readonly string[],
   flags: readonly string[],
 ): Promise<DistantCluster> {
-  const [addresses, config, httpPort] = [addressesOf(hosts), `${directory}/paxos.json`, port + 1];
+  const addresses = addressesOf(hosts);
+  const config = `${directory}/paxos.json`;
+  const httpPort = port + 1;
   const names = addresses.map((_, node) => String.fromCharCode(65 + node));
   const nodes = Object.fromEntries(names.map((name, node) => [name, { host: addresses[node], port }]));
   Deno.writeTextFileSync(config, JSON.stringify({ cluster: "distance", nodes, secretFile: "secret" }));
@@ -129,7 +131,8 @@ export async function startDistantEtcd(
   { hosts, port, directory }: Placement,
   program: string,
 ): Promise<DistantCluster> {
-  const [addresses, clientPort] = [addressesOf(hosts), port + 1];
+  const addresses = addressesOf(hosts);
+  const clientPort = port + 1;
   const at = (port: number) => addresses.map((address) => `${address}:${port}`);
   const lines = memberArguments(directory, at(clientPort), at(port));
   const members = addresses.map((hostname) => ({ hostname, port: clientPort }));
@@ -138,7 +141,8 @@ export async function startDistantEtcd(
   const health = (address: string) =>
     fetch(`http://${address}/health`, { signal: AbortSignal.timeout(1000) }).then((answer) => answer.text(), () => "");
   const without = await startNodes(lines.length, (node) => hosts.spawn(node + 1, program, ...lines[node]!), (node) => {
-    const [address, holds] = [at(clientPort)[node]!, (text: string) => text.includes("true")];
+    const address = at(clientPort)[node]!;
+    const holds = (text: string) => text.includes("true");
     return until(`etcd at ${address} is healthy`, () => health(address), { holds, intervalMs: 100 });
   });
   return {

@@ -130,7 +130,8 @@ const killFollower: Scenario = async (system, load, follower) => {
 const killLeader: Scenario = async (system, load, follower) => {
   const leader = await system.leader();
   await underLoad(system, load, () => sleep(SETTLE_MS * Math.random()));
-  const [killedMs, exited] = [performance.now(), system.kill(leader)];
+  const killedMs = performance.now();
+  const exited = system.kill(leader);
   let outageMs: number | undefined;
   while (outageMs === undefined) {
     if (performance.now() - killedMs > TIMEOUT_MS) throw new Error("no write has succeeded within 10 s of the kill");

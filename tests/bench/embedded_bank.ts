@@ -20,7 +20,8 @@ for await (const line of createInterface(process.stdin)) {
   await Promise.all(Array.from({ length: callers }, async () => {
     for (; performance.now() < startMs + ms; transfers++) {
       const payer = below(accounts.length);
-      const [from, to] = [accounts[payer]!, accounts[(payer + 1 + below(accounts.length - 1)) % accounts.length]!];
+      const from = accounts[payer]!;
+      const to = accounts[(payer + 1 + below(accounts.length - 1)) % accounts.length]!;
       const result = await bank.do("transfer", { from, to, amount: 1 + below(100) });
       if (result.outcome !== "chosen") throw new Error(`a transfer has failed: ${result.reason}`);
     }

@@ -58,7 +58,8 @@ export class EtcdCluster {
   static start(program: string): EtcdCluster {
     const directory = Deno.makeTempDirSync({ prefix: "paxos-bench-etcd-" });
     const ports = freePorts(2 * NAMES.length);
-    const [clientPorts, peerPorts] = [ports.slice(0, NAMES.length), ports.slice(NAMES.length)];
+    const clientPorts = ports.slice(0, NAMES.length);
+    const peerPorts = ports.slice(NAMES.length);
     const at = (ports: readonly number[]) => ports.map((port) => `127.0.0.1:${port}`);
     const commands = memberArguments(directory, at(clientPorts), at(peerPorts))
       .map((args) => new Deno.Command(program, { args, stdin: "null", stdout: "null", stderr: "null" }));

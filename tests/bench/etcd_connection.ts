@@ -1,9 +1,19 @@
 // Just enough gRPC for etcd's KV service, so that its benchmark clients are as light as those of paxos. Concurrent calls
 // share one write.
 
-const [DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE] = [0, 1, 3, 4, 6, 7, 8];
-const [END_STREAM, END_HEADERS, ACK] = [1, 4, 1];
-const [NO_TABLE, NO_PUSH, STREAM_WINDOW] = [1, 2, 4];
+const DATA = 0;
+const HEADERS = 1;
+const RST_STREAM = 3;
+const SETTINGS = 4;
+const PING = 6;
+const GOAWAY = 7;
+const WINDOW_UPDATE = 8;
+const END_STREAM = 1;
+const END_HEADERS = 4;
+const ACK = 1;
+const NO_TABLE = 1;
+const NO_PUSH = 2;
+const STREAM_WINDOW = 4;
 const FRAME_HEADER_BYTES = 9;
 const MESSAGE_HEADER_BYTES = 5;
 const LARGE_WINDOW = 2 ** 30;
@@ -188,7 +198,9 @@ export class EtcdConnection {
 
   #handleFrame(bytes: Uint8Array): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    const [type, flags, stream] = [bytes[3]!, bytes[4]!, view.getUint32(5)];
+    const type = bytes[3]!;
+    const flags = bytes[4]!;
+    const stream = view.getUint32(5);
     const payload = bytes.subarray(FRAME_HEADER_BYTES);
     const isAck = (flags & ACK) !== 0;
     const waiting = this.#waiting.get(stream);

@@ -30,7 +30,8 @@ async function add({ client }: Side, item: number): Promise<void> {
 async function round(side: Side, callers: number) {
   const cpuMs = async () =>
     (await resourceUsage([...side.cluster.pids.values()]))!.reduce((sum, use) => sum + use.cpuMs, 0);
-  const [beforeMs, beganMs] = [await cpuMs(), performance.now()];
+  const beforeMs = await cpuMs();
+  const beganMs = performance.now();
   let commits = 0;
   await Promise.all(Array.from({ length: callers }, async () => {
     while (performance.now() < beganMs + ROUND_MS) await add(side, commits++ % 10);

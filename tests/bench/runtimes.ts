@@ -31,7 +31,8 @@ function parseOptions() {
       args: Deno.args,
       options: { rounds: { type: "string", default: "7" }, seconds: { type: "string", default: "1" } },
     });
-    const [rounds, seconds] = [Number(values.rounds), Number(values.seconds)];
+    const rounds = Number(values.rounds);
+    const seconds = Number(values.seconds);
     if ([rounds, seconds].every((value) => Number.isInteger(value) && value > 0)) return { rounds, seconds };
     throw new Error("--rounds and --seconds take whole numbers from 1");
   } catch (error) {

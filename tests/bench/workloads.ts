@@ -88,13 +88,15 @@ async function load(system: Contestant, { clients, operations, spread }: Workloa
   const leader = await system.leader();
   const all = await Promise.all(Array.from({ length: clients }, (_, i) => system.client(spread ? i % 3 : leader)));
   await Promise.all(all.map((client, i) => client.put(`k${i}`, valueOf(0))));
-  const [cpuMs, beganMs] = [await cpuMsOf(system.pids()), performance.now()];
+  const cpuMs = await cpuMsOf(system.pids());
+  const beganMs = performance.now();
   const latenciesMs: number[] = [];
   let started = 0;
   const continues = () =>
     "operations" in limit ? started++ < limit.operations : performance.now() - beganMs < limit.seconds * 1000;
   await Promise.all(all.map(async (client, i) => {
-    const [key, operation] = [`k${i}`, operations[i % operations.length]!];
+    const key = `k${i}`;
+    const operation = operations[i % operations.length]!;
     for (let n = 0; continues(); n++) {
       const sentMs = performance.now();
       const succeeded = await (operation === "compareAndSet"

@@ -21,13 +21,15 @@ async function start(isAttended = false) {
     const found = await kv.list("");
     assert(found.outcome === "value");
     const keys = found.entries.map(({ key }) => key);
-    const [created, deleted] = [keys.filter((key) => !KEYS.includes(key)), KEYS.filter((key) => !keys.includes(key))];
+    const created = keys.filter((key) => !KEYS.includes(key));
+    const deleted = KEYS.filter((key) => !keys.includes(key));
     for (const key of created) await kv.delete(key);
     if (deleted.length > 0) await fill();
     return [...created.map((key) => `+${key}`), ...deleted.map((key) => `-${key}`)].join(" ");
   }
   async function expect(code: number, line: string, input: string, changes: string, note?: string): Promise<void> {
-    const [dry, real] = [await run(`${line} --dry-run`, input), await run(line, input)];
+    const dry = await run(`${line} --dry-run`, input);
+    const real = await run(line, input);
     assertEquals([real.code, await takeChanges()], [code, changes], `${line}: ${real.noted}`);
     assertEquals([dry.code, dry.noted], [code, real.noted]);
     if (note === undefined) assertEquals(real.noted, []);
@@ -64,7 +66,8 @@ function foreignFiles(...keys: string[]): string[] {
 systemTest("--delete spares the originals of an edited export, and accepts consistent edits", async () => {
   await using store = await start();
   const { output, changes, refuses, needsForce } = store;
-  const [saved, slashless] = [await output("kv export prod/"), await output("kv export prod")];
+  const saved = await output("kv export prod/");
+  const slashless = await output("kv export prod");
   for (const [line, file] of [["kv import - --delete", saved], ["restore - --delete", slashless]] as const) {
     await needsForce(line, edited(file, { values: { "test/a": "2" } }), "--strip-prefix prod/", "-prod/a -prod/b");
     for (const key of ["test/a", "prod-eu/a", "app/a", "a"]) {
@@ -92,11 +95,9 @@ systemTest("--delete spares the originals of an edited export, and accepts consi
 systemTest("--delete rolls back copies and moves with an unedited file", async () => {
   await using store = await start();
   const { kv, output, changes } = store;
-  const [backup, saved, slashless] = [
-    await output("backup -"),
-    await output("kv export app/"),
-    await output("kv export app"),
-  ];
+  const backup = await output("backup -");
+  const saved = await output("kv export app/");
+  const slashless = await output("kv export app");
   await kv.put("app/c", "1");
   await changes("restore - --delete", slashless, "");
   for (const file of [backup, saved, slashless]) {
@@ -117,14 +118,16 @@ systemTest("--delete needs --force if the input is empty or has lost text", asyn
 systemTest("a prefix without a slash deletes in other folders only if the file may cover them, and warns", async () => {
   await using store = await start();
   const { kv, output, changes, needsForce } = store;
-  const [line, advice] = ["restore - --prefix app --delete", "use --prefix app/"];
+  const line = "restore - --prefix app --delete";
+  const advice = "use --prefix app/";
   for (const file of foreignFiles("app/a")) {
     await needsForce(line, file, "would remove app2/c", "-app.x -app/sub/b -app2/c");
   }
   for (const file of foreignFiles("app/a", "app.x")) await changes(line, file, "-app/sub/b -app2/c", advice);
   await changes(line, await output("backup -"), "");
   await kv.txn([{ op: "delete", key: "app.x" }, { op: "delete", key: "app2/c" }]);
-  const [backup, saved] = [await output("backup -"), await output("kv export app")];
+  const backup = await output("backup -");
+  const saved = await output("kv export app");
   await kv.put("app2/c", "1");
   await changes(line, backup, "-app.x -app2/c", advice);
   await changes("kv import - --delete", saved, "-app.x -app2/c", "use --strip-prefix app/ --prefix app/");
@@ -134,7 +137,8 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
   await using store = await start();
   const { output, changes, refuses, needsForce } = store;
   const copy = (from: string, to = "test/") => `kv import - --strip-prefix ${from} --prefix ${to} --delete`;
-  const [backup, saved] = [await output("backup -"), await output("kv export app/sub/")];
+  const backup = await output("backup -");
+  const saved = await output("kv export app/sub/");
   for (const file of [backup, ...foreignFiles("a", "prod/a", "prod/b", "test/a")]) {
     await changes(copy("prod/"), file, "+test/a +test/b -test/old", "outside prod/");
   }
@@ -157,7 +161,8 @@ systemTest("--strip-prefix renames the keys of every format, and moves --delete 
 systemTest("a doubtful deletion needs --force on a terminal, and only warns in a script", async () => {
   for (const isAttended of [true, false]) {
     await using store = await start(isAttended);
-    const [backup, saved] = [await store.output("backup -"), await store.output("kv export prod/")];
+    const backup = await store.output("backup -");
+    const saved = await store.output("kv export prod/");
     const summed = await store.output("kv export prod/ --checksum");
     const cases = [
       [" --prefix app", withKeys(backup, "app.x", "app/a", "app/sub/b"), "use --prefix app/", "-app2/c"],
@@ -177,7 +182,8 @@ systemTest(
   async () => {
     await using store = await start(true);
     const { kv, output, changes } = store;
-    const [backup, empty] = [withKeys(await output("backup -"), "app/a", "app/sub/b"), await output("kv export old")];
+    const backup = withKeys(await output("backup -"), "app/a", "app/sub/b");
+    const empty = await output("kv export old");
     await changes("restore - --delete", backup, "-app.x -app2/c -prod/a -prod/b -test/old", "beyond app/");
     await changes("restore - --delete --prefix test/", backup, "-test/old", "no key");
     await changes("kv import - --delete --prefix test/", empty, "-test/old", "--delete empties test/old");
@@ -210,7 +216,8 @@ systemTest("a backup from before a recovery empties a prefix on a terminal witho
   await using old = await start();
   await using servers = new Servers("renamed");
   const { cluster, nodes, directory: stateDir } = servers;
-  const [file, config] = [`${stateDir}/values.json`, `${stateDir}/paxos.json`];
+  const file = `${stateDir}/values.json`;
+  const config = `${stateDir}/paxos.json`;
   Deno.writeTextFileSync(file, await old.output("backup -"));
   Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, stateDir, join: true }));
   assertEquals((await paxos(["recover", "A", "--from", file, "--config", config])).code, 0);
@@ -225,7 +232,8 @@ systemTest("a backup from before a recovery empties a prefix on a terminal witho
 systemTest("--strip-prefix leaves out a job's record, and --prefix alone copies it with warnings", async () => {
   await using store = await start();
   const values = { "prod/a": "1", "prod/job": "over 10 h 2026-01-31T03:00:00Z 5f3a91c2" };
-  const [line, file] = ["kv import - --prefix test/", edited(await store.output("kv export prod/"), { values })];
+  const line = "kv import - --prefix test/";
+  const file = edited(await store.output("kv export prod/"), { values });
   await store.changes(`${line} --strip-prefix prod/`, file, "+test/a", "prod/job is left out");
   for (const note of ["may skip a run", "add --strip-prefix prod/"]) {
     await store.changes(line, file, "+test/prod/a +test/prod/job", note);

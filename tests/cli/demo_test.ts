@@ -13,7 +13,8 @@ import { hasLines } from "../support/doc_steps.ts";
 longTest("the demo tour kills, wipes and restarts real nodes, then cleans up and exits with code 0", async () => {
   const { command, args } = selfCommand(["demo"], ["--allow-run"]);
   const { code, stdout, stderr } = await new Deno.Command(command, { args: [...args], stdin: "null" }).output();
-  const [transcript, errors] = [new TextDecoder().decode(stdout), new TextDecoder().decode(stderr)];
+  const transcript = new TextDecoder().decode(stdout);
+  const errors = new TextDecoder().decode(stderr);
   assertEquals([code, errors], [0, ""]);
   assertEquals(transcript.match(/was killed by SIGKILL/g)?.length, 2);
   assertMatch(transcript, /C: caught up from [AB] to instance \d+\n/);

@@ -30,7 +30,8 @@ class Fixture extends Scheduler {
   #status(self: string, { tcp, reach }: StatusOptions = {}): StatusResult | null {
     const condition = self === "C" ? this.condition : "runs";
     if (condition === "is down" || (condition === "stops" && !reach)) return null;
-    const [isOld, peers] = [condition.startsWith("0."), NAMES.filter((name) => name !== self)];
+    const isOld = condition.startsWith("0.");
+    const peers = NAMES.filter((name) => name !== self);
     assert(!(isOld && tcp), "earlier releases refuse unknown keys");
     return {
       members: NAMES.map((name) => ({ name, address: `${name}:1234` })),

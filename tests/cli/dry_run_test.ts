@@ -61,7 +61,8 @@ Deno.test("the dry run finds each kind of state machine bug and shrinks it to th
 Deno.test("the dry run passes a correct state machine and counts every command", () => {
   const { mistake, tallies } = dryRun(() => new CorrectMachine());
   assertEquals(mistake, null);
-  const [join, more] = [tallies.get("join")!, tallies.get("more")!];
+  const join = tallies.get("join")!;
+  const more = tallies.get("more")!;
   assertEquals([join.chosen + more.chosen, join.changed, more.changed], [2_000, join.chosen, 0]);
   assert(Date.now() > 1.75e12 && Math.random() !== Math.random(), "Date.now or Math.random is still stubbed");
 });

@@ -7,7 +7,8 @@ import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
 
-const [SECRET, TOKEN] = [newSecret().trim(), newSecret().trim()];
+const SECRET = newSecret().trim();
+const TOKEN = newSecret().trim();
 
 function clusterIn(directory: string, [a, b]: number[] = freePorts(2)): Record<string, string> {
   return {

@@ -66,7 +66,9 @@ longTest("a seed changes the runs, repeats them, and appears in the suggested co
   using folder = new Folder();
   await folder.run("2");
   const run = async (seed: string) => (await folder.run("2", "--goal", "finishes", "--seed", seed)).text;
-  const [first, again, other] = [await run("7"), await run("7"), await run("8")];
+  const first = await run("7");
+  const again = await run("7");
+  const other = await run("8");
   assertEquals(again, first);
   assert(other.replace("--seed 8", "--seed 7") !== first);
   assertMatch(first, /--seed 7 .*--lab/);
@@ -74,7 +76,8 @@ longTest("a seed changes the runs, repeats them, and appears in the suggested co
 
 systemTest("a goal that times out is repeated unless it has used up its CPU time", () => {
   for (const [cpuPerAttemptMs, expected] of [[1, "done"], [21, null]] as const) {
-    let [attempts, readings] = [0, 0];
+    let attempts = 0;
+    let readings = 0;
     const run = () => {
       if (++attempts === 1) { while (true); }
       return "done";

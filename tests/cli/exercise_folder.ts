@@ -19,7 +19,8 @@ export class Folder implements Disposable {
 
   /** Grades a variant of the correct answer. Each gets a new file, because a module is loaded only once. */
   grade(name: keyof typeof CORRECT, from: string | RegExp, to: string, ...args: string[]) {
-    const [path, source] = [`${this.path}/try${this.#count++}.ts`, edited(CORRECT[name], [[from, to]])];
+    const path = `${this.path}/try${this.#count++}.ts`;
+    const source = edited(CORRECT[name], [[from, to]]);
     Deno.writeTextFileSync(path, source);
     return this.run(name, path, ...args).then((result) => ({ ...result, path, source }));
   }

@@ -110,9 +110,11 @@ systemTest("exercise points to a slip that no story shows", async () => {
 
 systemTest("an answer with an endless loop is stopped with a plain error", async () => {
   using folder = new Folder();
-  const [exercise, path] = [EXERCISES[1]!, folder.pathOf("resolution")];
+  const exercise = EXERCISES[1]!;
+  const path = folder.pathOf("resolution");
   Deno.writeTextFileSync(path, edited(CORRECT.resolution, [["super.decisionWanted();", "while (true);"]]));
-  const [answer, { log }] = [await loadAnswer(exercise, path), console];
+  const answer = await loadAnswer(exercise, path);
+  const { log } = console;
   assertThrows(() => gradeSafely(exercise.goals[0]!, [answer], 100), ConfigurationError, "endless loop");
   assertEquals(console.log, log);
 });

@@ -51,7 +51,8 @@ for (const scope of ["group", "tree"] as const) {
   systemTest(`a stopped handler's steps end even if they have left its process group (${scope})`, async () => {
     for (const escape of ESCAPES) {
       using step = new Step();
-      const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+      const stop = new AbortController();
+      const terminal = new FakeTerminal();
       const ended = run(["sh", "-c", escape(step.command())], stop.signal, { scope, terminal });
       const pid = await step.started();
       stop.abort();
@@ -63,11 +64,13 @@ for (const scope of ["group", "tree"] as const) {
   systemTest(`a step that ignores SIGTERM is killed, but not an earlier run's daemon (${scope})`, async () => {
     using daemon = new Step();
     using step = new Step();
-    const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+    const stop = new AbortController();
+    const terminal = new FakeTerminal();
     const options = { scope, terminal, graceMs: 100 };
     assertEquals(await run(["sh", "-c", `${daemon.command()} &`], stop.signal, options), 0);
     const ended = run(["sh", "-c", `${step.command('trap "" TERM')} & wait`], stop.signal, options);
-    const [daemonPid, stepPid] = [await daemon.started(), await step.started()];
+    const daemonPid = await daemon.started();
+    const stepPid = await step.started();
     stop.abort();
     await ended;
     await untilKilled(stepPid);
@@ -77,7 +80,8 @@ for (const scope of ["group", "tree"] as const) {
 
   systemTest(`a step that has ended is not waited for, even if nobody reaps it (${scope})`, async () => {
     using parent = new Step();
-    const [stop, terminal] = [new AbortController(), new FakeTerminal()];
+    const stop = new AbortController();
+    const terminal = new FakeTerminal();
     // The step's parent becomes a daemon, and never reaps.
     const script =
       `pid=$( (sleep 20 & exec setsid sleep 20) > /dev/null & echo $!); echo $pid > ${parent.file}; sleep 20`;

@@ -26,8 +26,10 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
     assertEquals(code, 1, line);
     assertMatch([...printed, ...noted].join("\n"), reason);
   };
-  const [bytes, text] = [Uint8Array.of(0xff, 0), "\x1b[2J\n\ud800"];
-  const [first, second] = [await put("k", bytes, { flags: "7" }), await put("k", text)];
+  const bytes = Uint8Array.of(0xff, 0);
+  const text = "\x1b[2J\n\ud800";
+  const first = await put("k", bytes, { flags: "7" });
+  const second = await put("k", text);
   const { revision: third } = JSON.parse((await run("del k --json")).printed[0]!);
 
   await t.step("each version takes one line", async () => {
@@ -83,7 +85,8 @@ systemTest("kv history lists versions, which kv get prints and kv rollback puts 
   });
 
   await t.step("a rollback neither replaces nor revives a holder", async () => {
-    const [data, holder] = [await put("lock", "data"), await put("lock", "me", { flags: ELECTION_FLAGS })];
+    const data = await put("lock", "data");
+    const holder = await put("lock", "me", { flags: ELECTION_FLAGS });
     await assertRefused(`rollback lock ${data}`, /belongs to a lock/);
     await client.kv.delete("lock");
     await assertRefused(`rollback lock ${holder}`, /belongs to a lock/);

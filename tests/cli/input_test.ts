@@ -20,7 +20,8 @@ systemTest("invalid keys and garbled arguments exit with code 2 before the confi
 });
 
 systemTest("a token file may be UTF-16, but may have no comment", () => {
-  const [file, token] = [Deno.makeTempFileSync(), "0123456789abcdef".repeat(2)];
+  const file = Deno.makeTempFileSync();
+  const token = "0123456789abcdef".repeat(2);
   const read = (text: string) => {
     Deno.writeTextFileSync(file, text);
     return readSingleToken(file);

@@ -9,7 +9,8 @@ const backupOf = (header: object) => JSON.stringify({ cluster: "c", ...header, v
 systemTest("backup and export keep each file of another cluster once, beside the target of a link", async () => {
   await using servers = await startStore();
   const directory = `${servers.directory}/backups`;
-  const [link, target] = [`${servers.directory}/link`, `${directory}/values.json`];
+  const link = `${servers.directory}/link`;
+  const target = `${directory}/values.json`;
   Deno.mkdirSync(directory);
   Deno.symlinkSync(target, link);
   const lost = backupOf({ cluster_id: "lost", instance: 1 });
@@ -18,7 +19,8 @@ systemTest("backup and export keep each file of another cluster once, beside the
     const run = () => paxos([...command, link, "--config", `${servers.directory}/paxos.json`], new FakeTerminal());
     Deno.writeTextFileSync(target, lost);
     Deno.chmodSync(target, 0o640);
-    const [first, second] = [await run(), await run()];
+    const first = await run();
+    const second = await run();
     assertEquals([first.code, second.code, second.noted], [0, 0, []]);
     kept.push(/kept as (\S+\.kept)/.exec(first.noted.join())![1]!);
     assertStringIncludes(Deno.readTextFileSync(link), '"values": {}');

@@ -136,7 +136,8 @@ systemTest(
   "a backup file is synced before it replaces the target of a link, and a failure leaves no trace",
   async () => {
     await using servers = new Servers();
-    const [link, target] = [`${servers.directory}/link`, `${servers.directory}/target`];
+    const link = `${servers.directory}/link`;
+    const target = `${servers.directory}/target`;
     Deno.symlinkSync("target", link);
     const calls: string[] = [];
     await writeFile(link, (write) => write("first"), {
@@ -194,7 +195,8 @@ longTest("recover loads a large backup, and continues from its state file wherev
   await first.stop("A");
 
   await using second = new Servers();
-  const [moved, { directory }] = [`${second.directory}/rescued`, readState(first.stateFile("A"))!.state.log!];
+  const moved = `${second.directory}/rescued`;
+  const { directory } = readState(first.stateFile("A"))!.state.log!;
   Deno.renameSync(first.stateFile("A"), moved);
   const alone = await run(second, `recover B --from ${moved}`);
   assertMatch(`${alone.code} ${alone.noted}`, /^2 .*A\.\w+\.log, which is missing/);
@@ -283,7 +285,8 @@ longTest("recovery can be repeated after a crash at any step, and all kept files
 
 longTest("restore and backup go on when their connections stall for longer than the timeout", async () => {
   await using servers = await startStore();
-  const [values, { connect }] = [bulk(210), platform];
+  const values = bulk(210);
+  const { connect } = platform;
   using _ = { [Symbol.dispose]: () => void Object.assign(platform, { connect }) };
   /** Holds all requests for a batch or a later page, from the first one on. */
   let stall: Promise<void> | undefined;

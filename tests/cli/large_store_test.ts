@@ -155,7 +155,8 @@ longTest("large values pass through the commands, and doctor understands their s
   );
   const run = (input: string, ...args: string[]) =>
     paxos(args, new FakeTerminal(new TextEncoder().encode(input), { PAXOS_CONFIG: `${servers.directory}/paxos.json` }));
-  const [key, value] = ["k".repeat(1024), "x".repeat(1_000_000)];
+  const key = "k".repeat(1024);
+  const value = "x".repeat(1_000_000);
   assertEquals((await run(value, "propose", "A", "-", "--key", key, "--timeout", "30s")).code, 0);
   assertEquals((await run(value, "kv", "put", "k", "-", "--timeout", "30s")).code, 0);
   assertEquals((await run(`${value}${value}x`, "kv", "put", "k", "-")).code, 2);

@@ -116,7 +116,9 @@ systemTest("the commands manage leases and their keys", async (t) => {
 
 Deno.test("keepAlive renews three times per TTL, also through failures, until it is stopped", async () => {
   using runtime = new VirtualRuntime();
-  const [stopped, terminal, times] = [new AbortController(), new FakeTerminal(), [] as number[]];
+  const stopped = new AbortController();
+  const terminal = new FakeTerminal();
+  const times = [] as number[];
   const renew = () => {
     if (times.push(runtime.nowMs) === 3) stopped.abort();
     return Promise.resolve<KvWriteOutcome>({ outcome: "unknown", reason: "no answer", node: null });
@@ -127,7 +129,8 @@ Deno.test("keepAlive renews three times per TTL, also through failures, until it
 
 Deno.test("keepAlive gives up with the reason once waiting cannot help", async () => {
   using runtime = new VirtualRuntime();
-  const [{ signal }, terminal] = [new AbortController(), new FakeTerminal()];
+  const { signal } = new AbortController();
+  const terminal = new FakeTerminal();
   const renew = () => Promise.resolve<KvWriteOutcome>({ outcome: "unknown", reason: "no answer", node: null });
   const currentCause = () =>
     Promise.resolve(runtime.nowMs < 3000 ? { text: "a typo", isFinal: false } : { text: "renamed", isFinal: true });

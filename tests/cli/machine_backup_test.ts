@@ -169,7 +169,8 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
   });
 
   await t.step("a signal during the comparison opens the machine", async () => {
-    const [before, { addSignalListener }] = [await values(), Deno];
+    const before = await values();
+    const { addSignalListener } = Deno;
     using _ = { [Symbol.dispose]: () => void Object.assign(Deno, { addSignalListener }) };
     let header: unknown;
     Deno.addSignalListener = (signal, listener) => {

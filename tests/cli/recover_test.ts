@@ -150,7 +150,8 @@ systemTest(
       return { noted, first: readState(servers.stateFile("A"))!.state.instanceNumber };
     };
     const { first } = await recover(9);
-    const [second, third] = [await recover(first + 3), await recover(first + 3)];
+    const second = await recover(first + 3);
+    const third = await recover(first + 3);
     assert(first + 3 < second.first && second.first + 1000 < third.first, `${first}, ${second.first}, ${third.first}`);
     assertEquals([...second.noted, ...third.noted], []);
     assertStringIncludes((await recover(first + 1e9)).noted.join(), "is ahead of this host's clock");

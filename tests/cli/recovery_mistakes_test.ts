@@ -38,7 +38,9 @@ longTest(
   "after a recovery from a backup, an old node exits with code 2, and status reports its newer file",
   async () => {
     await using servers = new Servers();
-    const [client, config, file] = [await bootstrap(servers), configure(servers), `${servers.directory}/values.json`];
+    const client = await bootstrap(servers);
+    const config = configure(servers);
+    const file = `${servers.directory}/values.json`;
     await write(servers, client, "k", "saved", "ABC");
     assertEquals((await paxos(["backup", file, ...config])).code, 0);
     await write(servers, client, "k", "lost", "ABC");
@@ -61,7 +63,9 @@ longTest(
 
 /** Recovers A from a backup that lacks the last write, lets B and C meet it, and stops it. */
 async function replaceCluster(servers: Servers): Promise<string[]> {
-  const [client, config, file] = [await bootstrap(servers), configure(servers), `${servers.directory}/values.json`];
+  const client = await bootstrap(servers);
+  const config = configure(servers);
+  const file = `${servers.directory}/values.json`;
   await write(servers, client, "k", "saved", "ABC");
   assertEquals((await paxos(["backup", file, ...config])).code, 0);
   await write(servers, client, "k", "later", "ABC");
@@ -113,8 +117,10 @@ longTest("a replaced node tells a restarted successor of its newer file, and joi
 
 longTest("a node keeps the store that two restored nodes contradict, and recover reads it", async () => {
   await using servers = new Servers();
-  const [client, config] = [await bootstrap(servers), configure(servers)];
-  const [state, copy] = [`${servers.directory}/test`, `${servers.directory}/copy`];
+  const client = await bootstrap(servers);
+  const config = configure(servers);
+  const state = `${servers.directory}/test`;
+  const copy = `${servers.directory}/copy`;
   // Large enough to be kept in segments.
   for (const key of ["a", "b", "c"]) await write(servers, client, key, "x".repeat(200_000), "ABC");
   for (const name of "ABC") await servers.stop(name);

@@ -102,7 +102,8 @@ systemTest("restore neither replaces nor deletes the key of an election or a loc
 systemTest("an election's writes are flagged from the takeover on, and keep their condition", async () => {
   await using store = await start();
   const { client } = store;
-  const [holder, key] = [new HolderWrites(client), "web"];
+  const holder = new HolderWrites(client);
+  const key = "web";
   const old = await client.propose("old", { key });
   assert(old.outcome === "chosen");
   assertEquals((await holder.propose("new", { key, expect: null })).outcome, "not_chosen");
@@ -188,7 +189,9 @@ systemTest("--overwrite replaces a key that another client writes before every a
 systemTest("a backup removes the temporary file of a killed one, but not that of a running one", async () => {
   const directory = Deno.makeTempDirSync();
   using _ = { [Symbol.dispose]: () => Deno.removeSync(directory, { recursive: true }) };
-  const [killed, running, foreign] = ["b.json.0123abcd.new", "b.json.4567abcd.new", "b.json.edited.new"];
+  const killed = "b.json.0123abcd.new";
+  const running = "b.json.4567abcd.new";
+  const foreign = "b.json.edited.new";
   for (const name of [killed, running, foreign]) Deno.writeTextFileSync(`${directory}/${name}`, "");
   for (const name of [killed, foreign]) Deno.utimeSync(`${directory}/${name}`, 0, 0);
   await writeFile(`${directory}/b.json`, (write) => write("{}"));

@@ -46,7 +46,8 @@ systemTest("init writes the named hosts and a secret, and nothing if a host is i
 
 systemTest("init --join sets join in an existing file, and keeps its comments", async () => {
   await using servers = new Servers();
-  const [cwd, nodes] = [servers.directory, `"nodes": ${JSON.stringify(servers.nodes)}`];
+  const cwd = servers.directory;
+  const nodes = `"nodes": ${JSON.stringify(servers.nodes)}`;
   const join = async (text: string) => {
     Deno.writeTextFileSync(`${cwd}/paxos.json`, text);
     return [(await runPaxos(["init", "--join"], { cwd })).code, Deno.readTextFileSync(`${cwd}/paxos.json`)];

@@ -14,7 +14,8 @@ function setUp() {
   const directory = Deno.makeTempDirSync();
   const file = `${directory}/tokens`;
   Deno.writeTextFileSync(file, encodeTokens([ENTRY]), { mode: 0o640 });
-  const [reloads, warnings]: [string[], string[]] = [[], []];
+  const reloads: string[] = [];
+  const warnings: string[] = [];
   const log = { reloaded: (text: string) => reloads.push(text), warn: (text: string) => warnings.push(text) };
   const clock = { nowMs: 0 };
   const node = new Credentials({ "http-tokens": file }, log, { monotonicMs: () => clock.nowMs, wallMs: () => 0 });
@@ -134,7 +135,8 @@ systemTest("a broken or missing token file leaves the tokens in force, with one 
 
 systemTest("--http-token and --http-tokens work together, and each refuses the other's file", () => {
   using it = setUp();
-  const [single, secret] = [`${it.directory}/single`, hashOf("single")];
+  const single = `${it.directory}/single`;
+  const secret = hashOf("single");
   Deno.writeTextFileSync(single, secret, { mode: 0o600 });
   const { find } = new Credentials({ "http-token": single, "http-tokens": it.file }, it.log).tokens!;
   assertEquals([find(secret), find("secret")?.name], [{ name: null, read: [], write: [""] }, "shop"]);

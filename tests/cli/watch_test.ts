@@ -65,7 +65,8 @@ systemTest("watch runs a command for the newest value, one run at a time, until 
 });
 
 longTest("watch follows its configuration file to a new cluster at other addresses", async () => {
-  const [old, moved] = [await bootstrap(), await bootstrap()];
+  const old = await bootstrap();
+  const moved = await bootstrap();
   await using _ = moved.servers;
   const file = join(moved.servers.directory, "runs");
   const config = join(moved.servers.directory, "watcher.json");

@@ -27,7 +27,8 @@ export class FakeStore {
     }
     if (request.operation === "get") {
       const { key = "" } = request;
-      const [value, instanceNumber] = [this.values.read(key), this.values.decidedBy(key)];
+      const value = this.values.read(key);
+      const instanceNumber = this.values.decidedBy(key);
       return { result: "value", value, instanceNumber, nodeInstanceNumber: next, read: "linearizable" };
     }
     // It looks like a release without transactions.

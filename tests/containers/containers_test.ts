@@ -54,7 +54,8 @@ longTest(
   "a node with a mounted paxos.json keeps its state on the volume, and SIGTERM ends a blocked restore",
   async () => {
     await using hosts = await Hosts.create(1);
-    const [image, volume] = [await builtImage(), `${newFolder()}/state`];
+    const image = await builtImage();
+    const volume = `${newFolder()}/state`;
     await runOrThrow("cp", "-a", `${image.root}/var/lib/paxos`, volume);
     const nodes = { A: { host: "127.0.0.1", port: 1234 }, B: { host: "127.0.0.1", port: 1235 } };
     Deno.writeTextFileSync(`${volume}/paxos.json`, JSON.stringify({ cluster: "shop", nodes }));
@@ -87,7 +88,8 @@ longTest(
   "the Compose services become healthy, and keep a write when they swap addresses and one loses its volume",
   async () => {
     await assertRejects(() => composeServices("PAXOS_SECRET="), Error, "openssl rand");
-    const [image, folder] = [await builtImage(), newFolder()];
+    const image = await builtImage();
+    const folder = newFolder();
     await using hosts = await Hosts.create(3);
     for (const isRestart of [false, true]) {
       const services = await composeServices(`PAXOS_SECRET=${SECRET}`, `PAXOS_JOIN=${isRestart || ""}`);

@@ -9,7 +9,8 @@ export class ControlPlane implements AsyncDisposable {
     await using undo = new AsyncDisposableStack();
     const hosts = undo.use(await Hosts.create(1));
     const plane = new ControlPlane(hosts, folder);
-    const [key, token] = [`${folder}/key.pem`, crypto.randomUUID()];
+    const key = `${folder}/key.pem`;
+    const token = crypto.randomUUID();
     await hosts.shell(1, "ip link del eth0", `openssl genrsa -out '${key}' 2048`);
     Deno.writeTextFileSync(`${folder}/tokens`, `${token},admin,admin,system:masters\n`);
     const cluster = { server: "https://127.0.0.1:6443", "certificate-authority": `${folder}/apiserver.crt` };

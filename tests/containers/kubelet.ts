@@ -119,7 +119,8 @@ export class Kubelet {
 
   async #start(pod: Pod): Promise<RunningPod> {
     const { metadata, spec: { containers: [spec], volumes, securityContext } } = pod;
-    const [host, ip] = [Number(metadata.name.at(-1)) + 1, `10.77.0.${this.#nextAddress++}`];
+    const host = Number(metadata.name.at(-1)) + 1;
+    const ip = `10.77.0.${this.#nextAddress++}`;
     await this.hosts.setAddress(host, ip);
     const binding = {
       apiVersion: "v1",

@@ -5,7 +5,8 @@
 import { fuzzCodec } from "./codec.ts";
 import { fuzzNode } from "./live_node.ts";
 
-const [codecCount, nodeCount] = [Number(Deno.args[0] ?? 10_000_000), Number(Deno.args[1] ?? 1_000_000)];
+const codecCount = Number(Deno.args[0] ?? 10_000_000);
+const nodeCount = Number(Deno.args[1] ?? 1_000_000);
 const seed = Number(Deno.args[2] ?? Math.floor(Math.random() * 2 ** 31));
 console.log(`seed ${seed}: deno task fault fuzz ${codecCount} ${nodeCount} ${seed}`);
 const codec = fuzzCodec(seed, codecCount);

@@ -71,7 +71,8 @@ scaledTest("damaged HTTP/1.1 gets the same statuses wherever the reads end, and 
 /** A conversation of several streams, with frames out of place or damaged. */
 function damagedFrames(random: Random): string[] {
   const frames = [1, 3, 5, 7].flatMap((id) => {
-    const [method, path] = [random.pick(["GET", "HEAD", "PUT"]), random.pick(["/k", "/poll", "/large", "/stream"])];
+    const method = random.pick(["GET", "HEAD", "PUT"]);
+    const path = random.pick(["/k", "/poll", "/large", "/stream"]);
     const block = h2.headerBlock("GET", path);
     const extra = random.pick([
       h2.reset(id, random.below(14)),
@@ -102,7 +103,8 @@ async function fuzzHttp2(transport: Transport, seeds: number): Promise<void> {
   await using port = openPort(transport, world.handler, world.shares.connections);
   for (let seed = 1; seed <= seeds; seed++) {
     const random = new Random(seed);
-    const [frames, client] = [damagedFrames(random), await port.connect("h2")];
+    const frames = damagedFrames(random);
+    const client = await port.connect("h2");
     const pieces = frames.map((frame) => ({ frame, pauses: random.chance(0.3) }));
     try {
       for (const { frame, pauses } of pieces) {

@@ -105,7 +105,8 @@ systemTest("an installed program does not advertise a newer Deno, through Node.j
 systemTest("a project's installation builds its bundle when it can, and otherwise runs the source", async () => {
   const project = Deno.makeTempDirSync({ dir: folder(), prefix: "my shop " });
   await output(project, "npm", "install", `${folder()}/${PACKAGES.program}`);
-  const [installed, esbuild] = [`${project}/node_modules/${npm.name}`, `${project}/node_modules/esbuild`];
+  const installed = `${project}/node_modules/${npm.name}`;
+  const esbuild = `${project}/node_modules/esbuild`;
   const launch = (from: string) => output(project, "node", `${from}/${npm.bin.paxos}`, "kv", "--help");
   const built = (from: string) =>
     [...Deno.readDirSync(`${from}/src/npm`)].filter(({ isDirectory }) => isDirectory).map(({ name }) => name);

@@ -49,7 +49,8 @@ systemTest("a .properties file gets the values that Java reads, in UTF-8 and ISO
   const answers = (await programs.run("java", "Load.java")).split("\n").map((line) => JSON.parse(line));
   const counts = { equal: 0, malformed: 0, emptyKey: 0 };
   for (const [index, { text, name, bytes }] of files.entries()) {
-    const [{ values }, java] = [readFile("in.properties", bytes), answers[index] && Object.fromEntries(answers[index])];
+    const { values } = readFile("in.properties", bytes);
+    const java = answers[index] && Object.fromEntries(answers[index]);
     const kind = java === null ? "malformed" : "" in java ? "emptyKey" : "equal";
     counts[kind]++;
     // The store has no empty key. Java also makes one of a last line that is only a backslash, which is ignored here.

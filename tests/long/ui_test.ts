@@ -116,7 +116,8 @@ chromiumTest("the page works behind a proxy's path, with and without a secure co
   await tab.client.kv.put("proxied", "");
   const stop = new AbortController();
   await using proxy = Deno.serve(LOOPBACK, ({ url, headers }) => {
-    const [path, missing] = [url.split("/paxos")[1], new Response(null, { status: 404 })];
+    const path = url.split("/paxos")[1];
+    const missing = new Response(null, { status: 404 });
     return path
       ? fetch(http.url(path), { headers, redirect: "manual", signal: stop.signal }).catch(() => missing)
       : missing;

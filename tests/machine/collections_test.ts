@@ -75,7 +75,11 @@ for (const [kind, keyOf] of Object.entries(KINDS)) {
             model.push([key, step]);
             model.sort(([a], [b]) => compare(a, b));
           }
-          const [prefix, from, after, before, limit] = [bound(), bound(), bound(), bound(), random.below(6)];
+          const prefix = bound();
+          const from = bound();
+          const after = bound();
+          const before = bound();
+          const limit = random.below(6);
           const expected = model.filter(([key]) =>
             (prefix === undefined || (typeof key === "string" ? key.startsWith(`${prefix}`) : !compare(key, prefix))) &&
             (from === undefined || compare(key, from) >= 0) && (after === undefined || compare(key, after) > 0) &&

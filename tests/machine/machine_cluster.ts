@@ -12,7 +12,8 @@ export const NAMES = ["A", "B", "C"];
 export const MODES = { "without a master": FollowingNode, "with a master": MasterNode };
 export const START_MS = 1.8e12;
 
-let [spentMs, allowedMs] = [0, Infinity];
+let spentMs = 0;
+let allowedMs = Infinity;
 let afterwards: (() => void)[] = [];
 let isInterruptible = false;
 
@@ -66,7 +67,8 @@ export class MachineCluster extends VirtualCluster {
   /** Sends an update as a client does: again and again, to one node after the other, until it has an outcome. */
   submit(update: Omit<Update, "session">, first = 0): { outcome?: ProposedResult } {
     const session = [this.nodes[0]!.instanceNumber, `m${++this.#sessions}`, 1] as const;
-    const [call, requestId]: [{ outcome?: ProposedResult }, string] = [{}, `+${session[1]}`];
+    const call: { outcome?: ProposedResult } = {};
+    const requestId: string = `+${session[1]}`;
     const request = { operation: "propose", requestId, update: { ...update, session }, timeoutMs: 30_000 } as const;
     const attempt = (count: number) => {
       const answers = this.request(NAMES[(first + count) % 3]!, request);
@@ -111,7 +113,7 @@ export class MachineCluster extends VirtualCluster {
 export class InterruptingCluster extends MachineCluster {
   protected override call(run: () => void): void {
     // A crowded host may trigger the timer by itself.
-    for (let [realMs, hasEnded] = [50, false]; !hasEnded; realMs *= 2) {
+    for (let realMs = 50, hasEnded = false; !hasEnded; realMs *= 2) {
       [spentMs, isInterruptible] = [0, true];
       runWithin(realMs, () => {
         run();

@@ -79,7 +79,8 @@ Deno.test("an upgrade waits while migrations differ, and a file may drop one tha
 
 Deno.test("a query sees time pass in an idle cluster", () => {
   const { cluster } = start(defineMachine({ ...Bank.definition, queries: { now: (_, _none, { now }) => now } }));
-  const [askedAt, answers] = [1e12 + cluster.nowMs, cluster.get("A", { key: '[ "now" ]' })];
+  const askedAt = 1e12 + cluster.nowMs;
+  const answers = cluster.get("A", { key: '[ "now" ]' });
   cluster.run(100);
   assert(answers[0]?.result === "value" && Math.abs(Number(answers[0].value) - askedAt) < 10, JSON.stringify(answers));
 });

@@ -95,7 +95,8 @@ for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Si
     cluster.run(10);
     cluster.crash("A");
     cluster.heal();
-    const [node, owner] = [cluster.node("B"), { name: "B", cluster: "test" }];
+    const node = cluster.node("B");
+    const owner = { name: "B", cluster: "test" };
     const survivor = decodeState(encodeState({ ...node.save(), snapshot: node.state.save() }, owner), owner);
     const { instanceNumber, acceptor } = recoveredState(survivor, { name: "B", address: "B", nowMs: 1.8e12 });
     const { state } = new MachineCluster(Machine).node("A");

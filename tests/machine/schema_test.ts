@@ -41,7 +41,8 @@ Deno.test("a command takes its schema's input and gets its output, with collecti
     commands: { add: withSchema(length, (state, count, { now }) => state.sum += count + now) },
     queries: { exceeds: withSchema(length, (state, count) => state.sum > count) },
   });
-  const [keyed, single] = [new Keyed(), new Single()];
+  const keyed = new Keyed();
+  const single = new Single();
   for (const machine of [keyed, single]) setTime(machine, 100);
   assertEquals<number[]>([keyed.do("add", "abc"), single.do("add", "abc")], [103, 103]);
   assertEquals<boolean>(single.ask("exceeds", "abc"), true);

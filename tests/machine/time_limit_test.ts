@@ -48,7 +48,9 @@ function runners(cluster: MachineCluster): string[] {
 
 /** Keeps a client at each node busy. Returns a function that stops them, and returns their number of chosen updates. */
 function load(cluster: MachineCluster, update: { key?: string; value: string }): () => number {
-  let [chosen, open, isStopped] = [0, 0, false];
+  let chosen = 0;
+  let open = 0;
+  let isStopped = false;
   const next = (first: number) => {
     if (isStopped) return;
     const call = cluster.submit(update, first);
@@ -115,10 +117,12 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`a slow command runs once, and in time, while other commands change what it reads, ${mode}`, () => {
     for (let seed = 1; seed <= 2; seed++) {
       const cluster = new MachineCluster(Keyed, { nodeClass, seed });
-      const [ran, stop] = [runners(cluster), load(cluster, { value: '["add",0]' })];
+      const ran = runners(cluster);
+      const stop = load(cluster, { value: '["add",0]' });
       cluster.run(500);
       for (const ms of [0, 3000, 0, 4500]) {
-        const [startMs, value] = [cluster.nowMs, JSON.stringify(["rebuild", ms])];
+        const startMs = cluster.nowMs;
+        const value = JSON.stringify(["rebuild", ms]);
         // An application's embedded node, or an HTTP port, does not fail over.
         if (seed % 2 === 0) assertEquals(cluster.write({ value }).outcome, "chosen");
         else {
@@ -136,7 +140,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   Deno.test(`slow commands take effect once, although other commands keep changing what they read, ${mode}`, () => {
     for (let seed = 1; seed <= 5; seed++) {
       const cluster = new MachineCluster(Keyed, { nodeClass, seed });
-      const [ran, stop] = [runners(cluster), load(cluster, { value: '["add",0]' })];
+      const ran = runners(cluster);
+      const stop = load(cluster, { value: '["add",0]' });
       for (const ms of [60, 400, 3000]) assertEquals(cluster.command("add", ms).outcome, "chosen");
       const chosen = stop();
       cluster.run(5000);
@@ -209,7 +214,8 @@ Deno.test("a node that catches up by a snapshot tells its peers that it has give
   for (let count = 0; count < 20; count++) cluster.write({ key: "other", value: "1" });
   cluster.run(2000);
   cluster.propose("A", '["add",0]');
-  const [a, b] = [cluster.node("A"), cluster.node("B")];
+  const a = cluster.node("A");
+  const b = cluster.node("B");
   assert(cluster.runUntil(() => a.paxos.proposer.accept !== null));
   a.proposals.handOver();
   const { instanceNumber } = a;

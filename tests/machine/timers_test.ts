@@ -270,7 +270,8 @@ Deno.test("timers are refused while a member lacks protocol version 5", () => {
 
 /** Returns how far the cluster time advances in ten seconds of commands. */
 function advance(cluster: MachineCluster): number {
-  const [endMs, first] = [cluster.nowMs + 10_000, Number(cluster.command("now").text)];
+  const endMs = cluster.nowMs + 10_000;
+  const first = Number(cluster.command("now").text);
   let last = first;
   while (cluster.nowMs < endMs) {
     const now = Number(cluster.command("now").text);

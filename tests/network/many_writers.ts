@@ -24,7 +24,8 @@ for (let writer = 0; writer < Number(writers); writer++) {
   write(client!, `k${writer}`);
 }
 await sleep(WARM_UP_MS);
-const [before, beganMs] = [chosen, performance.now()];
+const before = chosen;
+const beganMs = performance.now();
 await sleep(1000 * Number(seconds));
 console.log(Math.round((chosen - before) * 1000 / (performance.now() - beganMs)));
 Deno.exit(0);

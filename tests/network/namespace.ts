@@ -1,6 +1,7 @@
 // Lets one process have sockets in several network namespaces. Requires root.
 
-const [O_RDONLY, CLONE_NEWNET] = [0, 0x40000000];
+const O_RDONLY = 0;
+const CLONE_NEWNET = 0x40000000;
 
 /** Moves this thread into the network namespace at `path`, until the result is disposed. */
 export function enterNamespace(path: string): Disposable {

@@ -10,7 +10,8 @@ async function echoMs(hosts: Hosts, host: number): Promise<number> {
   using listener = await hosts.openOn(host, () => Deno.listen({ hostname: `10.77.0.${host}`, port: 0 }));
   using near = await hosts.openOn(1, () => Deno.connect({ ...listener.addr, transport: "tcp" }));
   using far = await listener.accept();
-  const [byte, timesMs] = [new Uint8Array(1), [] as number[]];
+  const byte = new Uint8Array(1);
+  const timesMs = [] as number[];
   while (timesMs.length < ECHOES) {
     const sentMs = performance.now();
     for (const [from, to] of [[near, far], [far, near]] as const) {

@@ -8,7 +8,11 @@ const { symbols: libc } = Deno.dlopen("libc.so.6", {
   read: { parameters: ["i32", "buffer", "u32"], result: "i32" },
   write: { parameters: ["i32", "buffer", "u32"], result: "i32" },
 });
-const [O_RDWR, POLLIN, TUNSETIFF, IFF_TUN, IFF_NO_PI] = [2, 1, 0x400454ca, 1, 0x1000];
+const O_RDWR = 2;
+const POLLIN = 1;
+const TUNSETIFF = 0x400454ca;
+const IFF_TUN = 1;
+const IFF_NO_PI = 0x1000;
 /** Offset of the destination address's last byte in an IPv4 header. */
 const HOST_BYTE = 19;
 const encoder = new TextEncoder();

@@ -108,7 +108,8 @@ export class ShapedCluster implements AsyncDisposable {
   }
 
   async kill(name: string): Promise<void> {
-    const [node, { logs }] = [this.running.get(name)!, this.options];
+    const node = this.running.get(name)!;
+    const { logs } = this.options;
     this.running.delete(name);
     await node.kill();
     if (logs === undefined) return;

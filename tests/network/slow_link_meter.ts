@@ -4,7 +4,8 @@ import { sleep } from "../support/until.ts";
 import type { ShapedCluster } from "./shaped_cluster.ts";
 
 /** The bounds, as multiples of the time on the wire and of the payload. */
-const [MAX_TIME, MAX_TRAFFIC] = [3, 2];
+const MAX_TIME = 3;
+const MAX_TRAFFIC = 2;
 const THINK_MS = 200;
 const MAX_DRAIN_SECONDS = 15;
 
@@ -17,7 +18,10 @@ const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 
 /** Runs `act` beside a writer of small values at each running node. Such a write fails if a default client would give it up. */
 export async function besideSmallWrites(cluster: ShapedCluster, act: () => Promise<Finding[]>): Promise<Finding[]> {
-  let [isOver, total, failed, pauseMs] = [false, 0, 0, 0];
+  let isOver = false;
+  let total = 0;
+  let failed = 0;
+  let pauseMs = 0;
   const writers = Promise.all([...cluster.running.keys()].map(async (node) => {
     using client = await cluster.connect();
     while (!isOver) {

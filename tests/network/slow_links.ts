@@ -57,7 +57,8 @@ const options = {
   ...{ nodes: Math.floor(atLeast(3, "nodes")), megabits: atLeast(1, "rate"), queueMs: atLeast(20, "queue") },
   ...{ roundTripMs: atLeast(0, "round-trip"), master: values.master, secret: values.secret },
 };
-const [valueBytes, storeBytes] = [atLeast(1, "value-bytes"), 1e6 * atLeast(0.1, "store")];
+const valueBytes = atLeast(1, "value-bytes");
+const storeBytes = 1e6 * atLeast(0.1, "store");
 
 function report(title: string, findings: readonly Finding[]): void {
   console.log(`  ${title}`);

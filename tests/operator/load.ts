@@ -56,7 +56,8 @@ export class Load {
     const loop = async () => {
       const seen = new Map<string, string>();
       for (let count = 0; !signal.aborted; count++) {
-        const [key, value] = [random.pick(KEYS), `${id}.${count}`];
+        const key = random.pick(KEYS);
+        const value = `${id}.${count}`;
         const expected = seen.get(key);
         const operation: ClientOperation = random.chance(0.4)
           ? { type: "read", key }
@@ -84,7 +85,8 @@ export class Load {
     node?: string,
     id = 0,
   ): Promise<OperationOutcome | null> {
-    const [call, firstEra] = [this.#time++, this.#eras.length - 1];
+    const call = this.#time++;
+    const firstEra = this.#eras.length - 1;
     const options = { key: operation.key!, timeoutMs: 2000, ...(node && { node }) };
     let outcome: OperationOutcome = { type: "unknown" };
     if (operation.type === "read") {
@@ -125,7 +127,8 @@ export class Load {
   /** Checks that every client can write, that every watcher sees it, and that the lease still changes hands. */
   async checkProgress(): Promise<void> {
     const { site } = this;
-    const [value, terms] = [`beacon ${this.#time++}`, this.#terms];
+    const value = `beacon ${this.#time++}`;
+    const terms = this.#terms;
     for (const client of this.#clients) {
       await site.until(
         "a client writes",
@@ -169,7 +172,8 @@ export class Load {
 
   async #watch(client: PaxosClient): Promise<void> {
     const { signal } = this.#end;
-    let [last, resets] = [-1, 0];
+    let last = -1;
+    let resets = 0;
     for await (const event of client.watch({ key: BEACON, from: 1, signal })) {
       if (event.kind === "update") {
         if (event.instanceNumber < last) throw new Violation("watch", `instance ${event.instanceNumber} after ${last}`);

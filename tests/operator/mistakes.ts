@@ -179,7 +179,8 @@ export class Operator {
       store.close();
       const { host, port } = site.config.nodes[name]!;
       const state = recoveredState(survivor, { name, address: `${host}:${port}`, nowMs: Date.now() });
-      const [{ log }, files] = [survivor, new SegmentStore(store.path, machine)];
+      const { log } = survivor;
+      const files = new SegmentStore(store.path, machine);
       const segments = log && segmentNames(log).map((segment) => files.read(log.directory, segment));
       installState(state, { stateDir: STATE_DIR, cluster: CLUSTER, name, machine }, segments);
       for (const other of random.shuffled(site.names)) {
@@ -225,7 +226,8 @@ export class Operator {
     await site.stopAll();
     await site.sleep(500, 3000);
     this.load.beginEra(isRecovered);
-    const [{ name, volume }, nodes] = [site.node(random.pick(site.names)), site.config.nodes];
+    const { name, volume } = site.node(random.pick(site.names));
+    const nodes = site.config.nodes;
     const returns = random.pick(["never", "before", "after"]);
     if (returns !== "never") this.#readdress(random.chance(0.7) ? [name] : site.names);
     if (returns === "before") this.#leftover = await site.startStray(name, volume, nodes);
@@ -238,7 +240,8 @@ export class Operator {
   async #outdatedCopy(name: string): Promise<Volume> {
     const { site } = this;
     const { volume, server: { node } } = site.node(name);
-    const [copy, copiedAt] = [volume.copy(), node.instanceNumber];
+    const copy = volume.copy();
+    const copiedAt = node.instanceNumber;
     await site.until(`node ${name} advances`, () => node.instanceNumber > copiedAt + 1);
     const { loss } = site.network;
     site.network.loss = 0;

@@ -78,7 +78,9 @@ if (import.meta.main) {
     console.error(`--plant takes one of ${Object.keys(FAULTS).join(", ")}.`);
     Deno.exit(2);
   }
-  let [runs, operations, violations] = [0, 0, 0];
+  let runs = 0;
+  let operations = 0;
+  let violations = 0;
   for (let seed = Number(first); seed <= Number(last); seed++, runs++) {
     const report = await runOperator(seed, { actions, fault, secret, trace: trace ? console.log : undefined });
     operations += report.operations;

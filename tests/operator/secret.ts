@@ -13,7 +13,8 @@ export function installSecret(scheduler: Scheduler): string {
     readFileSync: () => CONTENT,
   });
   // Both import modules, which takes real time.
-  const [{ open }, { create }] = [SecretFile, MessageSecurity];
+  const { open } = SecretFile;
+  const { create } = MessageSecurity;
   scheduler.replace(SecretFile, { open: (...args: Parameters<typeof open>) => scheduler.pauseFor(open(...args)) });
   scheduler.replace(MessageSecurity, {
     create: (...args: Parameters<typeof create>) => scheduler.pauseFor(create(...args)),

@@ -118,7 +118,8 @@ export class Site implements Disposable {
 
   /** Starts a node that the configuration file does not describe. */
   async startStray(name: string, original: Volume, nodes: Addresses): Promise<Node> {
-    const [address, volume] = [nodes[name]!, original.copy()];
+    const address = nodes[name]!;
+    const volume = original.copy();
     const process = { host: address.host, isAlive: true };
     const { secretFile } = this;
     let started: Server | null = null;
@@ -223,7 +224,8 @@ export class Site implements Disposable {
 
   #checkAgreement(clusterId: string | undefined, { instanceNumber, entry }: NodeEvent & { kind: "chosen" }): void {
     if (clusterId === undefined) return;
-    const [key, text] = [`instance ${instanceNumber} of cluster ${clusterId}`, JSON.stringify(entry.updates ?? [])];
+    const key = `instance ${instanceNumber} of cluster ${clusterId}`;
+    const text = JSON.stringify(entry.updates ?? []);
     const known = this.#chosen.get(key) ?? text;
     this.#chosen.set(key, known);
     if (known !== text) this.fail(new Violation("agreement", `${key} chose both ${known} and ${text}`));

@@ -2,7 +2,9 @@
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { escapeXml, svg } from "./svg.ts";
 
-const [OLD, WANTED, TIMEOUT_MS] = ["db-1", "db-2", 5000];
+const OLD = "db-1";
+const WANTED = "db-2";
+const TIMEOUT_MS = 5000;
 
 /** A proposal's outcome and the nodes' final state. */
 export interface Scenario {
@@ -51,7 +53,10 @@ function runScenario(
   return { outcome, situation, printed, nodes };
 }
 
-const [WIDTH, HEIGHT, MARGIN, LINE] = [330, 236, 16, 42];
+const WIDTH = 330;
+const HEIGHT = 236;
+const MARGIN = 16;
+const LINE = 42;
 /** Each outcome's meaning, and what the user should do next. */
 const MEANING: Readonly<Record<Scenario["outcome"], readonly [string, string]>> = {
   chosen: ["The value is set.", "Go on."],

@@ -3,9 +3,13 @@ import { MasterNode } from "../../src/mod.ts";
 import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
 
-const [LEFT, TOP, LANE, MS] = [130, 60, 66, 150];
+const LEFT = 130;
+const TOP = 60;
+const LANE = 66;
+const MS = 150;
 /** Simulated disk and one-way network latency. */
-const [SAVE_MS, LATENCY_MS] = [2, 1];
+const SAVE_MS = 2;
+const LATENCY_MS = 1;
 
 interface Sent {
   readonly kind: "accept" | "accepted";
@@ -65,7 +69,8 @@ export function drawProposal({ master, nodes, sent, saved, answeredMs, answer }:
   const x = (atMs: number): number => LEFT + (atMs + LATENCY_MS) * MS;
   const y = (lane: string): number => TOP + lanes.indexOf(lane) * LANE;
   const endMs = answeredMs + LATENCY_MS;
-  const [width, height] = [x(endMs) + 40, y(lanes.at(-1)!) + 50];
+  const width = x(endMs) + 40;
+  const height = y(lanes.at(-1)!) + 50;
   const arrow = (from: string, to: string, atMs: number): string => {
     const side = Math.sign(y(to) - y(from)) * 12;
     return `<line x1="${x(atMs)}" y1="${y(from) + side}" x2="${x(atMs + LATENCY_MS)}" y2="${

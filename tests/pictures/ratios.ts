@@ -1,7 +1,12 @@
 // A bar chart of throughput as a multiple of another system's.
 import { escapeXml, svg } from "./svg.ts";
 
-const [WIDTH, LEFT, RIGHT, TOP, BAR, GAP] = [800, 240, 60, 64, 15, 12];
+const WIDTH = 800;
+const LEFT = 240;
+const RIGHT = 60;
+const TOP = 64;
+const BAR = 15;
+const GAP = 12;
 const STYLE = "text{font:13px system-ui,sans-serif;fill:#24292f}.end{text-anchor:end}.middle{text-anchor:middle}" +
   ".s0{fill:#0969da}.s1{fill:#e16f24}line{stroke:#24292f;stroke-dasharray:4 3}";
 

@@ -4,7 +4,11 @@ import type { Schedule } from "../../src/sim/shrink/schedule.ts";
 import type { Subject } from "../../src/sim/storms/subject.ts";
 import { ARROW, escapeXml, svg } from "./svg.ts";
 
-const [LANE, ROW, TOP, LEFT, TEXT] = [110, 34, 56, 70, 6.8];
+const LANE = 110;
+const ROW = 34;
+const TOP = 56;
+const LEFT = 70;
+const TEXT = 6.8;
 const MARKS: Readonly<Record<string, string>> = { crash: "✕", restart: "○", timer: "⏲", call: "●" };
 
 /** Returns the diagram as SVG. `below` is the caption, whose first line states the violation. */

@@ -54,7 +54,8 @@ systemTest("the README's counts of storms match CI and the soak", async () => {
 
 systemTest("the soak's seed determines its steps, and changes every randomized one", async () => {
   const steps = async (seed: string) => (await stepsOf(".ci/soak", "--seed", seed)).split("\n");
-  const [first, second] = [await steps("7"), await steps("8")];
+  const first = await steps("7");
+  const second = await steps("8");
   assertEquals(await steps("7"), first);
   const randomized = first.filter((step) => / (sim|torture|fuzz|operator|storms)\b/.test(step));
   assert(randomized.length > 20);

@@ -10,10 +10,21 @@ export const GROUPS: readonly string[] = [
   ...["sim", "learn", "cli", "release", "main.ts"],
 ];
 
-const [INSTANCE, CHAIN, STRATEGIES] = ["paxos/instance", "paxos/chain", "paxos/strategies"];
-const [STATE, PROTOCOL, REPLICA, WIRE] = ["node/state", "node/protocol", "node/replica", "node/wire"];
-const [PLATFORM, NET, SECURITY, CONFIG] = ["system/platform", "system/net", "system/security", "system/config"];
-const [STORAGE, JOBS, HOST, HTTP] = ["system/storage", "client/jobs", "server/host", "server/http"];
+const INSTANCE = "paxos/instance";
+const CHAIN = "paxos/chain";
+const STRATEGIES = "paxos/strategies";
+const STATE = "node/state";
+const PROTOCOL = "node/protocol";
+const REPLICA = "node/replica";
+const WIRE = "node/wire";
+const PLATFORM = "system/platform";
+const NET = "system/net";
+const SECURITY = "system/security";
+const CONFIG = "system/config";
+const STORAGE = "system/storage";
+const JOBS = "client/jobs";
+const HOST = "server/host";
+const HTTP = "server/http";
 
 /** The node and the layers whose types appear in its interface. */
 const NODE = [CHAIN, STATE, PROTOCOL, REPLICA];
@@ -228,11 +239,9 @@ function unportable(files: Files): string[] {
   return [...reached].flatMap((path) => {
     const tokens = tokensOf(files.get(path) ?? "");
     return tokens.flatMap(({ text, line }, i) => {
-      const [before, member, next] = [
-        tokens[i - 1]?.text,
-        tokens[i + 1]?.text === "." ? tokens[i + 2]!.text : "",
-        tokens[i + 3]?.text,
-      ];
+      const before = tokens[i - 1]?.text;
+      const member = tokens[i + 1]?.text === "." ? tokens[i + 2]!.text : "";
+      const next = tokens[i + 3]?.text;
       const isType = DENO_TYPES.includes(member) && next !== "." && before !== "instanceof";
       const problem = text === "Deno" && !isType && !DENO_PLATFORM.includes(path)
         ? "it uses Deno, but also runs on Node.js: go through the platform"
@@ -262,7 +271,8 @@ function checkImport(path: string, specifier: string): string | null {
     return PACKAGES[path]?.includes(specifier) ? null : `it imports ${specifier}, which is wrapped elsewhere`;
   }
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
-  const [from, to] = [layerOf(path), layerOf(target)];
+  const from = layerOf(path);
+  const to = layerOf(target);
   if (from === "node/service" && target === "src/node/replica/chain.ts" && !CHAIN_IMPORTERS.includes(path)) {
     return "it imports the whole chain: use ChainView";
   }

@@ -93,7 +93,8 @@ export class UdpProbe implements Disposable {
 }
 
 function answers(sent: string, text: string): boolean {
-  const [question, answer] = [JSON.parse(sent), JSON.parse(text)];
+  const question = JSON.parse(sent);
+  const answer = JSON.parse(text);
   if (question.message !== undefined) {
     const { type, poll, proposalId } = question.message;
     // A retransmitted question gets a second answer, which may arrive after the next question.

@@ -20,7 +20,8 @@ import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
 /** A helper that the tests before 0.5 lack: its place among their files, and today's copy. */
-const [ACCESS, TODAYS_ACCESS] = ["tests/http/access.ts", "tests/server/http/access.ts"];
+const ACCESS = "tests/http/access.ts";
+const TODAYS_ACCESS = "tests/server/http/access.ts";
 
 /** Replacements in the set-up code of the tests before 0.5. None changes an assertion. */
 const PATCHES: readonly (readonly [before: string | RegExp, after: string])[] = [
@@ -105,7 +106,8 @@ async function assemble(version: string, tree: string): Promise<string[]> {
   const scenarios = `${tree}/tests/consul/scenarios_test.ts`;
   const clients = `${tree}/tests/consul/clients_test.ts`;
   if (!existsSync(scenarios) && existsSync(clients)) Deno.renameSync(clients, scenarios);
-  const [before, now] = [entryPointsOf(old), entryPointsOf(tree)];
+  const before = entryPointsOf(old);
+  const now = entryPointsOf(tree);
   rmSync(old, { recursive: true });
 
   const read = (path: string) => Deno.readTextFileSync(`${tree}/${path}`);
@@ -202,7 +204,8 @@ const { from, _: paths } = parseArgs(Deno.args, {
   },
 });
 const version = from === "previous" ? PREVIOUS_RELEASE : from;
-const [root, tree] = [Deno.cwd(), Deno.makeTempDirSync({ prefix: "paxos-previous-" })];
+const root = Deno.cwd();
+const tree = Deno.makeTempDirSync({ prefix: "paxos-previous-" });
 try {
   const missing = await assemble(version, tree);
   if (missing.length > 0) {

@@ -29,7 +29,10 @@ export type Step =
 /** Throws on an unknown directive. */
 export function stepsOf({ path, text }: Document): Step[] {
   const steps: Step[] = [];
-  let [exit, interrupt, isLong, skip] = [0, false, false, false];
+  let exit = 0;
+  let interrupt = false;
+  let isLong = false;
+  let skip = false;
   let file: { readonly kind: "file" | "merge"; readonly name: string } | null = null;
   // An output block inherits these from the preceding command block.
   let before = { isSkipped: false, isLong: false };

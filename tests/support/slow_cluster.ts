@@ -29,12 +29,14 @@ export class SlowCluster extends VirtualCluster {
   /** Writes one byte at each voter in turn until the condition holds. Returns how long that took, and the slowest write. */
   writeUntil(condition: () => boolean, limitMs = 60_000) {
     const startMs = this.nowMs;
-    let [slowestMs, tookMs] = [0, Infinity];
+    let slowestMs = 0;
+    let tookMs = Infinity;
     const isDone = () => (tookMs === Infinity && condition() && (tookMs = this.nowMs - startMs), tookMs < Infinity);
     for (let turn = 0; !isDone() && this.nowMs - startMs < limitMs; turn++) {
       const newest = Math.max(...this.nodes.map(({ instanceNumber }) => instanceNumber));
       const voters = this.nodes.filter((node) => node.voter.hasVote && node.instanceNumber >= newest - 1);
-      const [sinceMs, answers] = [this.nowMs, this.propose(this.at(voters[turn % voters.length]!.name), "1")];
+      const sinceMs = this.nowMs;
+      const answers = this.propose(this.at(voters[turn % voters.length]!.name), "1");
       this.runUntil(() => (isDone(), answers.length > 0));
       slowestMs = Math.max(slowestMs, isChosen(answers) ? this.nowMs - sinceMs : Infinity);
       this.runUntil(isDone, 60);

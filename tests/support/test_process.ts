@@ -36,8 +36,11 @@ export async function runTests(
     stderr: "piped",
   }).spawn();
   const stderr = new Response(child.stderr).text();
-  const [tests, ending]: [string[], string[]] = [[], []];
-  let [file, markers, rest] = [paths[0]!, 0, ""];
+  const tests: string[] = [];
+  const ending: string[] = [];
+  let file = paths[0]!;
+  let markers = 0;
+  let rest = "";
   for await (const text of child.stdout.pipeThrough(new TextDecoderStream())) {
     const lines = (rest + text).split("\n");
     rest = lines.pop()!;

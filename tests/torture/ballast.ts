@@ -34,7 +34,8 @@ export class Ballast {
 
   /** Rewrites random keys with their values until `isOver`, so that nodes keep writing and deleting segments. Returns the outcomes. */
   async churn(client: PaxosClient, isOver: () => boolean): Promise<string[]> {
-    const [random, outcomes] = [new Random(1), [] as string[]];
+    const random = new Random(1);
+    const outcomes = [] as string[];
     while (this.keys > 0 && !isOver()) {
       outcomes.push((await this.#write(client, random.below(this.keys), 2000)).outcome);
       await sleep(100);

@@ -44,7 +44,8 @@ export function libraryClient(client: PaxosClient, random: Random, kind = "libra
       const timeoutMs = target?.timeoutMs ?? (value.length > LARGE_BYTES ? PATIENT_MS : TIMEOUT_MS);
       const options = { key, timeoutMs, ...isPinned && { node } };
       if (type === "read") {
-        const [operation, result] = [{ type, key }, await client.get(options)];
+        const operation = { type, key };
+        const result = await client.get(options);
         if (result.outcome !== "value") return { operation, outcome: { type: "unknown" } };
         seen.set(key, result.value);
         return { operation, outcome: { type: "ok", value: result.value, instanceNumber: result.instanceNumber } };

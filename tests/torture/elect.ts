@@ -25,7 +25,8 @@ const WAIT_SECONDS = 60;
 const JOB_FAILURE_RATE = 0.25;
 const SIGNAL_RATE = 0.5;
 /** Durations of the alternating periods with and without node faults. */
-const [FAULT_MS, RECOVERY_MS] = [6000, 6000];
+const FAULT_MS = 6000;
+const RECOVERY_MS = 6000;
 const FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
 /** Logs the host name, fencing token and system uptime (immune to clock jumps) every 100 ms. */
@@ -196,7 +197,8 @@ class ElectTorture {
     });
     const wrong = ticks.findIndex((tick, index) => index > 0 && tick.token < ticks[index - 1]!.token);
     if (wrong > 0) {
-      const [before, after] = [ticks[wrong - 1]!, ticks[wrong]!];
+      const before = ticks[wrong - 1]!;
+      const after = ticks[wrong]!;
       const violation =
         `${file}: ${after.name} with token ${after.token} runs after ${before.name} with ${before.token}`;
       if (!this.violations.includes(violation)) this.violations.push(violation);
@@ -271,7 +273,9 @@ if (import.meta.main) {
     return at < 0 ? fallback : Number(Deno.args[at + 1]);
   };
   const seed = option("seed", Math.floor(Math.random() * 2 ** 32));
-  const [jobs, services, concurrency] = [option("jobs", 40), option("services", 8), option("at-once", 3)];
+  const jobs = option("jobs", 40);
+  const services = option("services", 8);
+  const concurrency = option("at-once", 3);
   const isFaultFree = Deno.args.includes("--calm");
   console.error(`${jobs} jobs and ${services} services, ${concurrency} at once, seed ${seed}`);
   const random = new Random(seed);

@@ -18,7 +18,8 @@ export interface HttpResponse {
 /** `unsent`: no connection could be opened. `unanswered`: the connection broke, or the time ran out. */
 export type HttpResult = HttpResponse | { readonly status: "unsent" } | { readonly status: "unanswered" };
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder("latin1")];
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("latin1");
 
 /** Connects on demand, and takes one request at a time. */
 export class HttpConnection {
@@ -75,7 +76,8 @@ export class HttpConnection {
 function parseResponse(text: string): HttpResponse | null {
   const end = text.indexOf("\r\n\r\n");
   if (end < 0) return null;
-  const [head, rest] = [text.slice(0, end), text.slice(end + 4)];
+  const head = text.slice(0, end);
+  const rest = text.slice(end + 4);
   const header = (name: string) => new RegExp(`^${name}: *(.*)$`, "im").exec(head)?.[1];
   const isChunked = header("transfer-encoding") === "chunked";
   if (isChunked ? !rest.endsWith("0\r\n\r\n") : rest.length < Number(header("content-length"))) return null;

@@ -44,7 +44,8 @@ export class HttpCrowd {
   async #write(connection: HttpConnection, endMs: number): Promise<void> {
     while (performance.now() < endMs) {
       const api = this.#writes % 2 === 0 ? NATIVE_API : CONSUL_API;
-      const [key, beganMs] = [`${this.prefix}${this.#writes++}`, performance.now()];
+      const key = `${this.prefix}${this.#writes++}`;
+      const beganMs = performance.now();
       const result = await connection.ask(api.put(key, key), ANSWER_MS);
       const what = `${api.name} ${describe(result)}`;
       this.responses[what] = (this.responses[what] ?? 0) + 1;

@@ -39,7 +39,8 @@ function completeLog(name: string, original: NodeLog | undefined, controls: Cont
 if (import.meta.main) {
   joinUplink(Deno.args[1]!);
   const controls: Controls = { ...NO_FAULTS, acknowledges: false };
-  const [listen, start] = [platform.listen.bind(platform), Server.start];
+  const listen = platform.listen.bind(platform);
+  const start = Server.start;
   // This includes any socket through which the HTTP service asks other nodes.
   platform.listen = (address) => new FaultySocket(listen(address), controls);
   Server.start = (options) => start({ ...options, log: completeLog(options.name, options.log, controls) });

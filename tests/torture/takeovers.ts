@@ -95,7 +95,8 @@ async function countFailures(count: number, seed: number): Promise<number> {
   await using cluster = await Cluster.create({ serveArgs: ["--quiet"] });
   await cluster.start();
   await cluster.founded();
-  let [next, failures] = [0, 0];
+  let next = 0;
+  let failures = 0;
   await Promise.all(Array.from({ length: AT_ONCE }, async () => {
     while (next < count) if (!await takeOver(cluster, next++, random.pick(TTLS))) failures++;
   }));
@@ -108,7 +109,8 @@ if (import.meta.main) {
     return at < 0 ? fallback : Number(Deno.args[at + 1]);
   };
   if (Deno.uid() !== 0) throw new Error("su would ask for a password: run this as root");
-  const [count, seed] = [option("count", 50), option("seed", 1)];
+  const count = option("count", 50);
+  const seed = option("seed", 1);
   const failures = await countFailures(count, seed);
   console.log(`${count - failures} of ${count} takeovers without overlap, seed ${seed}`);
   Deno.exit(failures === 0 ? 0 : 1);

@@ -185,14 +185,18 @@ if (import.meta.main) {
     return at < 0 ? other : Number(Deno.args[at + 1]);
   };
   const seed = option("seed", Math.floor(Math.random() * 2 ** 32));
-  const [seconds, nodes, master] = [option("seconds", 60), option("nodes", 3), Deno.args.includes("--master")];
+  const seconds = option("seconds", 60);
+  const nodes = option("nodes", 3);
+  const master = Deno.args.includes("--master");
   const preloadBytes = 1e6 * option("preload", 0);
-  const [megabits, valueBytes] = [option("rate", 0), option("value-bytes", 0)];
+  const megabits = option("rate", 0);
+  const valueBytes = option("value-bytes", 0);
   if (!(megabits >= 0 && valueBytes >= 0)) {
     console.error("--rate and --value-bytes take positive numbers");
     Deno.exit(2);
   }
-  const [secret, isMixed] = [Deno.args.includes("--secret"), Deno.args.includes("--node-js")];
+  const secret = Deno.args.includes("--secret");
+  const isMixed = Deno.args.includes("--node-js");
   if (megabits > 0 && isMixed) {
     console.error("--rate and --node-js exclude each other");
     Deno.exit(2);

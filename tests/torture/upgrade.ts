@@ -214,7 +214,8 @@ function oldProgram(old: URL, hasMachine: boolean): Program {
 
 /** Returns Deno's arguments that run a release with its own import map. */
 function withOwnLibrary(release: URL): string[] {
-  const [main, map] = [new URL("main.ts", release).href, new URL("src/npm_import_map.json", release).href];
+  const main = new URL("main.ts", release).href;
+  const map = new URL("src/npm_import_map.json", release).href;
   return ["run", "-A", "--quiet", "--no-check", "--unstable-net", `--import-map=${map}`, main];
 }
 

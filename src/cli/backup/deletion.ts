@@ -29,7 +29,8 @@ export class Deletion {
     private readonly source: Items,
     private readonly options: DeletionOptions,
   ) {
-    const [{ only }, { prefix: saved = "" }] = [selection, file.origin];
+    const { only } = selection;
+    const { prefix: saved = "" } = file.origin;
     this.#covered = saved.startsWith(only) ? saved : only;
     this.prefix = renamed(this.#covered, selection);
     if (!this.#covered.startsWith(saved)) {
@@ -66,7 +67,8 @@ export class Deletion {
 
   /** Checks an import under another prefix. Refuses it if it would empty the target, or delete the keys that it copies. */
   #checkCopy(plan: Plan): void {
-    const [from, to] = [this.#covered, this.prefix];
+    const from = this.#covered;
+    const to = this.prefix;
     // An empty export may empty the target, with a warning. Without --strip-prefix, a misspelled folder is misspelled in the target too.
     if (this.file.count === 0 && from !== "" && this.selection.strip === "") {
       const warning = `warning: ${this.file.source} has no keys in ${from}, so --delete empties ${to}`;
@@ -161,7 +163,8 @@ export class Deletion {
 function* originalsOf(items: Iterable<Item>, plan: Plan, folder: string): Generator<string, void> {
   using endings = new Spool<readonly [valueAndEnding: string, deletedKey?: string]>();
   for (const { key, value } of items) {
-    const [fingerprint, path] = [fingerprintOf(value), folder.at(-1) + key];
+    const fingerprint = fingerprintOf(value);
+    const path = folder.at(-1) + key;
     for (const { index } of path.matchAll(/[^\p{L}\p{N}]/gu)) endings.add([`${fingerprint} ${path.slice(index)}`]);
   }
   for (const [key, fingerprint] of plan.deleted()) endings.add([`${fingerprint} ${key.slice(folder.length - 1)}`, key]);
@@ -182,7 +185,8 @@ function plannedKeys(plan: Plan, ...actions: Action[]): IteratorObject<string> {
 
 /** Example: `2 keys, such as a`. Returns `null` if there are none. */
 function describe(keys: Iterable<string>): string | null {
-  let [count, example] = [0, ""];
+  let count = 0;
+  let example = "";
   for (const key of keys) [count, example] = [count + 1, example || key];
   if (count === 0) return null;
   return count === 1 ? example || "the unnamed value" : `${counted(count, "key")}, such as ${example}`;

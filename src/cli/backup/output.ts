@@ -88,7 +88,8 @@ function keepAccess({ uid, gid, mode }: Deno.FileInfo, path: string): void {
 
 /** Removes the temporary files that a killed command or a power cut has left beside the target. */
 function removeAbandonedFiles(target: string): void {
-  const [directory, start] = [dirname(target), basename(target)];
+  const directory = dirname(target);
+  const start = basename(target);
   try {
     for (const { name, isFile } of Deno.readDirSync(directory)) {
       if (!isFile || !name.startsWith(start) || !/^\.[\da-f]{8}\.new$/.test(name.slice(start.length))) continue;

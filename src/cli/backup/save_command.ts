@@ -163,7 +163,8 @@ export function isOfOtherCluster(path: string, origin: Origin): boolean {
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw error;
   }
-  const [id, instance] = [header.get("cluster_id"), header.get("instance")];
+  const id = header.get("cluster_id");
+  const instance = header.get("instance");
   // Before protocol version 3, a cluster has no ID, but its instance number never falls.
   return id === undefined ? typeof instance === "number" && instance > origin.instance! : id !== origin.cluster_id;
 }

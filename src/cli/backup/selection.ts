@@ -40,7 +40,9 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
   // Do not copy locks or job records: a copied record would make a job skip its run. --prefix alone copies them, as release 0.4 did.
   const isLeftOut = (item: Item) => strip !== "" && strip !== add && isHeld(item);
-  let [count, others, example] = [0, 0, ""];
+  let count = 0;
+  let others = 0;
+  let example = "";
   for (const item of file.items()) {
     const { key } = item;
     if (isSelected(item) && isLeftOut(item)) {

@@ -23,7 +23,8 @@ const MAX_UPDATES = 200;
 /** Retransmission interval for an unacknowledged accept. */
 const RESEND_MS = 50;
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 type Accept = Extract<PeerMessage, { type: "accept" }>;
 type PendingRequest = readonly [request: ProposeRequest, port: number];

@@ -6,7 +6,8 @@ import { PLAIN } from "../../system/security/message_security.ts";
 import { decodeDatagram, encodeRequests } from "../../node/wire/datagram.ts";
 import { pollUntil } from "../shared/poll.ts";
 
-const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [50, 500];
+const MIN_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 500;
 const RESEND_CHECK_INTERVAL_MS = 10;
 /** Clients switch to the next node after this long without any response. */
 const FAILOVER_MS = 500;

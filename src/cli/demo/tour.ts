@@ -32,7 +32,9 @@ function isNews(line: Line): boolean {
 async function runSteps(tour: Tour): Promise<void> {
   const { cluster, client, consoles, print } = tour;
   const { names } = cluster;
-  const [first, second, last] = [names[0]!, names[1]!, names.at(-1)!];
+  const first = names[0]!;
+  const second = names[1]!;
+  const last = names.at(-1)!;
   /** Ends a step: waits for the lines that it caused, and prints them node by node. */
   const printLines = async (showsRound = false) => {
     await consoles.settle(STEP_PAUSE_MS);

@@ -68,7 +68,8 @@ export class Candidacy {
           break;
         }
         case "write": {
-          const [sentAtMs, wallMs] = [this.#now(), Date.now()];
+          const sentAtMs = this.#now();
+          const wallMs = Date.now();
           const { value, condition, timeoutMs, claim } = step;
           const outcome = await this.#awaitWrite(client.propose(value, { ...named, ...condition, timeoutMs, claim }));
           if (outcome === null) break;

@@ -167,7 +167,8 @@ class Guard {
   }
 
   #enforceDeadlines(all: Descendants, ranMs: number, timeoutMs: number): void {
-    const [leftMs, overMs] = [this.#deadline.leftMs(), ranMs - timeoutMs];
+    const leftMs = this.#deadline.leftMs();
+    const overMs = ranMs - timeoutMs;
     if (overMs >= 0 && this.#causes.size === 0) {
       this.terminal.note(`the command has reached its --timeout of ${timeoutMs / 1000} s: stopping it`);
       this.#terminate(all, "timeout");

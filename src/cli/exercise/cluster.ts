@@ -35,7 +35,8 @@ const MAX_VALUE_BYTES = 200;
 /** Long enough for the election after a restart. */
 const PROPOSE_TIMEOUT_MS = 15_000;
 /** How long the client waits before it asks the next node: after a refusal, and without any answer. */
-const [REFUSAL_MS, SILENCE_MS] = [200, 2000];
+const REFUSAL_MS = 200;
+const SILENCE_MS = 2000;
 const TAG_LENGTH = 6;
 
 const encode = (data: unknown) => new TextEncoder().encode(JSON.stringify(data));
@@ -53,7 +54,8 @@ export const serve: Command = command({
   ],
   examples: { "paxos exercise serve A --only 1,2": "run A with your first two answers" },
 }, async (given, terminal) => {
-  const [name, ports] = [parseNode(given.NODE), parsePorts(given.ports)];
+  const name = parseNode(given.NODE);
+  const ports = parsePorts(given.ports);
   const only = given.only?.split(",").map(findExercise);
   const answers = await loadAnswers(given.dir, only);
   const missing = (only ?? EXERCISES.slice(0, answers.length === 0 ? 1 : 0))
@@ -114,7 +116,8 @@ export const serve: Command = command({
     say(asTyped(`To propose a value: paxos exercise propose ${name} hello${portsOption}`));
     loop.push({ kind: "start" });
     receiveAll(socket, (bytes, { port }) => {
-      const [data, from] = [decode(bytes), NODES.find((peer) => ports.get(peer) === port)];
+      const data = decode(bytes);
+      const from = NODES.find((peer) => ports.get(peer) === port);
       if (from === undefined && typeof data === "string" && bytes.length <= MAX_VALUE_BYTES + TAG_LENGTH + 3) {
         say(`<- client ${data}`);
         guarded(() => loop.push({ kind: "request", from: String(port), request: data }));
@@ -138,7 +141,8 @@ export const propose: Command = command({
   ],
   examples: { "paxos exercise propose A hello": "get hello chosen" },
 }, async (given, terminal) => {
-  const [first, ports] = [parseNode(given.NODE), parsePorts(given.ports)];
+  const first = parseNode(given.NODE);
+  const ports = parsePorts(given.ports);
   if (encode(given.VALUE).length > MAX_VALUE_BYTES + 2) {
     throw new UsageError(`VALUE is too long: these nodes take at most ${MAX_VALUE_BYTES} bytes`);
   }
@@ -153,7 +157,8 @@ export const propose: Command = command({
   };
   timers.set("timeout", PROPOSE_TIMEOUT_MS, () => resolve(null));
   const receiving = receiveAll(socket, (bytes, { port }) => {
-    const [response, from] = [decode(bytes) as Response | null, NODES.find((name) => ports.get(name) === port)];
+    const response = decode(bytes) as Response | null;
+    const from = NODES.find((name) => ports.get(name) === port);
     if (from === undefined) return;
     if (response?.result === "chosen") resolve(`chosen by instance ${response.instanceNumber}, says ${from}`);
     else timers.set("next", REFUSAL_MS, () => ask(nextNode(from)));

@@ -87,7 +87,8 @@ const main = command({
     throw new ConfigurationError(`There are no answers yet. Begin with: paxos exercise 1${suffix}`);
   };
   const paths = path === null ? EXERCISES.map((one) => answerPath(dir, one)) : [path];
-  const [files, missing] = [paths.filter(exists), paths.filter((one) => !exists(one))];
+  const files = paths.filter(exists);
+  const missing = paths.filter((one) => !exists(one));
   if (given.json) {
     return await gradeAsJson({ exercise: exercise?.name ?? ALL, files, missing, goals, seed, load }, terminal);
   }

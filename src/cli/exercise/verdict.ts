@@ -13,7 +13,8 @@ import { type Answer, blame, partsOf } from "./files.ts";
 /** The CPU time that one goal may take. The slowest goal normally takes a second or two. */
 const GOAL_CPU_MS = 30_000;
 /** Limits what one event of a story shows of the answer's own output. */
-const [MAX_PRINTED_LINES, MAX_PRINTED_LENGTH] = [3, 100];
+const MAX_PRINTED_LINES = 3;
+const MAX_PRINTED_LENGTH = 100;
 /** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
 const SLACK = 1.25;
 /** Bounds how much longer the next attempt may take. */

@@ -94,7 +94,8 @@ function checkNesting(contents: Backup, prefix: string, { warn }: ReadOptions): 
     const problem = `the keys already begin with ${prefix}, and would get it twice`;
     throw new UsageError(`${problem}: leave out --prefix, or ${alternative}`);
   }
-  const [{ prefix: saved = "" }, [first]] = [contents.origin, contents.items()];
+  const { prefix: saved = "" } = contents.origin;
+  const [first] = contents.items();
   const old = lacksSeparator(saved) ? `${saved}/` : saved;
   if (old !== "" && first?.key.startsWith(old)) {
     warn(`warning: ${first.key} becomes ${prefix}${first.key}: to replace ${old}, add --strip-prefix ${quoted(old)}`);

@@ -20,7 +20,8 @@ export const rollback: Command = command({
   ],
   examples: { "paxos kv rollback flags/dark 4096 --expect off": "only if the value is still off" },
 }, (given, terminal) => {
-  const [key, revision] = [checkKey(given.KEY), checkRevision("REVISION", given.REVISION)];
+  const key = checkKey(given.KEY);
+  const revision = checkRevision("REVISION", given.REVISION);
   const options = { ...conditionsOf(given), ...writeTimeout(given.timeout) };
   return write(given, terminal, async (client, { timeoutMs }) => {
     const found = await readVersion(client, key, revision, timeoutMs);

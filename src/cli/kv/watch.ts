@@ -60,7 +60,8 @@ export const watch: Command = command({
 
   function print({ revision, written, deleted, gap }: KvUpdate & Pick<KvChange, "gap">): number {
     if (gap) terminal.note("some changes may have been skipped: their combined effect follows");
-    const [puts, dels] = [written.filter(isNamed), deleted.filter((key) => key !== "")];
+    const puts = written.filter(isNamed);
+    const dels = deleted.filter((key) => key !== "");
     const lines = json ? [JSON.stringify(updateToJson({ revision, written: puts, deleted: dels }))] : [
       ...puts.map((entry) => `put ${entryLine(entry, terminal.isInteractive)}`),
       ...dels.map((key) => `del ${keyField(key, terminal.isInteractive)}`),

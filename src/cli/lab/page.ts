@@ -61,7 +61,8 @@ function moduleOf(name: string): Uint8Array<ArrayBuffer> | undefined {
 
 /** Returns a module and all that it imports as JavaScript, by their paths from the root. Other work continues between two modules. */
 export async function loadModules(entry: string): Promise<Map<string, string>> {
-  const [scripts, urls] = [new Map<string, string>(), new Set([ROOT + entry])];
+  const scripts = new Map<string, string>();
+  const urls = new Set([ROOT + entry]);
   for (const url of urls) {
     const script = toJavaScript(await Deno.readTextFile(new URL(url)));
     scripts.set(url.slice(ROOT.length), script);

@@ -67,7 +67,8 @@ function nextManifest(folder: string, site: Site): string {
   const hashes = readManifest(folder);
   const conflicts: string[] = [];
   for (const [name, content] of site) {
-    const [file, hash] = [join(folder, name), hashOf(content)];
+    const file = join(folder, name);
+    const hash = hashOf(content);
     const found = lstatSync(file, { throwIfNoEntry: false });
     if (found && !(found.isFile() && [hash, hashes[name]].includes(hashOf(Deno.readFileSync(file))))) {
       conflicts.push(name);

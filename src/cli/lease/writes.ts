@@ -109,7 +109,8 @@ async function revokeAll(
   { json, quiet }: { readonly json: boolean; readonly quiet: boolean },
   terminal: Terminal,
 ): Promise<number> {
-  let [count, failure]: [number, string | null] = [0, null];
+  let count = 0;
+  let failure: string | null = null;
   const revoke = async (ids: string[]): Promise<void> => {
     for (let id; failure === null && (id = ids.pop()) !== undefined;) {
       const outcome = await kv.revoke(id, options);

@@ -88,7 +88,8 @@ function typosOf(known: readonly string[], env: Environment): string[] {
 /** Returns likely misspellings of a name. None may end in a suffix that Kubernetes adds to a service's name, such as _PORT. */
 function misspellingsOf(name: string): string[] {
   const slips = [...name].flatMap((letter, at) => {
-    const [before, after] = [name.slice(0, at), name.slice(at + 1)];
+    const before = name.slice(0, at);
+    const after = name.slice(at + 1);
     return [before + after, before + letter + letter + after, before + after.slice(0, 1) + letter + after.slice(1)];
   });
   const stem = name.replace(/_(FILE|DIR|MS)$/, "");

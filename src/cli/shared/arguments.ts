@@ -214,7 +214,8 @@ export function integerInRange(name: string, text: string, min: number, max: num
 
 /** Throws a `UsageError` if more than one of these arguments is given. */
 export function refuseSeveral(given: Readonly<Record<string, unknown>>): void {
-  const [names, present] = [Object.keys(given), Object.values(given).filter((value) => (value ?? false) !== false)];
+  const names = Object.keys(given);
+  const present = Object.values(given).filter((value) => (value ?? false) !== false);
   if (present.length > 1) throw new UsageError(`use only one of ${names.slice(0, -1).join(", ")} and ${names.at(-1)}`);
 }
 

@@ -2,7 +2,8 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** The exit codes of shells and `timeout` for a command that cannot be started. */
-const [NOT_EXECUTABLE, NOT_FOUND] = [126, 127];
+const NOT_EXECUTABLE = 126;
+const NOT_FOUND = 127;
 const MAX_SHEBANG_BYTES = 512;
 
 /** Spawns a command. On failure, prints the reason and returns the exit code that a shell would. */

@@ -87,7 +87,8 @@ function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<Lost
     return value;
   };
   items.scan = function (range) {
-    const [pairs, origin] = [real.scan.call(this, range), new Error()];
+    const pairs = real.scan.call(this, range);
+    const origin = new Error();
     for (const [key, value] of pairs) remember(key, value, origin);
     return pairs;
   };
@@ -105,7 +106,8 @@ function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<Lost
   return () => {
     for (const [key, parts] of partsByKey) {
       for (const [part, origin] of parts) {
-        const [before, now] = [snapshots.get(part)!, snapshotOf(part)];
+        const before = snapshots.get(part)!;
+        const now = snapshotOf(part);
         if (before.length !== now.length || before.some((entry, i) => entry !== now[i])) return { key, origin };
       }
     }

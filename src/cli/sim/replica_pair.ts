@@ -118,7 +118,9 @@ export class ReplicaPair {
 
   #step(call: Call, tallies: Map<string, Tally>): Diagnosis | null {
     this.#nondeterministicCalls.clear();
-    const [command, before, { version }] = [call.value!, JSON.stringify(this.#second.save(NO_RESTORE)), this.#first];
+    const command = call.value!;
+    const before = JSON.stringify(this.#second.save(NO_RESTORE));
+    const { version } = this.#first;
     const restarted = this.#second = this.#restarted(before, version);
     const wasOld = this.isOld;
     const policy = restarted.policyOf(command === UPGRADE && wasOld ? version + 1 : version);
@@ -151,7 +153,8 @@ export class ReplicaPair {
       return { what: `${one.response}, but ${other.response} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (one.state !== other.state) {
-      const [mine, theirs] = [this.#describe(one.state), this.#describe(other.state)];
+      const mine = this.#describe(one.state);
+      const theirs = this.#describe(other.state);
       return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (this.isOld) return null;

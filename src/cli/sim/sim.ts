@@ -84,7 +84,8 @@ const DESCRIPTION = {
 export const sim: Command = command(DESCRIPTION, async (given, terminal) => {
   if (given["list-bugs"]) return listBugs(terminal);
   const job = readJob(given, terminal);
-  const [seeds, shard] = [readSeeds(given), readShard(given.shard)];
+  const seeds = readSeeds(given);
+  const shard = readShard(given.shard);
   const simulate = (failed?: AbortSignal) => runJob(job, { seeds, shard, failed }, given, terminal);
   return await (job.nodeFile === null ? simulate() : blamingUserFile(job.nodeFile, simulate));
 });
@@ -191,7 +192,8 @@ function readSeeds({ seed, seeds, shard, bug }: Options): Seeds {
 
 function readShard(shard: string = "1/1"): Shard {
   const parts = /^(\d+)\/(\d+)$/.exec(shard);
-  const [part, of] = [Number(parts?.[1]), Number(parts?.[2])];
+  const part = Number(parts?.[1]);
+  const of = Number(parts?.[2]);
   if (part >= 1 && part <= of) return { index: part - 1, of };
   throw new UsageError(`invalid --shard ${JSON.stringify(shard)}: use I/N, such as 1/4`);
 }
@@ -209,8 +211,10 @@ async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }
     return !stop.signal.aborted;
   };
   const outcomes = sweep(job, subject, seeds, shard);
-  let [found, seedLimit] = [0, Infinity];
-  let [block, examined] = [-1, 0];
+  let found = 0;
+  let seedLimit = Infinity;
+  let block = -1;
+  let examined = 0;
   for await (const outcome of outcomes) {
     failed?.throwIfAborted();
     const { result } = outcome;

@@ -199,7 +199,8 @@ function rightsOf(given: Given<typeof WITH_RIGHTS>, terminal: Terminal): Omit<To
     }
     return given[`${right}-all`] ? [""] : [...new Set(given[right])];
   };
-  const [read, write] = [prefixesOf("read"), prefixesOf("write")];
+  const read = prefixesOf("read");
+  const write = prefixesOf("write");
   if (read.length + write.length > 0) return { read, write };
   throw new UsageError("the rights are missing: use --read PREFIX, --write PREFIX, --read-all or --write-all");
 }

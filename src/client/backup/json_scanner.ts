@@ -69,7 +69,8 @@ export class JsonScanner {
   json(depth = 0, start: number = this.#dropped + this.#at): string {
     if (depth > MAX_DEPTH) throw new ConfigurationError(nestedTooDeeply(this.source));
     this.#checkLength(this.#dropped + this.#at - start);
-    const [first, next] = [this.peek(), () => this.json(depth + 1, start)];
+    const first = this.peek();
+    const next = () => this.json(depth + 1, start);
     if (first === "{") return `{${Array.from(this.members(), ([name]) => `${JSON.stringify(name)}:${next()}`)}}`;
     if (first === "[") return `[${Array.from(this.elements(), next)}]`;
     if (first === '"') return JSON.stringify(this.#scalar());

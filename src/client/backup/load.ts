@@ -108,7 +108,8 @@ function* inSafeOrder(plan: Plan): Generator<Change, void> {
 }
 
 function* batchesOf(changes: Iterable<Change>): Generator<Change[], void> {
-  let [batch, bytes]: [Change[], number] = [[], 0];
+  let batch: Change[] = [];
+  let bytes = 0;
   for (const change of changes) {
     const more = stepBytes(change[1]);
     if (bytes > 0 && bytes + more > BATCH_BYTES) {

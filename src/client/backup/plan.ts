@@ -135,7 +135,8 @@ export async function planWrites(
     restore.check(machine, header);
   }
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
-  let [bytes, done] = [before.bytes, 0];
+  let bytes = before.bytes;
+  let done = 0;
   using owned = new DisposableStack();
   const plan = owned.use(new Plan(source, first.hasTransactions));
   for (const item of source.items()) {

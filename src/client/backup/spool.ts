@@ -64,7 +64,8 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
     for (let index = 0; index < records.length;) {
       const block: (Record | Reference)[] = [];
       for (let room = blockWeight; room > 0 && index < records.length; index++) {
-        const [record, weight] = [records[index]!, weightOf(records[index]!)];
+        const record = records[index]!;
+        const weight = weightOf(records[index]!);
         block.push(weight > blockWeight ? { 0: record[0], block: this.#append(record) } : record);
         room -= weight;
       }
@@ -75,7 +76,8 @@ export class Spool<Record extends Keyed> implements Iterable<Record>, Disposable
 
   #append(json: unknown): Block {
     const file = this.#file ??= openUnnamedFile();
-    const [offset, bytes] = [this.#fileBytes, Buffer.from(JSON.stringify(json))];
+    const offset = this.#fileBytes;
+    const bytes = Buffer.from(JSON.stringify(json));
     writeAt(file, offset, bytes);
     this.#fileBytes += bytes.length;
     return [offset, bytes.length];
@@ -129,7 +131,7 @@ function* mergeTwo<Record extends Keyed | Reference>(
   left: Iterator<Record>,
   right: Iterator<Record>,
 ): Generator<Record, void> {
-  for (let [a, b] = [left.next(), right.next()]; !a.done || !b.done;) {
+  for (let a = left.next(), b = right.next(); !a.done || !b.done;) {
     if (b.done || (!a.done && compareKeys(a.value[0], b.value[0]) <= 0)) {
       yield a.value;
       a = left.next();

@@ -69,7 +69,8 @@ export async function readPage(
 
 async function readTexts(client: PaxosClient, prefix: string, options: PageOptions): Promise<StorePage> {
   const answers = await Promise.all([ALL_VALUES, ""].map((key) => client.get({ ...options, key })));
-  const [named, unnamed] = [orThrow(answers[0]!), orThrow(answers[1]!)];
+  const named = orThrow(answers[0]!);
+  const unnamed = orThrow(answers[1]!);
   const values: Record<string, string> = {
     ...(unnamed.value !== null && { "": unnamed.value }),
     ...fromJson(named.value ?? "{}"),
@@ -128,7 +129,8 @@ export class KeyLookup {
     for (;; this.#index++) {
       while (this.#index === this.#page.items.length) {
         if (!this.#page.more) return undefined;
-        const [last, near] = [this.#page.items.at(-1)!.key, key.slice(0, -1)];
+        const last = this.#page.items.at(-1)!.key;
+        const near = key.slice(0, -1);
         this.#page = await readPage(this.client, this.options, compareKeys(near, last) > 0 ? near : last);
         this.#index = 0;
       }
@@ -146,7 +148,8 @@ export async function* pairedWith(
   onProgress?: OnProgress,
 ): AsyncGenerator<readonly [StoredItem, Item | undefined], void> {
   const items = Iterator.from(source.items());
-  let [next, count] = [items.next(), 0];
+  let next = items.next();
+  let count = 0;
   for (let page = await readPage(client, options);; page = await readPage(client, options, page.items.at(-1)!.key)) {
     for (const old of page.items) {
       while (!next.done && compareKeys(next.value.key, old.key) < 0) next = items.next();

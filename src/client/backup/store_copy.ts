@@ -87,7 +87,8 @@ class Copier {
 
   async run(onProgress: OnProgress): Promise<StoreCopy> {
     const { client, records } = this;
-    const [prefix, options] = [this.#prefix, this.#options];
+    const prefix = this.#prefix;
+    const options = this.#options;
     const read = (after?: string) => readPage(client, { ...options, prefix }, after);
     let page = await read();
     const { clusterId } = client;
@@ -179,7 +180,8 @@ class Copier {
 
   /** Returns a test for whether a leased key outlives its lease, because the end of the lease releases the key instead of deleting it. */
   async #findLasting(): Promise<(key: string, lease: string) => boolean> {
-    const [{ kv }, options] = [this.client, this.#options];
+    const { kv } = this.client;
+    const options = this.#options;
     const releases = new Map<string, boolean>();
     for await (const page of kv.leasePages(options)) {
       for (const { id, behavior } of orThrow(page).leases) releases.set(id, behavior === "release");

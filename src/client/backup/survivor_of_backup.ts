@@ -41,7 +41,11 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   const predecessors = /^\w{1,32}$/.test(id) ? [[id, prefix ? 0 : instanceNumber] as const] : [];
   const origin = { instanceNumber, predecessors };
   const segments = () => segmentsOf(backup.items(), writtenAt);
-  let [sum, keys, bytes, longestKey, next] = [0, 0, 0, 0, 0];
+  let sum = 0;
+  let keys = 0;
+  let bytes = 0;
+  let longestKey = 0;
+  let next = 0;
   for (const { page } of segments()) {
     for (const row of page.rows) {
       const [key, value] = row;
@@ -82,7 +86,8 @@ function* segmentsOf(items: Iterable<Item>, instanceNumber: number): Generator<S
   let rows: Row[] = [];
   let weight = 0;
   const cut = (next: Cursor): Segment => {
-    const [page, pageWeight] = [{ cursor, next, rows, leases: [] }, weight];
+    const page = { cursor, next, rows, leases: [] };
+    const pageWeight = weight;
     [cursor, rows, weight] = [next, [], 0];
     return { changes: [], weights: [], page, pageWeight, savedAt: 0, sweeps: Number(next === "") };
   };

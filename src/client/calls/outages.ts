@@ -115,7 +115,8 @@ export class OutageMonitor {
   }
 
   #check(node: string | undefined): Promise<Check> {
-    const [last, atMs] = [this.#checks.get(node), performance.now()];
+    const last = this.#checks.get(node);
+    const atMs = performance.now();
     if (last !== undefined && atMs - last.atMs < CHECK_MS / 2) return last.result;
     // Treat an error, such as an unknown node, as a failed check. The waiting calls report it themselves.
     const result = this.#survey(node).catch(() => false).then(async (isLive) => ({

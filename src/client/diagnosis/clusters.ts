@@ -39,7 +39,8 @@ export function splitOf(reports: readonly NodeReport[]): Split | null {
 
 /** Explains why `stray` exists beside `kept`, if their member lists show it. */
 function causeOf(kept: Cluster, stray: Cluster): Omit<Split, "lines"> | null {
-  const [good, bad] = [namesOf(kept), namesOf(stray)];
+  const good = namesOf(kept);
+  const bad = namesOf(stray);
   const seat = ([{ members }]: Cluster, { name }: Answer) => members.find((member) => member.name === name);
   const keepFiles = "rename their present state files, which hold the only copy of what was written to that cluster";
   if (stray.every((node) => seat(kept, node)?.memory) && kept.every((node) => seat(stray, node)?.memory === null)) {

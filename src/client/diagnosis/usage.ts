@@ -22,7 +22,8 @@ export function usageSummary(answers: readonly Answer[]): string[] {
 
 /** Returns what the nodes lack. The store is judged by the node that is furthest ahead. */
 export function shortages(answers: readonly Answer[]): (ShortageFinding & { readonly node: string | null })[] {
-  const [usage, noRoom] = [usageOf(answers), answers.find(({ noRoom }) => noRoom)?.noRoom];
+  const usage = usageOf(answers);
+  const noRoom = answers.find(({ noRoom }) => noRoom)?.noRoom;
   const store = { ...(usage && { usage }), ...(noRoom && { noRoom }) };
   const own = answers.flatMap((answer) =>
     shortageFindings(answer.name, { ...answer, ...store }).filter(({ source }) => source !== "store")

@@ -16,7 +16,8 @@ export interface Elected<Item extends Key = Key> {
 
 /** Returns the job or service that a key represents; `null` if it holds ordinary data. `held` is the state to report if it names a holder. */
 export function decode<Item extends Key>(item: Item, held: Elected["state"]): Elected<Item> | null {
-  const [parsed, claim] = [parseRecord(item.value), claimOf(item.value, item)];
+  const parsed = parseRecord(item.value);
+  const claim = claimOf(item.value, item);
   // A record of release 0.1 has no run, and cannot be told from data such as "failed 3 times".
   const record = parsed?.run ? parsed : null;
   if (record === null && (claim === undefined || claim.fingerprint !== undefined)) return null;

@@ -231,7 +231,8 @@ export class Job implements Contender {
       this.#election.resetTakeoverTimer();
     } else if (before !== null) this.#election.excuse(nowMs - before.atMs);
     this.#election.observed(instanceNumber, nowMs, false, claim);
-    const [holder, isOverdue] = [record?.name ?? value!, this.#election.isOverdue];
+    const holder = record?.name ?? value!;
+    const isOverdue = this.#election.isOverdue;
     const what = isOtherJob ? "a different command" : status.isOurs ? "this job" : "the job that was due before";
     this.#reason = isOverdue
       ? silenceNotice(holder, instanceNumber, this.#election, this.options)

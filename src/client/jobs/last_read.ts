@@ -17,6 +17,7 @@ export interface LastRead {
 
 export function belongsToOtherJob(record: JobRecord | null, claim: Claim | undefined, options: JobOptions): boolean {
   if (!record?.run || claim?.fingerprint === undefined) return false;
-  const [{ token }, { identity, unlabelled = identity }] = [record.run, options];
+  const { token } = record.run;
+  const { identity, unlabelled = identity } = options;
   return [identity, unlabelled].every((own) => fingerprintOf(own, token) !== claim.fingerprint);
 }

@@ -58,7 +58,8 @@ export class ChangeCursor {
 
   /** Returns the next changes, which may be none. It pauses if the nodes are busy, so it can be called in a loop. */
   async next(call: Omit<Call, "waits">, waitMs = 0): Promise<Batch | Stop> {
-    const [after, waits] = [this.position, waitMs > 0];
+    const after = this.position;
+    const waits = waitMs > 0;
     const first = await this.#ask(waits ? { ...call, waits, timeoutMs: waitMs } : call);
     const isRefused = first.kind === "refused" || (first.kind === "stalled" && !isTimeout(first));
     // After a refusal or a gap, ask again without waiting. Other nodes may have been silent only because nothing has changed.

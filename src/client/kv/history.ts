@@ -58,7 +58,8 @@ export async function readHistory(
   }
 
   const newest = new NewestChanges(limit);
-  let [since, lead] = [after, 0];
+  let since = after;
+  let lead = 0;
   while (true) {
     // The longest log may be that of a node that is cut off, so the next one continues where it ends.
     const [node = found.node] = nodes;

@@ -115,7 +115,8 @@ export class Lists {
   ): Promise<Answer<Result> | ReadFailure> {
     const isPartial = Object.keys(page).length > 0;
     const untilMs = performance.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
-    let [isPaged, hasSwitched] = [false, false];
+    let isPaged = false;
+    let hasSwitched = false;
     const question = (timeoutMs: number) => {
       isPaged = isPartial && this.hasQuota;
       return { ...request, ...(isPaged && page), timeoutMs: nodeTimeoutMs(timeoutMs) } as Question;

@@ -24,7 +24,9 @@ export class Mirror {
 
   /** Returns a function that returns the keys as they are now, whenever it is called. */
   view(): () => readonly KvEntry[] {
-    const [entries, pending, { length }] = [this.#entries, this.#pending, this.#pending];
+    const entries = this.#entries;
+    const pending = this.#pending;
+    const { length } = this.#pending;
     let merged: readonly KvEntry[] | undefined;
     return () => {
       if (merged !== undefined) return merged;

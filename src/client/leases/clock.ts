@@ -17,7 +17,8 @@ export class SleepClock {
 
   /** Returns an upper bound on the time suspended since the last call. Less than two seconds may be reported as 0. */
   sleptMs(): number {
-    const [monotonicMs, uptimeSeconds] = [this.monotonic(), this.uptime()];
+    const monotonicMs = this.monotonic();
+    const uptimeSeconds = this.uptime();
     const sleptMs = (uptimeSeconds - this.#uptimeSeconds) * 1000 - (monotonicMs - this.#monotonicMs);
     [this.#monotonicMs, this.#uptimeSeconds] = [monotonicMs, uptimeSeconds];
     return sleptMs > 1000 ? sleptMs + 1000 : 0;

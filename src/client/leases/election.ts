@@ -163,7 +163,8 @@ export class Election {
       ttlMs = (paceMs + this.#pollMs) / RENEW_FRACTION;
     }
     const suspectMs = STOP_FRACTION * (isGuess || holder.isLibrary ? ttlMs : Math.min(holder.ttlMs, TTL_MS.usual));
-    const [takeAtMs, isLibrary] = [nowMs + ttlMs, holder?.isLibrary];
+    const takeAtMs = nowMs + ttlMs;
+    const isLibrary = holder?.isLibrary;
     return { instanceNumber, sinceMs: nowMs, ttlMs, takeAtMs, suspectMs, isLibrary, ...(before && { gapsMs }) };
   }
 

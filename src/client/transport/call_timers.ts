@@ -43,7 +43,8 @@ export class CallTimers {
   }
 
   #tick(): void {
-    const [timers, nowMs] = [this.#deferred, performance.now()];
+    const timers = this.#deferred;
+    const nowMs = performance.now();
     this.#deferred = [];
     this.#stopSharedTimer = null;
     for (const timer of timers) {

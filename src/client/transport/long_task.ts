@@ -5,7 +5,8 @@ import type { BestResponse } from "./failover.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
 /** How many timeouts a request may take without a sign of a quorum, and in total. */
-const [SILENT_TIMEOUTS, MAX_TIMEOUTS] = [2, 12];
+const SILENT_TIMEOUTS = 2;
+const MAX_TIMEOUTS = 12;
 /** Nodes refuse a longer timeout. */
 const MAX_WAIT_MS = 86_400_000;
 /** The pause between two checks for a quorum, as a fraction of the timeout. */
@@ -43,7 +44,8 @@ export class LongTask {
         stopGiveUp();
         stopGiveUp = giveUpLater();
       });
-    let [stopGiveUp, stopCheck] = [giveUpLater(), checkLater()];
+    let stopGiveUp = giveUpLater();
+    let stopCheck = checkLater();
     const waitMs = Math.min(MAX_TIMEOUTS * this.timeoutMs, MAX_WAIT_MS);
     // A timeout of 0 asks for changes without waiting.
     const longer = "timeoutMs" in request && request.timeoutMs > 0

@@ -53,7 +53,8 @@ export interface Grade {
 /** How many failing storms are shrunk, to tell the shortest story. */
 const STORIES_COMPARED = 5;
 /** Limits on the work for all storms of a goal, and for shrinking one storm. The shipped parts need less than half of the first. */
-const [MAX_STORM_WORK, MAX_SHRINK_WORK] = [4_000_000, 300_000];
+const MAX_STORM_WORK = 4_000_000;
+const MAX_SHRINK_WORK = 300_000;
 
 export const MAX_SEED: number = 2 ** 32 - 1;
 
@@ -88,7 +89,9 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Gr
   const failures: Failure[] = [];
   const compared: Run[] = [];
   let harmless: Failure | null = null;
-  let [runs, cost, work] = [0, 0, 0];
+  let runs = 0;
+  let cost = 0;
+  let work = 0;
   for (const plan of plans) {
     const { run, problem } = attempt(plan);
     runs++;

@@ -41,7 +41,8 @@ export class Host {
   }
 
   start(Node: NodeClass): void {
-    const [act, { surroundings }] = [() => this.#countAction(), this];
+    const act = () => this.#countAction();
+    const { surroundings } = this;
     const env = { now: () => (act(), this.env.now()), random: () => (act(), this.env.random()) };
     const node = new Node({ name: this.name, env, settings: SETTINGS, voters: this.plan.nodes });
     const out = new class extends BaseOutbox {

@@ -5,7 +5,8 @@ import type { Story, StoryEvent } from "./story.ts";
 import { describeMessage, describeSending, describeTime } from "./wording.ts";
 
 /** A longer story keeps its beginning, its end and its causes. */
-const [FIRST_EVENTS, LAST_EVENTS] = [30, 10];
+const FIRST_EVENTS = 30;
+const LAST_EVENTS = 10;
 /** How many faults the verdict names. */
 const MAX_FAULTS = 3;
 

@@ -52,7 +52,8 @@ export class Referee {
 
   /** Call this when a node has moved to another instance. */
   advanced({ name, instanceNumber, state }: ExerciseChain, event: RunEvent): void {
-    const [held, chosen] = [state.save().at(-1) ?? null, this.chosen.get(instanceNumber - 1)];
+    const held = state.save().at(-1) ?? null;
+    const chosen = this.chosen.get(instanceNumber - 1);
     if (chosen !== undefined && isSame(held, chosen.value)) return;
     this.violate(
       `${name} moved past instance ${instanceNumber - 1} with ${held === null ? "no entry" : describeEntry(held)}, ` +

@@ -11,7 +11,8 @@ import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } fr
 import { describeEffect, describeEntry, describeTime, MARKS } from "./wording.ts";
 
 /** The limits of one run: about ten times what the longest plan takes with the shipped strategies. */
-const [MAX_EVENTS, MAX_WORK] = [20_000, 500_000];
+const MAX_EVENTS = 20_000;
+const MAX_WORK = 500_000;
 /** How often a client looks for a master. */
 const CLIENT_RETRY_MS = 100;
 /** The clocks differ by hours, so that an answer cannot compare the readings of two of them. */
@@ -43,7 +44,8 @@ export class Simulation implements Run {
 
   constructor(readonly plan: Plan, readonly candidate: Candidate) {
     this.#hosts = new Map(plan.nodes.map((name, index) => {
-      const [random, rate] = [new Random(plan.seed, index + 1), plan.clockRates?.[index] ?? 1];
+      const random = new Random(plan.seed, index + 1);
+      const rate = plan.clockRates?.[index] ?? 1;
       const env = { now: () => CLOCK_OFFSETS_MS[index]! + this.nowMs * rate, random: () => random.unit() };
       return [name, new Host(name, env, this.#hostEnvironment(name, rate), plan)];
     }));
@@ -150,7 +152,8 @@ export class Simulation implements Run {
   }
 
   #request(step: RequestStep): void {
-    const [name, { value }] = [this.#resolveNodeName(step.node), step];
+    const name = this.#resolveNodeName(step.node);
+    const { value } = step;
     if (name === undefined || this.#hosts.get(name)!.node === null || this.#remainingMs(name, "pause") > 0) {
       return this.#scheduleAfter(CLIENT_RETRY_MS, () => this.#request(step));
     }
@@ -204,7 +207,8 @@ export class Simulation implements Run {
       },
       send: (to, message) => this.#send(name, to, message as Message),
       respond: (client, given) => {
-        const [request, response] = [this.requests[Number(client)]!, given as Response];
+        const request = this.requests[Number(client)]!;
+        const response = given as Response;
         if (response.result !== "chosen") return void (request.isAbandoned = true);
         request.tookMs = this.nowMs - request.atMs;
         this.#answeredInstances = Math.max(this.#answeredInstances, response.instanceNumber + 1);
@@ -258,7 +262,8 @@ export class Simulation implements Run {
    * A paused node is asked too: it could resume at any moment, and serve a read before its timers fire.
    */
   #checkMasters(): void {
-    const [event, last] = [this.#currentEvent, this.masters.at(-1)];
+    const event = this.#currentEvent;
+    const last = this.masters.at(-1);
     const masters = this.plan.nodes.filter((name) => this.#hosts.get(name)!.isMaster);
     const node = masters.find((name) => name !== last?.node) ?? masters[0] ?? null;
     if (node !== (last?.node ?? null)) {

@@ -124,7 +124,8 @@ export function lineRunAt(
   if (event === null || before === undefined || isLost) return null;
   const { act } = event;
   const node = flight?.to ?? ("node" in act ? act.node : "");
-  const [then, now] = [before.nodes.get(node), moment.nodes.get(node)];
+  const then = before.nodes.get(node);
+  const now = moment.nodes.get(node);
   // A paused node only queues its messages.
   if (then === undefined || now === undefined || now.trouble !== null) return null;
   const step: Step = {

@@ -55,7 +55,8 @@ const SOURCES: Readonly<Record<string, readonly Source[]>> = {
 /** Cuts out all excerpts. `read` returns the text of a path in the project. Throws if a method is gone. */
 export function extractExcerpts(read: (path: string) => string): Excerpts {
   const excerptsOf = ([file, ...methods]: Source): Excerpt[] => {
-    const [path, text] = [`src/${file}`, read(`src/${file}`)];
+    const path = `src/${file}`;
+    const text = read(`src/${file}`);
     return methods.length === 0
       ? [{ path, method: null, line: 1, text }]
       : methods.map((name) => cut(path, text, name));

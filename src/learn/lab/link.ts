@@ -5,7 +5,8 @@ import type { Run } from "./model/run.ts";
 import { runOf } from "./puzzles/board.ts";
 
 /** More than this cannot be drawn legibly, or makes the page slow. */
-const [MAX_NODES, MAX_EVENTS] = [9, 2000];
+const MAX_NODES = 9;
+const MAX_EVENTS = 2000;
 
 const MARKS: readonly unknown[] = ["request", "timer", "crash", "restart", "note"];
 

@@ -47,7 +47,8 @@ export class StoredCollection implements Collection<Key, unknown> {
       throw new Error(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
     }
     const bound = (key: unknown): string => this.#prefix + encodeKey(key ?? "", true);
-    const [common, end] = [bound(prefix), before === null ? null : bound(before)];
+    const common = bound(prefix);
+    const end = before === null ? null : bound(before);
     const start = [common, bound(from), after === null ? "" : this.#prefix + encodeSuccessor(after)]
       .reduce((latest, key) => isBefore(latest, key) ? key : latest);
     return this.#keys.scan(start, (key) => key.startsWith(common) && (end === null || isBefore(key, end)), limit)

@@ -15,7 +15,8 @@ import { Reassembly } from "./reassembly.ts";
 import { fromStreamText, toStreamText } from "./stream_text.ts";
 
 /** The fraction of the window that an entry may fill, and the fraction above which a single update counts as large. */
-const [ENTRY_SHARE, LARGE_SHARE] = [0.9, 0.5];
+const ENTRY_SHARE = 0.9;
+const LARGE_SHARE = 0.5;
 /** Maximum number of messages of one kind that wait for a link. */
 const MAX_QUEUED = 8;
 /** A stream counts as stalled after this long without a chunk. A slice gets longer, because its sender may first have to fall back to UDP. */
@@ -141,7 +142,8 @@ export class FlowControl implements Links {
     // The peer may only be dropping chunks, as a host of another cluster does, so send whole whatever fits in a datagram.
     if (link.isDown) return bytes > MAX_DATAGRAM_BYTES;
     if (bytes > link.chunkUnits || link.isCongested || message.type === "snapshot") return true;
-    const [slot, [, key]] = [`${to} ${message.type}`, classify(message)];
+    const slot = `${to} ${message.type}`;
+    const [, key] = classify(message);
     if (this.#lastUnstreamedKeys.get(slot) === key || link.find(key) !== undefined) return true;
     setBounded(this.#lastUnstreamedKeys, slot, key);
     return false;

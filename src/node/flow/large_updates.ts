@@ -9,14 +9,18 @@ import { toStreamText } from "./stream_text.ts";
  * Undecided updates are sent until there are `MAX_AHEAD` of them and they fill as many windows. More would only delay the votes. Updates
  * below and above `BULK_BYTES` are counted separately, so that the largest ones do not hold up the others.
  */
-const [MAX_AHEAD, BULK_BYTES] = [2, 100_000];
+const MAX_AHEAD = 2;
+const BULK_BYTES = 100_000;
 /** How long, and up to what total size, this node keeps updates for its peers, which may still propose one or fetch its changes. */
-const [KEEP_MS, MAX_KEPT_BYTES] = [30_000, { open: 32_000_000, applied: 6_000_000 }];
+const KEEP_MS = 30_000;
+const MAX_KEPT_BYTES = { open: 32_000_000, applied: 6_000_000 };
 /**
  * A peer outside the majority would have to fetch the update again, so the proposal waits for it: for `SHORT_WAIT` times as long as the
  * majority took, or `MAX_WAIT` times once the peer has received `LONG_WAIT_SHARE` of it. Meanwhile that peer has the whole uplink.
  */
-const [LONG_WAIT_SHARE, SHORT_WAIT, MAX_WAIT] = [1 / 2, 1.6, 3];
+const LONG_WAIT_SHARE = 1 / 2;
+const SHORT_WAIT = 1.6;
+const MAX_WAIT = 3;
 /** A lower bound on the measured sending time. On a fast link, scheduling delays exceed the time that the update takes. */
 const MIN_SENDING_MS = 20;
 /** After a wait for a peer has timed out, proposals do not wait for that peer for this long. */
@@ -118,7 +122,8 @@ export class LargeUpdates {
     if (this.isEmpty) return false;
     const needed = this.#dropUnneeded();
     const { env, peers } = this.node;
-    const [lesser, bulk] = [{ count: 0, bytes: 0 }, { count: 0, bytes: 0 }];
+    const lesser = { count: 0, bytes: 0 };
+    const bulk = { count: 0, bytes: 0 };
     let hasChanged = false;
     for (const large of this.#byId.values()) {
       const ahead = large.bytes < BULK_BYTES ? lesser : bulk;

@@ -9,9 +9,11 @@ const PACKET_UNITS = 820;
 /** Linux's default receive buffer holds about 90 full datagrams. */
 const MAX_UDP_WINDOW = 72 * PACKET_UNITS;
 const CHUNKS_PER_WINDOW = 4;
-const [MIN_TIMEOUT_MS, MAX_TIMEOUT_MS] = [200, 1000];
+const MIN_TIMEOUT_MS = 200;
+const MAX_TIMEOUT_MS = 1000;
 /** After these numbers of timeouts in a row, TCP counts as blocked, and the peer as down. */
-const [TCP_TIMEOUTS, DOWN_TIMEOUTS] = [2, 5];
+const TCP_TIMEOUTS = 2;
+const DOWN_TIMEOUTS = 5;
 const IDLE_RESTART_MS = 3000;
 const TCP_PROBE_MS = 250;
 /** A chunk counts as lost once another is acknowledged that was sent more than a round trip plus this time after it. */
@@ -253,7 +255,8 @@ export class Link {
   }
 
   #nextChunk({ id, kind, text }: Stream, offset: number, end: number): Chunk {
-    const [sentAtMs, tcp] = [Math.floor(this.host.now()), this.#usesTcp];
+    const sentAtMs = Math.floor(this.host.now());
+    const tcp = this.#usesTcp;
     for (let units = Math.min(this.chunkUnits, end - offset);;) {
       const chunk = { id, kind, length: text.length, offset, text: text.slice(offset, offset + units), sentAtMs, tcp };
       const excess = tcp ? 0 : this.host.sizeOf(chunk) - PACKET_BYTES;

@@ -2,7 +2,8 @@ import { setBounded } from "../replica/bounded_map.ts";
 import type { Chunk, StreamKind } from "../protocol/chunks.ts";
 
 /** Limits on incomplete streams. Without a secret, anybody can send chunks. */
-const [MAX_STREAMS, MAX_UNITS] = [256, 16_000_000];
+const MAX_STREAMS = 256;
+const MAX_UNITS = 16_000_000;
 /** What a chunk takes in memory besides its text. */
 const CHUNK_COST = 100;
 /** An incomplete stream is kept this long, so that a client's retry continues it. */

@@ -8,7 +8,8 @@ export const MAX_SKIP_TO: number = 2 ** 41;
 export const FALLBACK_GAP: number = 10_000_000;
 
 /** The starts of 2026 and 2034, in Unix milliseconds. */
-const [EPOCH_MS, SLOW_FROM_MS] = [1_767_225_600_000, 2_019_686_400_000];
+const EPOCH_MS = 1_767_225_600_000;
+const SLOW_FROM_MS = 2_019_686_400_000;
 /** The clock counts this many instances per millisecond until 2034, and then one, so that it stays below `MAX_SKIP_TO` until 2063. */
 const FAST_RATE = 5;
 

@@ -23,7 +23,8 @@ export interface DecidingNode {
 export const MAX_DECISIONS = 1024;
 
 /** The length at which a description is cut, in characters, and the number of updates in a `text`. */
-const [MAX_TEXT, MAX_UPDATES] = [200, 20];
+const MAX_TEXT = 200;
+const MAX_UPDATES = 20;
 
 /** The votes behind a decision, and the members of its instance. */
 interface Votes extends Omit<Decision, "instanceNumber" | "text" | "description"> {

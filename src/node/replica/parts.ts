@@ -339,7 +339,8 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   sendHead(to: string, answers: string | null, slice: Slice | undefined): void {
     const { instanceNumber, state, voter: { storageId, hasLeftFounding, wasMember, hasVote } } = this;
-    const [snapshot, lease] = [state.head(), this.leaseView()];
+    const snapshot = state.head();
+    const lease = this.leaseView();
     const hasExpired = lease === "none" && snapshot.leaseWindowMs !== undefined;
     const applicant = hasLeftFounding && !wasMember && { memory: storageId };
     const optional = { ...(hasExpired && { hasVote }), ...(slice && { slice }), ...applicant };

@@ -9,7 +9,8 @@ import { redirection, respond } from "./replies.ts";
 
 const MAX_REQUESTS = 64;
 /** How long members have to show that they are alive: at least this long, and time for several retransmissions. */
-const [MIN_POLL_MS, POLL_RESENDS] = [1000, 4];
+const MIN_POLL_MS = 1000;
+const POLL_RESENDS = 4;
 
 interface Task {
   readonly asker: Asker;

@@ -59,7 +59,8 @@ export function keptOnDisk(disk: DiskSpace, bytes: number): number {
  * for a disk of 7 times the quota, which leaves 5.6 times the quota beside the reserve file.
  */
 export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number, longestValue: number): number {
-  const [limit, revisions] = [disk.freeBytes + disk.ownBytes, DISK_BYTES_PER_KEY * keys];
+  const limit = disk.freeBytes + disk.ownBytes;
+  const revisions = DISK_BYTES_PER_KEY * keys;
   const working = LEAST_WORKING.bytes + LEAST_WORKING.perValueByte * longestValue;
   const small = Math.min((limit - working) / DISK_PER_BYTE - revisions, MAX_STORE_SHARE * limit);
   const spare = Math.max(segmentSpace(disk) / DISK_PER_BYTE - revisions, small) - bytes;

@@ -44,7 +44,8 @@ export class Heap<Item> {
 
   /** Returns at most `limit` of the items whose keys are at most `maxKey`. The top comes first. */
   upTo(maxKey: number, limit: number): Item[] {
-    const [items, indexes]: [Item[], number[]] = [[], [0]];
+    const items: Item[] = [];
+    const indexes: number[] = [0];
     for (const index of indexes) {
       const slot = this.#slots[index];
       if (slot === undefined || slot.key > maxKey) continue;

@@ -18,7 +18,8 @@ const MAX_PER_STEP = 1000;
 
 /** How often the lease clock advances within the shortest lifetime, and the limits of that interval. */
 const ADVANCES_PER_LIFETIME = 6;
-const [MIN_INTERVAL_MS, MAX_INTERVAL_MS] = [250, 60_000];
+const MIN_INTERVAL_MS = 250;
+const MAX_INTERVAL_MS = 60_000;
 /** On slow links, a shorter interval would make nodes duel, and ordinary decisions look like outages. */
 const MIN_INTERVAL_ROUND_TRIPS = 16;
 
@@ -71,7 +72,8 @@ export class LeaseExpiry {
     const hasChanged = changed === null || changed.length > 0;
     const isIdle = countdowns.size === 0 && this.#scan === null;
     if (!hasChanged && isIdle) return;
-    const [gapMs, nowMs] = [this.#gapMs, this.#serviceMs];
+    const gapMs = this.#gapMs;
+    const nowMs = this.#serviceMs;
     this.#decided = { atMs: env.now(), serviceMs: nowMs };
     const wasOutage = gapMs > this.maxGapMs;
     if (wasOutage) this.#grantGrace(gapMs);
@@ -92,7 +94,9 @@ export class LeaseExpiry {
   /** Returns the IDs of the leases that have changed since the last call; `null` if the history does not tell. */
   #takeChangedIds(): string[] | null {
     const { instanceNumber, state: { store } } = this.node;
-    const [earlier, since, history] = [this.#history, this.#unseen, store?.history];
+    const earlier = this.#history;
+    const since = this.#unseen;
+    const history = store?.history;
     [this.#history, this.#unseen] = [history, instanceNumber];
     if (!store?.leases.size && this.#countdowns.size === 0) return [];
     if (history === undefined || history !== earlier || since < history.from(instanceNumber)) return null;
@@ -197,7 +201,8 @@ export class LeaseExpiry {
   /** Adds the overdue leases and the new reading of the lease clock to an entry. */
   addTo(entry: Entry | null): Entry | null {
     if (this.#countdowns.size === 0) return entry;
-    const [nowMs, isOutage] = [this.#serviceMs, this.#gapMs > this.maxGapMs];
+    const nowMs = this.#serviceMs;
+    const isOutage = this.#gapMs > this.maxGapMs;
     // After an outage, the first decision grants the grace.
     if (nowMs >= this.#countdowns.nextDueMs && !isOutage && this.node.quorumCheck.hasQuorum) {
       const expired = this.#countdowns.overdue(nowMs, MAX_PER_ENTRY);

@@ -43,7 +43,8 @@ function volatileState(name: string, type: string): ShortageFinding {
 
 function storeShortages({ usage, noRoom }: Levels): ShortageReport[] {
   if (usage === undefined) return [];
-  const [full, { keys, leaseBytes, maxLeaseBytes }] = [describeNearlyFull(usage), usage];
+  const full = describeNearlyFull(usage);
+  const { keys, leaseBytes, maxLeaseBytes } = usage;
   return [
     ...noRoom === undefined ? [] : [{ code: "no_room", ...describeNoRoom(noRoom) }],
     ...full === null ? [] : [{ code: "full_store", ...full }],

@@ -58,7 +58,8 @@ export class ActiveVersion {
   }
 
   programOf(version: number): Program | null {
-    const [versions, current] = [this.versions!, this.version];
+    const versions = this.versions!;
+    const current = this.version;
     versions.current = version;
     const program = programOf(this.given);
     versions.current = current;

@@ -68,7 +68,8 @@ class ObjectSpeculation implements Speculation {
     try {
       if (update.steps !== undefined) throw new Error(REFUSALS.noTransactions.text());
       const { result } = runner.call(update, place, rules);
-      const [old, text] = [this.#text, savedText(this.state)];
+      const old = this.#text;
+      const text = savedText(this.state);
       this.#text = text;
       return { ...(text !== old && { patch: patchBetween(old, text) }), ...(result !== undefined && { result }) };
     } catch (error) {

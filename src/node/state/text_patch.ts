@@ -16,7 +16,10 @@ export function applyPatch(old: string, patch: TextPatch): string {
 export function patchBetween(old: string, text: string): TextPatch {
   const patch: TextPatch[number][] = [];
   // `text` is covered up to `done`, and is compared from `at` with `old` from `from`.
-  let [done, at, from, searches] = [0, 0, 0, 0];
+  let done = 0;
+  let at = 0;
+  let from = 0;
+  let searches = 0;
   while (from >= 0) {
     const length = commonLength(old, from, text, at);
     if (length >= ANCHOR) {

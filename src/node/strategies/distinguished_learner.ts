@@ -52,7 +52,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
         this.#countsAt = this.instanceNumber;
       }
       if (message.type !== "accepted" || !this.#repliesToProposer) return super.broadcast(message, beforeSave);
-      const [proposer, vote] = [message.proposalId.node, this.addressed(message)];
+      const proposer = message.proposalId.node;
+      const vote = this.addressed(message);
       this.out.send(proposer, vote);
       for (const name of this.#learners) {
         // Among three nodes, the proposer's vote and the learner's own are enough.

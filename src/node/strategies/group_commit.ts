@@ -10,7 +10,8 @@ const TIMER = "group commit";
 /** Without a wait, a client that writes again at once is in one of this many consecutive entries. */
 const CYCLE_ENTRIES = 3;
 /** The numbers of clients for which waiting pays. Few clients care more about latency, and many fill entries anyway. */
-const [MIN_GROUP, MAX_GROUP] = [8, 256];
+const MIN_GROUP = 8;
+const MAX_GROUP = 256;
 /** The share of the group that ends the wait, so that an occasional writer is not waited for. */
 const GROUP_SHARE = 31 / 32;
 /** A wait was useless if more than this share of the updates still missed the entry. */

@@ -56,7 +56,8 @@ const output = recordOf<Output>("keep", {}, {
   lacksRoom: flag,
   isCut: flag,
 });
-const [updates, outputs] = [listOf(update("keep")), listOf(orNull(output))];
+const updates = listOf(update("keep"));
+const outputs = listOf(orNull(output));
 
 const change = variant("kind", {
   admit: (kind) => replicatedRecord({ ...kind, name, address: text(300), memory: name, instead: text(100) }),
@@ -89,7 +90,8 @@ export function member(unknownKeys: UnknownKeys): Shape {
   return recordOf<Member>(unknownKeys, { name, address: text(300), memory: orNull(name), since: whole() });
 }
 
-const [result, position] = [text(), whole()];
+const result = text();
+const position = whole();
 const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
 const snapshot = recordOf<Snapshot>("keep", {
   members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
@@ -152,7 +154,8 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
   start: typed("number"),
   sighted: openRecord({ memory: name, start: typed("number"), runsForMs: whole() }),
 });
-const [streamId, offset] = [text(64), whole(0, MAX_STREAM_UNITS)];
+const streamId = text(64);
+const offset = whole(0, MAX_STREAM_UNITS);
 const echoed = { id: streamId, offset, sentAtMs: clockReading, tcp: flag };
 const flow = openRecord({}, {
   chunk: openRecord({ ...echoed, kind: oneOf("update", "proposal", "slice", "message"), length: offset, text: text() }),

@@ -9,7 +9,8 @@ import { whileInTouch } from "./stale.ts";
 
 export const DATACENTER = "dc1";
 /** Consul's codes for the status of a member. */
-const [ALIVE, FAILED] = [1, 4];
+const ALIVE = 1;
+const FAILED = 4;
 
 type Answer = (options: StoreOptions) => HttpResponse | Promise<HttpResponse>;
 

@@ -38,14 +38,17 @@ export const keyRoute: Route = (access, request, { pathname, searchParams: query
   }
   if (method !== "GET") return notAllowed("GET, PUT, DELETE");
 
-  const [options, wait, path] = [access.cluster(), waitOf(request, query), cleanPath(pathname)];
+  const options = access.cluster();
+  const wait = waitOf(request, query);
+  const path = cleanPath(pathname);
   if (path === null) return readAs(options, query, wait, readerOf(access, key, query));
   const cleanKey = path.startsWith(ROUTE) ? keyOf(path, prefix) : null;
   const mayRead = (key: string) => access.may("read", { key, prefix }) || (prefix && partsOf(access, key) !== null);
   // The key has two possible names, from the literal path and from the clean one. The token may have the right to read only one.
   const mayReadClean = typeof cleanKey === "string" && mayRead(cleanKey);
   if (mayReadClean && !mayRead(key)) return redirectTo(path, request);
-  const [literal, clean] = [readerOf(access, key, query), mayReadClean ? readerOf(access, cleanKey, query) : null];
+  const literal = readerOf(access, key, query);
+  const clean = mayReadClean ? readerOf(access, cleanKey, query) : null;
   // The redirect drops `index`, because the wait has already happened here. The client would wait again, and only for the clean name.
   return readAs(options, query, wait, readEither(literal, clean, () => redirectTo(path, request, "index")));
 };
@@ -93,7 +96,8 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   const page = { ...(keysOnly && { separator }), ...within };
   return (wait, local) => {
     const stream = () => {
-      const [source, last] = [local && { local, node: options.name }, { name: "" }];
+      const source = local && { local, node: options.name };
+      const last = { name: "" };
       return streamList(access, {
         pages: options.client.kv.pages(common, { ...page, ...source, keysOnly, timeoutMs: TIMEOUT_MS }),
         itemsOf: (page) => itemsOf(page, last),

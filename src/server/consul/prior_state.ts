@@ -94,7 +94,8 @@ export class PriorState {
 
   #followOwnHistory(revision: number): boolean {
     const { instanceNumber, state: { store } } = this.options.node;
-    const [first, last] = [instanceOf(this.#cursor.position + 1), instanceOf(revision)];
+    const first = instanceOf(this.#cursor.position + 1);
+    const last = instanceOf(revision);
     if (store === null || !hasHistoryOf(this.options.node, this.#clusterId)) return false;
     if (last < first || instanceNumber <= last || store.history.from(instanceNumber) > first) return false;
     for (const [[instanceNumber, changes]] of store.history.since(first)) {

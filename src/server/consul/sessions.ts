@@ -129,7 +129,8 @@ async function list(
   const reader = local ? readLocalSessions : readSessions;
   // Every read of leases returns the same index, so wait with the cheapest one, which asks for a single lease.
   const probe = reader(options, { lease: "-", viewer: access.viewer() });
-  const [readId, read] = [`sessions index ${local}`, async () => (await probe())!];
+  const readId = `sessions index ${local}`;
+  const read = async () => (await probe())!;
   const deadlineMs = performance.now() + (wait?.timeoutMs ?? 0);
   while (wait !== null && !wait.signal.aborted && !stopping.aborted && performance.now() < deadlineMs) {
     const timeoutMs = Math.min(POLL_MS, deadlineMs - performance.now());

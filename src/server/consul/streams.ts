@@ -41,7 +41,8 @@ export async function streamList<Page>(
     throw error;
   });
   const index = indexOf(first!);
-  let [opening, isOpen] = ["[", true];
+  let opening = "[";
+  let isOpen = true;
   let idleTimer: ReturnType<typeof setTimeout> | undefined;
   const awaitClient = () => {
     holder.idleSinceMs = performance.now();

@@ -108,7 +108,8 @@ export class ClusterLog {
     const before = this.#members;
     const changes = [...before.keys()].filter((name) => !members.find(name)).map((name) => `${name} was removed`);
     this.#members = new Map(members.names.map((name) => {
-      const [{ memory }, known] = [members.find(name)!, before.get(name)];
+      const { memory } = members.find(name)!;
+      const known = before.get(name);
       if (known?.memory !== memory) changes.push(`${name} ${known?.memory ? "was replaced" : "joined"}`);
       return [name, { memory, sinceMs: known?.sinceMs ?? uptimeMs }];
     }));

@@ -91,7 +91,8 @@ export class HostGauge {
   /** Returns the scarcest resource, the weight that it still has room for, and any limit on the size of an entry. */
   room(): { readonly resource: string; readonly spareWeight: number; readonly entryBytes?: number } {
     const [resource, spareWeight] = Object.entries(this.limits().spare).sort((a, b) => a[1] - b[1])[0]!;
-    const [disk, weight] = [this.#disk, this.state.contents?.weight ?? 0];
+    const disk = this.#disk;
+    const weight = this.state.contents?.weight ?? 0;
     if (disk === null || !this.store.savesSpace) return { resource, spareWeight };
     return { resource, spareWeight, entryBytes: largestEntry(disk, weight, this.segments.deletingBytes()) };
   }

@@ -14,7 +14,8 @@ const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
 
 /** Users with more than `MAX_UNPACED_CONNECTIONS` connections are paced. Together, they get `RESPONSES_PER_TURN` responses per tick of a timer. */
-const [MAX_UNPACED_CONNECTIONS, RESPONSES_PER_TURN] = [256, 16];
+const MAX_UNPACED_CONNECTIONS = 256;
+const RESPONSES_PER_TURN = 16;
 const pacers = new Map<string, ReadPacer>();
 
 type Answer = () => HttpResponse | Promise<HttpResponse>;
@@ -49,7 +50,8 @@ export async function admit(shares: Shares, exchange: Exchange, answer: Answer):
 }
 
 async function upload(shares: Shares, exchange: Exchange, bytes: number, answer: Answer): Promise<HttpResponse> {
-  const [{ signal }, untilMs] = [exchange, performance.now() + MAX_WAIT_MS];
+  const { signal } = exchange;
+  const untilMs = performance.now() + MAX_WAIT_MS;
   const release = await shares.upload_bytes.wait(exchange.user, exchange, bytes);
   if (release !== null) uploadShares.set(exchange, release);
   try {

@@ -63,7 +63,8 @@ export interface Conditions {
 }
 
 export function conditionsOf(headers: RequestHeaders): Conditions {
-  const [match, noneMatch] = [parseTags(headers.get("if-match")), parseTags(headers.get("if-none-match"))];
+  const match = parseTags(headers.get("if-match"));
+  const noneMatch = parseTags(headers.get("if-none-match"));
   if (match === undefined) {
     throw new RequestError('use the ETag of an earlier answer, as in If-Match: "7", or If-Match: *');
   }

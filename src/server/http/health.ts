@@ -11,7 +11,8 @@ const STATUS_TIMEOUT_MS = 1000;
 /** How long to wait for all peers before settling for a quorum. */
 const PEER_WAIT_MS = 60;
 /** How long a check waits for a transfer to end, and how often it looks. Kubernetes gives a probe one second by default. */
-const [TRANSFER_WAIT_MS, TRANSFER_POLL_MS] = [500, 25];
+const TRANSFER_WAIT_MS = 500;
+const TRANSFER_POLL_MS = 25;
 
 interface Clock {
   now(): number;
@@ -27,7 +28,8 @@ export class Health {
   /** Returns the node's status after it has probed its peers; `null` on timeout. */
   async status(): Promise<StatusResult | null> {
     const ask = (reach: boolean) => this.client.status(this.name, { reach, timeoutMs: STATUS_TIMEOUT_MS });
-    const [beganMs, first] = [this.clock.now(), await ask(true)];
+    const beganMs = this.clock.now();
+    const first = await ask(true);
     if (first === null || hasQuorum(first)) return first;
     // A burst of requests can keep the node from reading its peers' answers in time.
     const silent = first.peers.filter(({ answers }) => answers === false).map(({ name }) => name);

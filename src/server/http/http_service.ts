@@ -116,7 +116,8 @@ export class HttpService {
     const stopping = this.#stopping.signal;
     const quorum = new QuorumMonitor(node, client, stopping);
     const refusals = refusalsOf(options.observed.node);
-    const [shares, limits] = [createShares(name, refusals), tokens ? new TokenLimits(node, tokens, refusals) : null];
+    const shares = createShares(name, refusals);
+    const limits = tokens ? new TokenLimits(node, tokens, refusals) : null;
     const { host } = (address ?? metricsAddress)!;
     this.#connections = new ConnectionLimit(shares.connections, (atMost) => freeFiles(host, atMost));
     this.#store = {
@@ -193,7 +194,9 @@ export class HttpService {
   }
 
   #handle(request: Exchange, onlyProbes: boolean): Promise<HttpResponse> {
-    const [{ headers }, url, startedAtMs] = [request, targetOf(request), performance.now()];
+    const { headers } = request;
+    const url = targetOf(request);
+    const startedAtMs = performance.now();
     const { tokens, audit, certificate, hasRelativeLinks } = this.#options;
     const adapter = url.pathname.startsWith("/v1/") ? this.#options.adapter : undefined;
     const from = audit ? request.carrier.link.address.hostname : null;

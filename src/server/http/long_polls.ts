@@ -64,7 +64,8 @@ export class LongPolls {
     let mustRead = given === undefined || mayBeForeign(given - 1, node.instanceNumber) ||
       (!poll.local && !node.health.isInTouch);
     let isOver = poll.signal.aborted || this.stopping.aborted;
-    let [isCutOff, hasGivenWay] = [false, false];
+    let isCutOff = false;
+    let hasGivenWay = false;
     let interruptWait = () => {};
     let interruptRead = () => {};
     const end = () => {

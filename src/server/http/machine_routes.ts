@@ -15,7 +15,8 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   refuseConditions(request.headers, "check the condition in the command");
   const name = nameOf(access, pathname);
   access.expectWrite({ key: keyOfCall("commands", name) });
-  const [options, value] = [access.cluster(), encodeCall(name, await bodyOf(request), "the body")];
+  const options = access.cluster();
+  const value = encodeCall(name, await bodyOf(request), "the body");
   const outcome = await access.propose({ value }, ({ client }) => client.propose(value));
   if (outcome.outcome !== "chosen") return writeResponse(options, outcome);
   const { instanceNumber, node, revision, result } = outcome;
@@ -28,7 +29,8 @@ export const queryRoute: Route = async (access, _, { pathname, searchParams: que
   const name = nameOf(access, pathname);
   const argument = new TextEncoder().encode(query.get("argument") ?? "");
   const key = encodeCall(name, argument, "?argument, in which text needs quotes,");
-  const [{ reads }, tooLong] = [access.get(key), queryTooLong(key)];
+  const { reads } = access.get(key);
+  const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
   const found = await reads.text(key, query.has("local"));
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });

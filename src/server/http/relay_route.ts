@@ -26,10 +26,12 @@ export async function relayRoute(
   { durations }: RequestCounts,
 ): Promise<HttpResponse> {
   if (http.method !== "POST") return notAllowed("POST");
-  const [{ name, node }, beganMs] = [access.cluster(), performance.now()];
+  const { name, node } = access.cluster();
+  const beganMs = performance.now();
   const sent = parseJson(await bodyOf(http, MAX_REQUEST_BYTES));
   const request = validate<ClientRequest>("the request", clientRequest, sent);
-  const [target, work] = [url.searchParams.get("node") ?? name, workOf(request)];
+  const target = url.searchParams.get("node") ?? name;
+  const work = workOf(request);
   const { read, write } = access.authenticate();
   const rights = `${addText(1, JSON.stringify([read, write]))}`;
   if (work !== "write") admitAsRead(http);

@@ -46,7 +46,8 @@ export async function bodyOf(request: HttpRequest, maxBytes: number = MAX_UPDATE
     throw new RequestError("Content-Range is not supported: send the whole value");
   }
   const beganMs = performance.now();
-  let [body, length]: [Uint8Array, number] = [new Uint8Array(), 0];
+  let body: Uint8Array = new Uint8Array();
+  let length = 0;
   for await (const part of request.body ?? []) {
     if (length + part.length > maxBytes) {
       const limit = `the value has more than ${MAX_UPDATE_BYTES} bytes, which is the limit`;

@@ -37,7 +37,8 @@ export const prefixRoute: Route = async (access, request, { searchParams: query 
   }
   if (method !== "GET" && method !== "HEAD") return notAllowed("GET, HEAD, DELETE");
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
-  const [keysOnly, separator] = [query.has("keys"), query.get("separator") ?? ""];
+  const keysOnly = query.has("keys");
+  const separator = query.get("separator") ?? "";
   if (separator !== "" && !keysOnly) throw new RequestError("?separator lists folders, which have no value: add ?keys");
   const nameOf = (name: string) => folderOf(name, key, separator) ?? name;
   const found = await readKeys(access.read({ key, prefix: true }), {

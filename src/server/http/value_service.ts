@@ -136,7 +136,8 @@ export class ValueService {
 
   /** Returns whether the local copy soon includes instance `after`. */
   async #catchesUp(source: Source, after: number, requester: Requester): Promise<boolean> {
-    const [{ node, polls }, { signal, user }] = [this.options, requester];
+    const { node, polls } = this.options;
+    const { signal, user } = requester;
     const isNew = () => node.instanceNumber > after;
     await polls.until({
       key: source.key,

@@ -74,7 +74,8 @@ export function nodeLog(style: LogStyle, timers: SystemTimers = SYSTEM_TIMERS): 
     return new LogBudget(reportOmitted, isPersistent, timers);
   };
   // Separate budgets keep message traffic from crowding out decisions.
-  const [messages, decisions] = [budgetOf("messages"), budgetOf("decisions")];
+  const messages = budgetOf("messages");
+  const decisions = budgetOf("decisions");
   // Programs read the JSON log, and may rely on every event and decision.
   const idle = format === "text" && !verbose ? new IdleFilter() : null;
   const messageText = verbose ? fullText : summaryOf;

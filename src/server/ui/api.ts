@@ -42,7 +42,8 @@ export class Api {
       cache: "no-store",
     }).catch(fail);
     const { ok, status, headers } = response;
-    const [text, type] = [await response.text().catch(fail), headers.get("content-type") ?? ""];
+    const text = await response.text().catch(fail);
+    const type = headers.get("content-type") ?? "";
     if (status === 401) this.onUnauthorized();
     // An HTML response comes from a proxy, never from the node, so treat it as no answer.
     if (type.startsWith("text/html")) fail();

@@ -68,7 +68,8 @@ function showCluster(token: string | null, rights: Rights | string): void {
   const roots = [...new Set([...write, ...read])];
   const overview = new Overview("overview");
   const keys = new KeyBrowser(roots, () => overview.lacksQuorum);
-  const [jobs, leases] = [new JobList(keys.linkTo), new Panel("leases", h("h2", {}, "Leases"))];
+  const jobs = new JobList(keys.linkTo);
+  const leases = new Panel("leases", h("h2", {}, "Leases"));
   const store = roots.length > 0
     ? [keys.panel.element, jobs.panel.element, leases.element]
     : [note(`No keys are shown: ${typeof rights === "string" ? rights : "this token may read none"}`)];

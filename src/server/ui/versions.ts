@@ -59,7 +59,8 @@ export class SelectedKey {
   }
 
   view(): Child {
-    const [{ entry }, { versions, reach }] = [this.#value, this.#history];
+    const { entry } = this.#value;
+    const { versions, reach } = this.#history;
     return h(
       "div",
       { id: "versions", class: "stack", "data-key": this.key },

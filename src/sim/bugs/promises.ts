@@ -87,7 +87,8 @@ class NonAtomicAcceptNode extends PlainNode {
   #checked: Accept | null = null;
 
   override vote(from: string, message: Parameters<PlainNode["vote"]>[1]): void {
-    const [checked, { acceptor }] = [this.#checked, this.paxos];
+    const checked = this.#checked;
+    const { acceptor } = this.paxos;
     const waits = message.type === "accept" && compareProposalIds(message.proposalId, acceptor.promisedId) >= 0;
     this.#checked = waits ? message : null;
     if (!waits) super.vote(from, message);

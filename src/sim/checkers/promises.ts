@@ -25,7 +25,8 @@ export class PromiseChecker implements Checker {
       return null;
     }
     const verb = message.type === "promise" ? "promises" : "accepts";
-    const [now, then] = [formatProposalId(proposalId), formatProposalId(before)];
+    const now = formatProposalId(proposalId);
+    const then = formatProposalId(before);
     return {
       kind: "promises",
       message: `acceptor ${name} has answered to ${then} and now ${verb} ${now}, which is lower`,

@@ -56,7 +56,8 @@ export class StoreChecker implements Checker {
     let model = modelOf(before);
     for (const [position, { update, applied, isNew, expired, result = "" }] of results.entries()) {
       if (!isNew || expired || causeOfResult(result) === "no_room" || (before.runs && isCommand(update))) continue;
-      const [id, revision] = [this.#requestIds.get(String(update.session)) ?? "", revisionAt(instanceNumber, position)];
+      const id = this.#requestIds.get(String(update.session)) ?? "";
+      const revision = revisionAt(instanceNumber, position);
       const after = afterUpdate(model, update, revision);
       const name = `${describeEntry({ updates: [update] })} in instance ${instanceNumber}`;
       if (applied !== (after !== null)) return violation(`${name} should ${applied ? "fail" : "succeed"}`);

@@ -23,7 +23,8 @@ export class WatchChecker implements Checker {
   answered(response: ClientResponse): Violation | null {
     const request = this.#requests.get(response.requestId);
     if (request === undefined || response.result !== "changes") return null;
-    const [{ key, prefix, after }, { node, changes, through }] = [request, response];
+    const { key, prefix, after } = request;
+    const { node, changes, through } = response;
     const expected = this.#changesBetween(after, through)?.filter(([name]) =>
       prefix ? name.startsWith(key) : name === key
     );
@@ -43,7 +44,8 @@ export class WatchChecker implements Checker {
     const { chain, chain: { state } } = this;
     const changes: KeyChange[] = [];
     for (let at = Math.max(instanceOf(after + 1), 0); at <= instanceOf(through);) {
-      const [before, decision] = [chain.before(at), chain.decisions.get(at)];
+      const before = chain.before(at);
+      const decision = chain.decisions.get(at);
       if (before === undefined || decision === undefined) return null;
       if (!this.#changes.has(at)) {
         state.restore(before);

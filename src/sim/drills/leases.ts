@@ -7,7 +7,8 @@ import type { Drill } from "./drill.ts";
 /** Pauses a majority for longer than a lease lasts. Its holder renews soon after they continue. */
 export function pauseMajority(drill: Drill): void {
   const { names } = drill;
-  const [lease, ttlMs] = ["paused", 2000];
+  const lease = "paused";
+  const ttlMs = 2000;
   const roundTripMs = (name: string) => drill.node(name)!.heartbeats.roundTrips.quorumMs;
   // Skip the drill if the storm has raised a node's round-trip estimate. It would take a pause this short for a slow decision.
   if (names.some((name) => isRaisedByStorm(roundTripMs(name), ttlMs / 100, MAX_ROUND_TRIP_MS))) return;

@@ -27,7 +27,8 @@ function underLoad(drill: Drill, first: string, script: () => void): void {
 /** Sends an operator's requests to a distant node while another node is busy. */
 export function operateDistantNode(drill: Drill): void {
   const { names } = drill;
-  const [near, distant] = [names[0]!, names.at(-1)!];
+  const near = names[0]!;
+  const distant = names.at(-1)!;
   const rule = "an operator's request succeeds through any node that serves writes";
   drill.slowNode = distant;
   underLoad(drill, near, () => {
@@ -49,7 +50,8 @@ export function operateDistantNode(drill: Drill): void {
 /** Asks an isolated node for a skip, and reconnects it after the request has timed out. */
 export function abandonSkip(drill: Drill): void {
   const { names } = drill;
-  const [first, isolated] = [names[0]!, names.at(-1)!];
+  const first = names[0]!;
+  const isolated = names.at(-1)!;
   // The isolated node must not lead, or it would rightly send its accept at once.
   if (names.length < 3 || drill.transact(first, { op: "check", key: "load" }) === null) return;
   drill.wait(50);

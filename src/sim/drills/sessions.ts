@@ -10,7 +10,8 @@ const MAX_SESSIONS = 20;
  */
 export function reuseRenewalSession(drill: Drill): void {
   const { names } = drill;
-  const [first, lagging] = [names[0]!, names.at(-1)!];
+  const first = names[0]!;
+  const lagging = names.at(-1)!;
   const openedAt = drill.node(first)!.instanceNumber;
   for (let count = 0; count < MAX_SESSIONS; count++) {
     if (drill.transact(first, { op: "check", key: "load" })?.outcome !== "chosen") break;

@@ -4,7 +4,8 @@ import { Bandwidth } from "../world/bandwidth.ts";
 import { type Drill, Interruption } from "./drill.ts";
 
 /** Half of 1 MB keeps the drills quick. Without TCP, each kilobyte takes several events. */
-const [VALUE_BYTES, BLOCKED_BYTES] = [500_000, 70_000];
+const VALUE_BYTES = 500_000;
+const BLOCKED_BYTES = 70_000;
 const BYTES_PER_MS = 312.5;
 /** How long the value takes to reach all peers. */
 const WIRE_MS = VALUE_BYTES / BYTES_PER_MS;

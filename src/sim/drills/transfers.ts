@@ -12,7 +12,8 @@ const PAGE_LIMIT_MS = 10_000;
 /** Restarts a node that has missed some writes. With each page that it gets, one write appends nearly a slice of new keys. */
 export function catchUpUnderLoad(drill: Drill): void {
   const { names } = drill;
-  const [writer, late] = [names[0]!, names.at(-1)!];
+  const writer = names[0]!;
+  const late = names.at(-1)!;
   const { sizes, state: { contents } } = drill.node(writer)!;
   const count = Math.floor(sizes.slice / KEY_WEIGHT);
   // If a slice holds fewer than two keys, the changes of any write fill it, so no node could catch up.

@@ -85,7 +85,8 @@ export class FaultInjector {
   /** Sometimes leaves a hung disk or a partial partition in place for the liveness phase. */
   injectPermanent(random: Random, allowPartition: boolean): void {
     const nodes = [...this.world.hosts.keys()];
-    const [node, hangs] = [random.pick(nodes), random.chance(PERMANENT_HANG_RATE)];
+    const node = random.pick(nodes);
+    const hangs = random.chance(PERMANENT_HANG_RATE);
     if (hangs) return this.step({ kind: "hang_disk", node }, this.stormMs);
     if (!allowPartition || !random.chance(PERMANENT_PARTITION_RATE)) return;
     const lost = drawPermanentPartition(random, nodes, findMaster(this.world.hosts.values()));

@@ -147,7 +147,8 @@ function isRolledBack(host: Host): boolean {
 export function mayRollBack(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const host = world.hosts.get(name)!;
   const { backup } = host.disk;
-  const [newest, old] = [currentState(host), backup === null ? null : decodeState(backup, host.owner)];
+  const newest = currentState(host);
+  const old = backup === null ? null : decodeState(backup, host.owner);
   if (old === null || newest?.memory !== old.memory || !mayLoseDisk(name, world, leaving)) return false;
   const { instanceNumber, acceptor: { promisedId, acceptedId } } = old;
   return newestMembers(world).every((member) => {

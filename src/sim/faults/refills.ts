@@ -5,7 +5,8 @@ import type { Plan, Span } from "./fault_profile.ts";
 const STREAMS = 2;
 const WRITES = 20;
 /** On a network with at least this latency, a further stream has this many writes. */
-const [SLOW_DELAY_MS, QUEUED_WRITES] = [10, 80];
+const SLOW_DELAY_MS = 10;
+const QUEUED_WRITES = 80;
 
 /** Returns the times of the writes, and the faults among them. `delayMs` is a typical latency. */
 export function drawRefills(
@@ -17,7 +18,8 @@ export function drawRefills(
   const writesAtMs: number[] = [];
   const faults: Plan["faults"][number][] = [];
   for (let stream = 0; stream < STREAMS; stream++) {
-    const [beginMs, lastsMs] = [random.between(fromMs, stormMs), WRITES * delayMs * random.pick([2, 6])];
+    const beginMs = random.between(fromMs, stormMs);
+    const lastsMs = WRITES * delayMs * random.pick([2, 6]);
     const during = (share: number) => beginMs + random.between(0, share * lastsMs);
     for (let write = 0; write < WRITES; write++) writesAtMs.push(during(1));
     for (const kind of ["wipe", "crash", "crash"] as const) {
@@ -27,7 +29,8 @@ export function drawRefills(
   }
   if (delayMs < SLOW_DELAY_MS) return { writesAtMs, faults };
   // Entries grow only after a queue has lasted for several round trips. The crash then hits a grown one.
-  const [beginMs, lastsMs] = [random.between(fromMs, (fromMs + stormMs) / 2), QUEUED_WRITES * delayMs];
+  const beginMs = random.between(fromMs, (fromMs + stormMs) / 2);
+  const lastsMs = QUEUED_WRITES * delayMs;
   for (let write = 0; write < QUEUED_WRITES; write++) writesAtMs.push(beginMs + random.between(0, lastsMs));
   const fault = { kind: "crash", names: [random.pick(nodes)], forMs: 20 * delayMs } as const;
   faults.push({ atMs: beginMs + random.between(0.5, 1) * lastsMs, fault });

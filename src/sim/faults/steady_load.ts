@@ -5,7 +5,9 @@ import type { WorldEvent } from "../world/events.ts";
 import type { World } from "../world/world.ts";
 import type { FaultProfile, Plan } from "./fault_profile.ts";
 
-const [STREAMS, REQUESTS, INTERVAL_MS] = [3, 70, 2];
+const STREAMS = 3;
+const REQUESTS = 70;
+const INTERVAL_MS = 2;
 
 /** A request that is built when it is due. */
 export interface SteadyRequest {
@@ -15,7 +17,8 @@ export interface SteadyRequest {
 }
 
 export function drawFastProfile(random: Random): FaultProfile {
-  const [lossRate, lateRate] = [random.pick([0, 0, 0.01]), random.pick([0, 0, 0.01])];
+  const lossRate = random.pick([0, 0, 0.01]);
+  const lateRate = random.pick([0, 0, 0.01]);
   return { lossRate, duplicateRate: 0.01, lateRate, lateFactor: 30, delayMs: () => 0.2, saveMs: 0.5, keepsOrder: true };
 }
 
@@ -29,9 +32,12 @@ export function drawStreams(
   const random = new Random(seed, 120);
   return random.shuffled(faults).slice(0, STREAMS).flatMap(({ atMs }) => {
     const startMs = Math.max(fromMs, atMs - random.between(0.5, 1) * REQUESTS * INTERVAL_MS);
-    const [node, writeShare, stream] = [random.pick(nodes), random.pick([0, 0.7, 1, 1]), random.below(1e6)];
+    const node = random.pick(nodes);
+    const writeShare = random.pick([0, 0.7, 1, 1]);
+    const stream = random.below(1e6);
     return Array.from({ length: REQUESTS }, (_, index) => {
-      const [id, writes] = [`+load${stream}.${index}`, random.chance(writeShare)];
+      const id = `+load${stream}.${index}`;
+      const writes = random.chance(writeShare);
       return [startMs + index * INTERVAL_MS, { node, id, writes }] as const;
     });
   });

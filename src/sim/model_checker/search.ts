@@ -198,7 +198,8 @@ export class Search {
   #pathTo(stateId: number): Step[] {
     const stateIds: number[] = [];
     for (let at = stateId; at !== 0; at = this.#parents.at(at, 0)) stateIds.unshift(at);
-    const [from, to] = [new Uint32Array(this.#from.length), new Uint32Array(this.#from.length)];
+    const from = new Uint32Array(this.#from.length);
+    const to = new Uint32Array(this.#from.length);
     return stateIds.map((at) => {
       this.#states.read(this.#parents.at(at, 0), from);
       this.#states.read(at, to);

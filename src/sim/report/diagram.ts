@@ -23,7 +23,8 @@ export interface Style {
 export const PLAIN_STYLE: Style = { escape: (text) => text, red: (text) => text, dim: (text) => text };
 
 /** The width of a column in small and in large diagrams. */
-const [WIDE, NARROW] = [10, 8];
+const WIDE = 10;
+const NARROW = 8;
 
 const MARKS: Readonly<Partial<Record<Act["kind"], string>>> = {
   crash: "X",
@@ -92,7 +93,8 @@ function snapshot({ hosts, clients }: World): Snapshot {
 function describeChanges(before: Snapshot, world: World, act: Act): string[] {
   const lines: string[] = [];
   for (const host of world.hosts.values()) {
-    const [then, now] = [before.states.get(host.name), host.node ? wholeStateOf(host.node) : undefined];
+    const then = before.states.get(host.name);
+    const now = host.node ? wholeStateOf(host.node) : undefined;
     if ((act.kind === "restart" || act.kind === "join") && act.node === host.name) lines.push(describeHost(host));
     else if (then !== undefined && now !== undefined) lines.push(...describeChange(host.name, then, now));
   }

@@ -66,7 +66,8 @@ export interface ControlVerdict {
 
 /** Plays the schedule with and without the bug. */
 export function compareWithControl(schedule: Schedule, subject: Subject, control: Subject): ControlVerdict {
-  const [buggy, correct] = [new Replay(schedule, subject), new Replay(schedule, control)];
+  const buggy = new Replay(schedule, subject);
+  const correct = new Replay(schedule, control);
   let divergence = findDivergence(0, buggy, correct);
   for (const event of schedule.events) {
     buggy.step(event);
@@ -82,7 +83,8 @@ function findDivergence(event: number, a: Replay, b: Replay): Divergence | null 
     if (first !== second) return { event, first: `${name}: ${first}`, second: `${name}: ${second}` };
   }
   for (const list of [listSent, listAnswers, listTimers]) {
-    const [first, second] = [list(a), list(b)];
+    const first = list(a);
+    const second = list(b);
     if (first !== second) return { event, first, second };
   }
   return null;

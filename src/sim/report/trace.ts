@@ -140,7 +140,8 @@ class States {
   changed(): Readonly<Record<string, unknown>> {
     const changed: Record<string, unknown> = {};
     for (const { name, node } of this.world.hosts.values()) {
-      const [before, now] = [this.#last.get(name) ?? null, node && wholeStateOf(node)];
+      const before = this.#last.get(name) ?? null;
+      const now = node && wholeStateOf(node);
       if (before === now || (before !== null && now !== null && sameState(before, now))) continue;
       this.#last.set(name, now);
       changed[name] = now && stateToJson(now);

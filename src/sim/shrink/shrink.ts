@@ -79,7 +79,9 @@ class Shrinker {
       if (this.#best.events.length <= PAIRS_UP_TO) yield* this.#dropPairs();
     }
     for (const normalization of NORMALIZATIONS) yield* this.#tryAll(normalization);
-    const [schedule, violation, replays] = [this.#best, this.#violation!, this.#replays];
+    const schedule = this.#best;
+    const violation = this.#violation!;
+    const replays = this.#replays;
     return { schedule, violation, replays, cutShort: this.#budget <= 0 };
   }
 

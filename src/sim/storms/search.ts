@@ -153,7 +153,10 @@ function abstractState(hosts: readonly Host[]): { readonly state: number; readon
 
 /** Hashes each node's view of the lease. The score grows with the nodes that are free to elect a second master. */
 function abstractLeases(hosts: readonly Host[]): { readonly state: number; readonly score: number } | null {
-  let [state, hasLeases, masterAt, waiting] = [0, false, Infinity, 0];
+  let state = 0;
+  let hasLeases = false;
+  let masterAt = Infinity;
+  let waiting = 0;
   const freeAt: number[] = [];
   for (const { name, node } of hosts) {
     const lease = leaseOf(node);

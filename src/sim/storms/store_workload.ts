@@ -99,7 +99,8 @@ export class StoreWorkload {
       const steps = Array.from({ length: 1 + random.below(3) }, () => this.#step(store));
       return { value: null, steps };
     }
-    const [lease, ttlMs] = [`l${this.#requests}`, random.pick(TTLS_MS)];
+    const lease = `l${this.#requests}`;
+    const ttlMs = random.pick(TTLS_MS);
     const options = {
       ttlMs,
       behavior: random.pick(["delete", "release"] as const),
@@ -116,7 +117,8 @@ export class StoreWorkload {
 
   #step(store: Store | null): Step {
     const random = this.#random;
-    const [key, value] = [random.pick(KEYS), `t${this.#requests}`];
+    const key = random.pick(KEYS);
+    const value = `t${this.#requests}`;
     const row = store?.rows.get(key);
     const lease = random.pick([...store?.leases.list.flatMap(({ id, result }) => result ? [] : id) ?? [], "none"]);
     const conditions = random.pick<KeyConditions>([

@@ -27,7 +27,9 @@ export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureRoom
 
 /** Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no room for growth half of the time. */
 function measureDisk({ node, segments, options }: Host): { resource: string; spareWeight: number } {
-  const [nowMs, ownBytes, contents] = [options.trueNow(), segments.bytes, node?.state.contents];
+  const nowMs = options.trueNow();
+  const ownBytes = segments.bytes;
+  const contents = node?.state.contents;
   const isTaken = nowMs < options.sharedUntilMs! && new Random(options.seed, Math.floor(nowMs / PERIOD_MS)).chance(0.5);
   const disk = { freeBytes: isTaken ? 0 : segments.capacity - ownBytes, ownBytes, stateFileBytes: 0 };
   // Like a server, the host gives up history before it fills the disk.

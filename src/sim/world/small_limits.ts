@@ -14,7 +14,8 @@ export function withSmallLimits(state: ChainState, crowded: boolean): ChainState
   const shrink = (rules: Rules): Rules => (
     { ...rules, maxStateBytes: MAX_STATE_BYTES, ...(crowded && rules.hasTransactions && CROWDED) }
   );
-  let [given, small] = [state.rules, shrink(state.rules)];
+  let given = state.rules;
+  let small = shrink(state.rules);
   Object.defineProperty(state, "quota", {
     get: () => Reflect.get(ChainState.prototype, "quota", state) && MAX_STATE_BYTES,
   });

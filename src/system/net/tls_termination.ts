@@ -29,7 +29,9 @@ export async function terminateTls(client: ByteStream, secureContext: SecureCont
   });
   const plain = new TLSSocket(encrypted, { isServer: true, secureContext, ALPNProtocols: ALPN_PROTOCOLS });
   const received: Uint8Array[] = [];
-  let [hasEnded, onReceived, onConsumed] = [false, () => {}, () => {}];
+  let hasEnded = false;
+  let onReceived = () => {};
+  let onConsumed = () => {};
   const endInput = (): void => {
     hasEnded = true;
     onReceived();

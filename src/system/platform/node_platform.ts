@@ -28,7 +28,8 @@ export const platform: Platform = {
   async connectTls({ hostname: host, port }, signal, ca) {
     // Deno runs this module as CommonJS. Its `node:tls` accepts a forged version 1 certificate that names a trusted issuer.
     if ("Deno" in globalThis) return await connectTls({ hostname: host, port }, signal, ca);
-    const [{ connect }, { isIP }] = [await import("node:tls"), await import("node:net")];
+    const { connect } = await import("node:tls");
+    const { isIP } = await import("node:net");
     signal.throwIfAborted();
     const socket = connect({ host, port, ...(!isIP(host) && { servername: host }), ...(ca && { ca }) }).setNoDelay();
     signal.addEventListener("abort", () => socket.destroy(signal.reason));

@@ -226,7 +226,8 @@ export class Descendants implements AsyncDisposable {
   async #pause(select: (all: ListedProcess[]) => ListedProcess[], paused: number[]): Promise<ListedProcess[] | null> {
     let found = await this.#find();
     for (let round = 0; found !== null && round < MAX_PAUSE_ROUNDS; round++) {
-      const [{ length }, before] = [paused, new Set(paused)];
+      const { length } = paused;
+      const before = new Set(paused);
       for (const { pid } of select(found)) if (!before.has(pid) && signalProcess(pid, "SIGSTOP")) paused.push(pid);
       if (paused.length === length) break;
       found = await this.#find() ?? found;

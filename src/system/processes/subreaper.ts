@@ -4,9 +4,14 @@ import type { KnownProcesses } from "./lineage.ts";
 import { parseStat } from "./process_list.ts";
 
 const PR_SET_CHILD_SUBREAPER = 36;
-const [P_ALL, WNOHANG, WEXITED, WNOWAIT, O_RDONLY] = [0, 1, 4, 0x1000000, 0];
+const P_ALL = 0;
+const WNOHANG = 1;
+const WEXITED = 4;
+const WNOWAIT = 0x1000000;
+const O_RDONLY = 0;
 /** The size of `siginfo_t` and the position of its `si_pid` on 64-bit systems, in 32-bit words. */
-const [SIGINFO_WORDS, SI_PID] = [32, 4];
+const SIGINFO_WORDS = 32;
+const SI_PID = 4;
 
 const FUNCTIONS = {
   prctl: { parameters: ["i32", "u64", "u64", "u64", "u64"], result: "i32" },

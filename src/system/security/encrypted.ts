@@ -13,7 +13,11 @@ export type Cipher = keyof typeof CIPHERS;
 export const MAX_KEYS = 8192;
 
 const FINGERPRINT_BYTES = 4;
-const [KEY_BYTES, SALT_BYTES, NONCE_BYTES, COUNTER_BYTES, TAG_BYTES] = [32, 16, 12, 8, 16];
+const KEY_BYTES = 32;
+const SALT_BYTES = 16;
+const NONCE_BYTES = 12;
+const COUNTER_BYTES = 8;
+const TAG_BYTES = 16;
 /** Length of the header fields that follow the sender's name. */
 const FIXED_BYTES = FINGERPRINT_BYTES + SALT_BYTES + COUNTER_BYTES;
 const PREFIX_LENGTH = 6;

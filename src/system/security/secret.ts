@@ -187,6 +187,7 @@ function tooShort(secret: Uint8Array): string {
 
 function trim(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const isText = (byte: number): boolean => byte > 0x20;
-  const [start, end] = [bytes.findIndex(isText), bytes.findLastIndex(isText) + 1];
+  const start = bytes.findIndex(isText);
+  const end = bytes.findLastIndex(isText) + 1;
   return start < 0 ? new Uint8Array() : bytes.slice(start, end) as Uint8Array<ArrayBuffer>;
 }

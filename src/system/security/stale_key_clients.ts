@@ -4,7 +4,8 @@ import { fingerprintIn, isSigned, type MessageSecurity, type Protection } from "
 
 /** How long to report a client after its last request, in milliseconds. */
 export const STALE_CLIENT_TTL_MS = 600_000;
-const [MAX_CLIENTS, MAX_REPORTED] = [1024, 32];
+const MAX_CLIENTS = 1024;
+const MAX_REPORTED = 32;
 
 /** Tracks clients that do not encrypt with the primary secret, and that completing a rotation would lock out. */
 export class StaleKeyClients {

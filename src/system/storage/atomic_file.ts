@@ -119,7 +119,8 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
  */
 export async function writeInBackground(machine: Machine, path: string, encode: () => Uint8Array): Promise<void> {
   const { files, os } = machine;
-  const [open, rename] = [files.open?.bind(files), files.rename?.bind(files)];
+  const open = files.open?.bind(files);
+  const rename = files.rename?.bind(files);
   if (open === undefined || rename === undefined) return writeAtomically(machine, path, encode());
   const attempt = <T>(verb: string, at: string, work: Promise<T>) =>
     work.catch((error) => Promise.reject(explained(verb, at, error)));

@@ -52,7 +52,8 @@ export class OwnFiles {
     segmentDirectory: string,
     freeBytes: number,
   ): { readonly freeBytes: number; readonly ownBytes: number; readonly stateFileBytes: number } {
-    const [known, stateFileBytes] = [this.#segments, sizeOf(this.machine, this.statePath)];
+    const known = this.#segments;
+    const stateFileBytes = sizeOf(this.machine, this.statePath);
     let ownBytes = stateFileBytes + sizeOf(this.machine, sparePath(this.statePath));
     this.#segments = new Map();
     try {

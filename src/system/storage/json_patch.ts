@@ -118,10 +118,12 @@ function commonLength(before: readonly unknown[], from: number, after: readonly 
 
 /** Returns how many items to skip on each side to reach a common one, in time proportional to that distance. */
 function realign(before: readonly unknown[], from: number, after: readonly unknown[], to: number): [number, number] {
-  const [oldCount, newCount] = [before.length - from, after.length - to];
+  const oldCount = before.length - from;
+  const newCount = after.length - to;
   if (oldCount === 0 || newCount === 0) return [oldCount, newCount];
   if (identify(before[from]) === identify(after[to])) return [1, 1];
-  const [oldOffsets, newOffsets] = [new Map<string, number>(), new Map<string, number>()];
+  const oldOffsets = new Map<string, number>();
+  const newOffsets = new Map<string, number>();
   for (let offset = 0; offset < Math.max(oldCount, newCount); offset++) {
     if (offset < oldCount) {
       const id = identify(before[from + offset]);

@@ -24,7 +24,8 @@ export function keptStateTroubles(name: string, { path, machine }: StateFile): D
 
 /** Copies the state file and its segments. Returns `false`, and does nothing, if an earlier copy exists. */
 export function keepState({ path, machine }: StateFile): boolean {
-  const [directory, unfinished] = [keptDirectory(path), temporaryPath(keptDirectory(path))];
+  const directory = keptDirectory(path);
+  const unfinished = temporaryPath(keptDirectory(path));
   if (exists(machine, directory)) return false;
   const discard = () => exists(machine, unfinished) && rmSync(unfinished, { recursive: true });
   const copyPath = pathIn(unfinished, path);
@@ -33,7 +34,8 @@ export function keepState({ path, machine }: StateFile): boolean {
     makeDirectory(machine, unfinished);
     writeAtomically(machine, copyPath, machine.files.readFileSync(path));
     const { log } = readState(copyPath)!.state;
-    const [from, to] = [new SegmentStore(path), new SegmentStore(copyPath)];
+    const from = new SegmentStore(path);
+    const to = new SegmentStore(copyPath);
     const links = log ? segmentNames(log).map((name) => [from, to].map((at) => at.pathOf(log.directory, name))) : [];
     for (const [source, target] of links) link(machine, source!, target!);
     if (links.length > 0) syncDirectory(machine, dirname(links[0]![1]!));

@@ -138,7 +138,8 @@ export function installState(state: NodeState, files: StateFiles, segments: Iter
     writeAtomically(machine, copy, step("read", own.path, () => machine.files.readFileSync(own.path)));
   }
   if (state.log !== undefined) {
-    const [from, to] = [segmentDirectory(own.path, UNFINISHED), segmentDirectory(own.path, state.log.directory)];
+    const from = segmentDirectory(own.path, UNFINISHED);
+    const to = segmentDirectory(own.path, state.log.directory);
     step("move", from, () => machine.files.renameSync(from, to));
     syncDirectory(machine, dirname(own.path));
   }

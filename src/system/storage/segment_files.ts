@@ -132,7 +132,8 @@ export class SegmentStore implements SegmentFiles {
 
   /** Returns the segment directories of this node's other state files. */
   otherDirectories(own: string): string[] {
-    const [parent, prefix] = [dirname(this.statePath), segmentDirectory(this.statePath, "").replace(/\.log$/, "")];
+    const parent = dirname(this.statePath);
+    const prefix = segmentDirectory(this.statePath, "").replace(/\.log$/, "");
     return this.#list(parent).map((name) => join(parent, name)).filter((path) =>
       path.startsWith(prefix) && /^[^.]+\.log$/.test(path.slice(prefix.length)) &&
       path !== segmentDirectory(this.statePath, own)

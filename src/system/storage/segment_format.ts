@@ -9,8 +9,10 @@ const HEADER = /^\{"bytes":(\d{1,9}),"checksum":"([0-9a-f]{8})"\}\n/;
 const MAX_HEADER_BYTES = 48;
 /** The copies share no disk block, so one bad block cannot damage both. */
 const BLOCK_BYTES = 4096;
-const [SPACE, NEWLINE] = [0x20, 0x0a];
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const SPACE = 0x20;
+const NEWLINE = 0x0a;
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
 
 /** Returns the content of a segment file, in `scratch`. */
 export function encodeSegment(segment: Segment, scratch: Scratch = new Scratch()): Uint8Array {

@@ -8,7 +8,8 @@ import { cleanUp, closing, inheritOwner, type Machine, step, syncDirectory, writ
 export const PAGE_BYTES = 4096;
 /** How many bytes are written between two turns of the event loop. */
 const STEP_BYTES = 1 << 20;
-const [SPACE, NEWLINE] = [0x20, 0x0a];
+const SPACE = 0x20;
+const NEWLINE = 0x0a;
 
 export function sparePath(path: string): string {
   return `${path}.next`;
@@ -47,7 +48,8 @@ export class SpareFile {
   /** Writes the start of each slot, and replaces the state file durably. Throws a `StateError`. */
   install(start: Uint8Array): void {
     const { machine, statePath } = this;
-    const [file, path] = [this.#file!, sparePath(statePath)];
+    const file = this.#file!;
+    const path = sparePath(statePath);
     this.#file = null;
     closing(file, () => {
       for (let slot = 0; slot < COPIES; slot++) step("write", path, () => writeAt(file, slot * this.slotBytes, start));

@@ -148,7 +148,8 @@ export class StateLog {
       if (text !== this.#fields.get(key)) changes.push(field(key, `[${text}]`));
     }
     for (const key of this.#fields.keys()) if (!fields.has(key)) changes.push(field(key, "null"));
-    const [patch, logPatch] = [diff(this.#snapshot, snapshot), diffLogs(this.#log, log)];
+    const patch = diff(this.#snapshot, snapshot);
+    const logPatch = diffLogs(this.#log, log);
     if (patch !== null) changes.push(`"snapshot":${patch}`);
     if (logPatch !== null) changes.push(`"log":${logPatch}`);
     this.#log = log;

@@ -14,7 +14,9 @@ import { fromJson } from "../../node/state/json.ts";
 /** The size of the smallest slot, in bytes. It doubles when needed. */
 export const SMALLEST_SLOT_BYTES = 4096;
 
-const [SPACE, NEWLINE, TAB] = [0x20, 0x0a, 0x09];
+const SPACE = 0x20;
+const NEWLINE = 0x0a;
+const TAB = 0x09;
 /** The tab marks a slot as one of four. Otherwise half of a format 2 file would pass for a whole file with two slots. */
 const SLOT_END = [TAB, NEWLINE];
 const LOG_STUB = /^\{"format":4,"slotBytes":(\d+)\}$/;

@@ -65,7 +65,8 @@ for (const fault of ["SIGKILL of the guard", "SIGKILL of both"]) {
       exec ${step.command()}`;
     const { child, guardPid, ended } = holder(script);
     await step.started();
-    const [pid, guard] = [await daemon.started(), await guardPid()];
+    const pid = await daemon.started();
+    const guard = await guardPid();
     if (fault === "SIGKILL of both") {
       Deno.kill(guard, "SIGSTOP");
       child.kill("SIGKILL");

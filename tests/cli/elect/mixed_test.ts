@@ -75,7 +75,8 @@ systemTest("acquire honours a longer TTL in a full store, keeps value and flags,
 systemTest("a claim has its TTL even if the key is released between its transaction and its plain write", async () => {
   await using hosts = await start();
   const { client, run } = hosts;
-  const [key, claim] = ["it", { ttlMs: 60_000 }];
+  const key = "it";
+  const claim = { ttlMs: 60_000 };
   await run(client.propose("other", { key }));
   const writes = new HolderWrites({
     kv: client.kv,

@@ -100,7 +100,8 @@ siteTest("a client reads its configuration again when all members move at once",
 
 siteTest("a watch reports one gap and continues when the cluster is re-created", async (site, client) => {
   for (let count = 0; count < 20; count++) await client.propose("old", { key: "primary" });
-  const [events, oldId] = [await watched(site, client, "primary"), client.clusterId];
+  const events = await watched(site, client, "primary");
+  const oldId = client.clusterId;
   await recreate(site);
   await site.until("the gap", () => events.length > 0, 10_000);
   await write(site, "primary", "new");
@@ -209,7 +210,8 @@ siteTest("with maxOutageMs, an idle watch fails only on a node that is cut off",
 siteTest("with maxOutageMs, a watch still ends with its signal and with close", async (site) => {
   using client = await site.client({ maxOutageMs: 30_000 });
   const end = new AbortController();
-  const [cancelled, closed] = [client.watch({ signal: end.signal }).next(), client.watch().next()];
+  const cancelled = client.watch({ signal: end.signal }).next();
+  const closed = client.watch().next();
   await site.sleep(1000);
   end.abort();
   assert((await cancelled).done);

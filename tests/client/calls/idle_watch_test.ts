@@ -15,7 +15,8 @@ for (const master of [false, true]) {
         using client = await site.client();
         const updates = client.kv.watch("quiet", { from: 0 });
         await updates.next();
-        const [update, event] = [updates.next().catch(site.fail), client.watch({ key: "quiet" }).next()];
+        const update = updates.next().catch(site.fail);
+        const event = client.watch({ key: "quiet" }).next();
         await site.sleep(1000);
         for (let count = 0; count < 9; count++) await client.kv.put("other", "x".repeat(1_000_000));
         await site.sleep(1000);

@@ -21,7 +21,8 @@ function writes(...instances: number[]): Extract<ChangesOutcome, { outcome: "val
 function setUp(...answers: ChangesOutcome[]) {
   const time = new Scheduler(1);
   const startMs = performance.now();
-  const [requests, applied]: [ChangesOptions[], string[]] = [[], []];
+  const requests: ChangesOptions[] = [];
+  const applied: string[] = [];
   const source = {
     clusterId: undefined as string | undefined,
     changes: (request: ChangesOptions) => Promise.resolve(answers[requests.push(request) - 1] ?? answers.at(-1)!),

@@ -39,7 +39,8 @@ siteTest("a history has one version per transaction, newest first, and continues
   await client.kv.put("k2", "other");
   await client.kv.delete("k", { prefix: true });
   await client.kv.txn([..."23"].map((value) => ({ op: "set", key: "k", value })));
-  const [all, page] = [await read(client, { limit: 3 }), await read(client, { limit: 2 })];
+  const all = await read(client, { limit: 3 });
+  const page = await read(client, { limit: 2 });
   const rest = await read(client, { before: page.versions[1]!.revision });
   assertEquals([all, page, rest].map(({ values, more }) => `${values} ${more}`), ["3-1 false", "3- true", "1 false"]);
   assert(all.since < first);
@@ -85,7 +86,8 @@ siteTest("a history keeps the values from before restores, but is complete only 
 
 siteTest("a history overtakes the start of a log that is trimmed before each request", async (site, client) => {
   for (let count = 0; count < 60; count++) await client.kv.put("k", "v");
-  const [logs, changes] = [site.names.map((name) => logOf(site, name)), client.changes.bind(client)];
+  const logs = site.names.map((name) => logOf(site, name));
+  const changes = client.changes.bind(client);
   client.changes = (options) => (logs.forEach((log) => log.trim(log.weightSince(0) - 1)), changes(options));
   const { versions, since } = await read(client);
   assert(versions.length > 40, `${versions.length} versions`);

@@ -125,7 +125,8 @@ Deno.test("released nodes get no request for changes, and a watch lists again in
 
 Deno.test("each view of a mirror shows the keys of its time, in whatever order the views are read", () => {
   const random = new Random(1);
-  const [mirror, model] = [new Mirror([]), new Map<string, KvEntry>()];
+  const mirror = new Mirror([]);
+  const model = new Map<string, KvEntry>();
   const views: [() => readonly KvEntry[], KvEntry[]][] = [];
   for (let instance = 0; instance < 300; instance++) {
     const key = random.pick(["", "a", "ab", "b", "\uffff", "\u{1f600}", "\ud800"]);

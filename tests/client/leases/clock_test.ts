@@ -3,7 +3,8 @@ import { assert, assertEquals } from "../../assert.ts";
 
 Deno.test("a host suspension of two seconds or more is detected and never underestimated", () => {
   for (let startMs = 0; startMs < 1000; startMs += 50) {
-    let [awakeMs, sleptMs] = [startMs, 0];
+    let awakeMs = startMs;
+    let sleptMs = 0;
     const clock = new SleepClock(() => awakeMs, () => Math.floor((awakeMs + sleptMs) / 1000));
     for (let tick = 0; tick < 20; tick++) {
       awakeMs += 250;
@@ -20,7 +21,8 @@ Deno.test("a host suspension of two seconds or more is detected and never undere
 });
 
 Deno.test("a renewal sent before a host suspension does not revive an expired lease", () => {
-  let [awakeMs, sleptMs] = [5000, 0];
+  let awakeMs = 5000;
+  let sleptMs = 0;
   const deadline = new Deadline(6000, new SleepClock(() => awakeMs, () => Math.floor((awakeMs + sleptMs) / 1000)));
   deadline.extend(awakeMs + 6000);
   assertEquals(deadline.leftMs(), 6000);

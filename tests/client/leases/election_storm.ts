@@ -88,7 +88,8 @@ export function electionStorm(
           return onHost(real(next.untilMs) + TIMER_MS, step);
         case "look":
           return at(nowMs + delay(), () => {
-            const [seen, holder] = [lastWrite, { ttlMs: ignoresTtl ? 0 : lastTtlMs }];
+            const seen = lastWrite;
+            const holder = { ttlMs: ignoresTtl ? 0 : lastTtlMs };
             onHost(nowMs + delay(), () => {
               election.observed(seen, local(), seen === null, holder);
               step();

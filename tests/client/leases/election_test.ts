@@ -111,7 +111,8 @@ Deno.test("a lease is lost after a failed condition, a late renewal or a slow cl
 });
 
 Deno.test("a resumed VM runs its command for at most 0.8 ttl, with a stale fencing token", () => {
-  const [paused, other] = [new Election(TTL_MS), new Election(TTL_MS)];
+  const paused = new Election(TTL_MS);
+  const other = new Election(TTL_MS);
   paused.tried(chosen(3), 0, 10);
   other.observed(3, 20);
   assertEquals(other.next(20 + TTL_MS), claim(3));

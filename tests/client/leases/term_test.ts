@@ -13,7 +13,8 @@ const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEven
 async function createFixture() {
   const store = new FakeStore();
   const network = new VirtualNetwork({ A: store.answer, B: store.answer });
-  const [ann, bob] = [await network.client("A"), await network.client("B")];
+  const ann = await network.client("A");
+  const bob = await network.client("B");
   const wall = { aheadMs: 0 };
   network.replace(Date, { now: () => network.nowMs + wall.aheadMs });
   /** Node A applies proposals, but its answers to them are lost. */
@@ -102,7 +103,8 @@ Deno.test(
 Deno.test(
   "aborting acquire() withdraws a pending claim but does not end a held lease",
   withFixture(async ({ ann, network, store, dropWriteResponses, holder }) => {
-    const [early, late] = [new AbortController(), new AbortController()];
+    const early = new AbortController();
+    const late = new AbortController();
     network.nodes.A = dropWriteResponses;
     const waiting = ann.acquire("k", { value: "ann", signal: early.signal });
     await sleep(10);
@@ -152,7 +154,8 @@ Deno.test(
   "closing a client ends its leases, pending acquire() calls and terms() loops",
   withFixture(async ({ ann }) => {
     const lease = await ann.acquire("k");
-    const [waiting, loop] = [ann.acquire("k"), Array.fromAsync(ann.terms("k"))];
+    const waiting = ann.acquire("k");
+    const loop = Array.fromAsync(ann.terms("k"));
     await sleep(10);
     ann.close();
     await assertRejects(() => waiting, LeaseError, "the client is closed");
@@ -267,7 +270,8 @@ Deno.test(
 Deno.test(
   "acquire() warns once if it waits beyond a misspelt timeout",
   withFixture(async ({ ann, bob }) => {
-    const [{ warn }, warnings] = [console, [] as string[]];
+    const { warn } = console;
+    const warnings = [] as string[];
     using _ = { [Symbol.dispose]: () => void (console.warn = warn) };
     console.warn = (text) => warnings.push(text);
     for (const name of ["waitMs", "timeout"]) {

@@ -39,7 +39,8 @@ Deno.test("nodes send error codes except to version 1 clients, and the fallback 
   cluster.run(1000);
   for (const [cause, [response]] of cases) {
     assert(response, cause);
-    const [current, legacy] = [roundTrip(response, "+r"), roundTrip(response, "r")];
+    const current = roundTrip(response, "+r");
+    const legacy = roundTrip(response, "r");
     assertEquals(["cause" in current && current.cause, "cause" in legacy, legacyCauseOf(legacy)], [
       cause,
       false,

@@ -29,7 +29,8 @@ function proxy(
   handle: (operation: string, pass: () => Promise<Response>, timeoutMs: number) => Response | Promise<Response>,
 ) {
   const server = Deno.serve({ hostname: "127.0.0.1", port: 0, onListen() {} }, async (request) => {
-    const [{ headers, url }, body] = [request, await request.text()];
+    const { headers, url } = request;
+    const body = await request.text();
     return handle(JSON.parse(body).operation, async () => {
       const response = await fetch(target + url.split("/paxos")[1], { method: "POST", headers, body });
       return new Response(await response.text(), { status: response.status });
@@ -180,7 +181,8 @@ longTest("open explains a wrong address or token, and outlasts an outage", async
 longTest("the commands ask for nothing outside the token's prefix", async () => {
   const refusals: unknown[] = [];
   await using http = await start({ audit: (record) => void (record.outcome === "forbidden" && refusals.push(record)) });
-  const [config, file] = [`${http.servers.directory}/app.json`, `${http.servers.directory}/keys.json`];
+  const config = `${http.servers.directory}/app.json`;
+  const file = `${http.servers.directory}/keys.json`;
   Deno.writeTextFileSync(config, JSON.stringify({ urls: http.urls, tokenFile: "token" }));
   const codes = {
     "kv put app/a 1": 0,

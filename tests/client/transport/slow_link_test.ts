@@ -21,7 +21,8 @@ class SlowLink {
   #freeAtMs = 0;
 
   constructor(private readonly site: Site) {
-    const [{ scheduler }, { connect }] = [site, platform];
+    const { scheduler } = site;
+    const { connect } = platform;
     const slow: typeof connect = async (...args) => {
       const isClient = scheduler.current === scheduler.main && !this.exemptsNext;
       if (scheduler.current === scheduler.main) this.exemptsNext = false;
@@ -56,7 +57,8 @@ class SlowLink {
 
   /** Asserts that the call moves the large value about once, in little more than its time on the wire. */
   async carriesOnce<T>(call: () => Promise<T>): Promise<T> {
-    const [{ scheduler }, { bytes }] = [this.site, this];
+    const { scheduler } = this.site;
+    const { bytes } = this;
     const beganMs = scheduler.nowMs;
     const result = await call();
     const tookMs = scheduler.nowMs - beganMs;

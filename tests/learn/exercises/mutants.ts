@@ -28,7 +28,8 @@ for (const { name, goals } of EXERCISES.filter(({ name }) => Deno.args.length ==
   if (await firstFailure(CORRECT[name])) {
     complain(`${name}: the correct answer misses a goal, so the counts mean nothing.`);
   }
-  const [mutants, listed] = [mutantsOf(CORRECT[name]), new Set(Object.values(SURVIVORS[name]).flat())];
+  const mutants = mutantsOf(CORRECT[name]);
+  const listed = new Set(Object.values(SURVIVORS[name]).flat());
   const counts = { "miss a goal": 0, "throw": 0, "survive and are safe": 0, "survive unexplained": 0 };
   for (const mutant of mutants) {
     const failure = await firstFailure(mutant.source);

@@ -60,7 +60,9 @@ const OPERATORS: readonly (readonly [RegExp, (text: string) => readonly string[]
 const IGNORING = "const ignoring = (field, use) => (...ids) => use(...ids.map((id) => id && { ...id, [field]: 0 }));";
 
 export function mutantsOf(source: string): Mutant[] {
-  const [lines, mutants, counts] = [source.split("\n"), [] as Mutant[], new Map<string, number>()];
+  const lines = source.split("\n");
+  const mutants = [] as Mutant[];
+  const counts = new Map<string, number>();
   let place = "top";
   for (const [number, line] of lines.entries()) {
     place = /^ *(?:\w+ )*(#?\w+)\(.*\{$/.exec(line)?.[1] ?? place;

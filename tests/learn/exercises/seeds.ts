@@ -15,7 +15,8 @@ if (![first, count].every((number) => Number.isInteger(number) && number > 0) ||
   Deno.exit(2);
 }
 
-let [verdicts, wrong] = [0, 0];
+let verdicts = 0;
+let wrong = 0;
 
 function check(title: string, goals: readonly Goal[], answers: Answers, isCorrect: boolean): void {
   for (const goal of goals.filter((goal) => goal.storms !== undefined)) {

@@ -73,7 +73,8 @@ export async function withLab(run: (lab: LabPage) => Promise<void>, fromSource =
     (request) => answer(request, files, () => true, attached),
   );
   const url = `http://127.0.0.1:${(server.addr as Deno.NetAddr).port}/`;
-  const [errors, requests]: [string[], string[]] = [[], []];
+  const errors: string[] = [];
+  const requests: string[] = [];
   const context = await newContext();
   const open = async (fragment = "", [width, height] = [1440, 900]) => {
     const page = await context.newPage();

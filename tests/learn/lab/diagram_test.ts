@@ -157,7 +157,9 @@ Deno.test("text wraps at spaces, and ends in an ellipsis if the lines are full",
 });
 
 Deno.test("on a phone, a message on each wire and in each direction lies on that wire alone", () => {
-  const [stage, card, size] = [{ width: 366, height: 368 }, { width: 117, height: 118 }, { width: 107, height: 40 }];
+  const stage = { width: 366, height: 368 };
+  const card = { width: 117, height: 118 };
+  const size = { width: 107, height: 40 };
   const cards = placeNodes(3, stage, card).map((place) => ({ ...place, ...card }));
   const wires = cards.flatMap((from) => cards.filter((to) => to !== from).map((to): Wire => [from, to]));
   placeMessages(wires.map((wire) => ({ wire, size })), cards, stage).forEach((box, at) => {

@@ -50,7 +50,9 @@ for (let bits = 0; bits < 8; bits++) {
   const strategies = STRATEGIES.filter((_, index) => bits >> index & 1);
   Deno.test(`nodes with [${strategies.join(", ")}] retry, catch up and skip phase 1 only with that strategy`, () => {
     const start = () => new Run({ ...DEFAULT_START, strategies });
-    const [lossy, behind, steady] = [start(), start(), start()];
+    const lossy = start();
+    const behind = start();
+    const steady = start();
     switchOff(lossy, "C");
     submit(lossy, "A", "tea");
     lossy.until(holds("A", "tea"));
@@ -105,7 +107,9 @@ scaledTest("random moves in free play never raise an alarm while all rules are o
     const run = new Run(seed % 2 === 0 ? start : { ...start, strategies });
     const names = [...run.last.nodes.keys()];
     for (let move = 0; move < 40; move++) {
-      const [a, b, flight] = [pick(names), pick(names), pick(run.last.flights)];
+      const a = pick(names);
+      const b = pick(names);
+      const flight = pick(run.last.flights);
       const selection = pick<Selection | null>([
         null,
         { kind: "node", name: a },

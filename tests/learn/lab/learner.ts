@@ -25,7 +25,8 @@ async function touch(page: Page, selector: string, label?: string): Promise<void
     if (element === undefined) throw new Error(`there is no ${label ?? selector}`);
     element.scrollIntoView({ block: "nearest" });
     const { left, top, width, height } = element.getBoundingClientRect();
-    const [x, y] = [left + width / 2, top + height / 2];
+    const x = left + width / 2;
+    const y = top + height / 2;
     if (!element.contains(document.elementFromPoint(x, y))) throw new Error(`${label ?? selector} is covered`);
     const clicked = new Promise((resolve) => addEventListener("click", () => resolve(null), { once: true }));
     Object.assign(globalThis, { clicked });
@@ -63,7 +64,9 @@ export async function caption(page: Page): Promise<string> {
 export async function removePauses(page: Page): Promise<void> {
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.evaluate(() => {
-    const [timers, start, stop] = [new Set<number>(), setTimeout.bind(globalThis), clearTimeout.bind(globalThis)];
+    const timers = new Set<number>();
+    const start = setTimeout.bind(globalThis);
+    const stop = clearTimeout.bind(globalThis);
     const setTimer = (fire: () => void) => {
       const id = Number(start(() => timers.delete(id) && fire()));
       timers.add(id);

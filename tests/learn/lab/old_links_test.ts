@@ -18,19 +18,17 @@ const RUNS = [
 const MASTER_RUN =
   "lI69TsNAEITfZeoVSpw4xlsCBU2eAFEs9iJOOc7W7TpRZN27ows_PeWMRt98K8wlO3hFmkY18I5gqiN4S8hLVHBaYiR8irlmsOdFCW_XZ0kj-F2iKcHidHkKdrKfphDMdTbwS3OgFWEENx1B_GjgbXd3aPu277p-3zbtrmkJMtwkTqFSMWSxD9DNCYxHEEzO1eobX36Z9_9gSowgDDFocvCGMM2axcOU6sqvc7265OAKwlniUrOroPyJPKAU2r-WLwAAAP__AwA";
 
-const [DUPLICATE, STALE, FORGET, COPY, UNSAVED, IGNORED, SELFISH, FIRST, ALONE, QUICK, MASTERS] = [
-  "counts its own promise again",
-  "Promises for older numbers",
-  "B forgets everything",
-  "starts from a copy",
-  "B forgets its promise",
-  "B accepts whatever",
-  "Proposers ignore what promises report",
-  "adopts the first report",
-  "Nobody waits for a second yes",
-  "Quick to answer",
-  "Two masters",
-];
+const DUPLICATE = "counts its own promise again";
+const STALE = "Promises for older numbers";
+const FORGET = "B forgets everything";
+const COPY = "starts from a copy";
+const UNSAVED = "B forgets its promise";
+const IGNORED = "B accepts whatever";
+const SELFISH = "Proposers ignore what promises report";
+const FIRST = "adopts the first report";
+const ALONE = "Nobody waits for a second yes";
+const QUICK = "Quick to answer";
+const MASTERS = "Two masters";
 
 const LESSONS = {
   copies: "Two nodes, two answers",

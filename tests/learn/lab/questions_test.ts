@@ -6,7 +6,8 @@ import { summarize } from "./summarize.ts";
 for (const question of QUESTIONS) {
   Deno.test(`"${question.text}" "${question.wrong}" ends in a disagreement, "${question.right}" does not`, () => {
     const asked = momentOf(question).last;
-    const [right, wrong] = [playOn(question, true), playOn(question, false)];
+    const right = playOn(question, true);
+    const wrong = playOn(question, false);
     assertEquals(summarize(right.run.moments[right.from]!), summarize(asked));
     if (!question.restarts) {
       assertEquals(summarize(wrong.run.moments[wrong.from]!), summarize(asked), "the question is the same");

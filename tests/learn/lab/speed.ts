@@ -4,7 +4,8 @@
 import type { Page } from "playwright-core";
 import { closeBrowser, withLab } from "./browser.ts";
 
-const [SECONDS, LOADS] = [5, 8];
+const SECONDS = 5;
+const LOADS = 8;
 
 /** Returns the time from navigation to first contentful paint, in milliseconds. */
 async function firstPaint(page: Page): Promise<number> {

@@ -15,7 +15,9 @@ export default defineMachine({
   collections: { draws: collection<string, Draw>(), totals: collection<"staked" | "paid" | "faults", number>() },
   commands: {
     enter({ draws, totals }, inMs: number, { now }, timers) {
-      const [id, stake, at] = [crypto.randomUUID(), randomInt(1, 100), now + inMs];
+      const id = crypto.randomUUID();
+      const stake = randomInt(1, 100);
+      const at = now + inMs;
       draws.set(id, { at, stake, timer: timers.schedule(at, "draw", id), enteredAt: Date.now() });
       totals.set("staked", (totals.get("staked") ?? 0) + stake);
       return id;

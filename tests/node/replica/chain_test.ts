@@ -45,7 +45,8 @@ Deno.test("advancing keeps the promise and clears the accepted proposal (S4)", (
 });
 
 Deno.test("a snapshot only moves a node forward, and keeps its promise (S4, A1)", () => {
-  const [node, ahead] = [begin(ReplicatedValue), begin(ReplicatedValue)];
+  const node = begin(ReplicatedValue);
+  const ahead = begin(ReplicatedValue);
   const old = {
     type: "snapshot",
     instanceNumber: 1,
@@ -97,7 +98,8 @@ Deno.test("a proposer with a quorum of promises broadcasts its accept and votes 
 });
 
 Deno.test("a restored node keeps its promise and never reuses a proposal ID (S3)", () => {
-  const [before, after] = [begin(ReplicatedValue), begin(ReplicatedValue)];
+  const before = begin(ReplicatedValue);
+  const after = begin(ReplicatedValue);
   before.broadcast(before.paxos.prepare());
   answers(before, "B", accept("2.B", entry("y")));
   after.restore(copy(before.save()));

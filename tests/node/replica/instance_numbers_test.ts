@@ -7,7 +7,9 @@ import { POSITIONS, revisionAt } from "../../../src/node/state/store/steps.ts";
 import { recoveredState } from "../../../src/system/storage/recovery.ts";
 import { assert } from "../../assert.ts";
 
-const [SECOND, HOUR, YEAR] = [1000, 3_600_000, 365 * 86_400_000];
+const SECOND = 1000;
+const HOUR = 3_600_000;
+const YEAR = 365 * 86_400_000;
 const snapshot = new ChainState(new Members([])).save();
 
 /** The rates that reference/recovery.md allows, in instances per millisecond. */
@@ -25,7 +27,8 @@ Deno.test("every rebuilt cluster starts above all earlier ones, whichever copy i
     const random = new Random(seed);
     const upTo = (limit: number) => Math.floor(random.between(0, limit));
     let nowMs = Date.UTC(2026, 11) + upTo(random.pick([HOUR, 8 * YEAR, 25 * YEAR]));
-    let [instance, highest] = [1, 0];
+    let instance = 1;
+    let highest = 0;
     const copies = [instance];
     const olderRecoveries = random.pick([0, 1, 3]);
     for (let count = 0; count < 20; count++) {

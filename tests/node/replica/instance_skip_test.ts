@@ -14,7 +14,8 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     const cluster = new VirtualCluster({ nodeClass });
     cluster.run(1000);
     const via = cluster.masters[0] ?? "A";
-    const [skipped, written] = [advance(cluster, via, 1e10), cluster.propose(via, "x")];
+    const skipped = advance(cluster, via, 1e10);
+    const written = cluster.propose(via, "x");
     cluster.run(100);
     assertEquals([...skipped, ...written].map(formatResult), ["chosen 10000000000", "chosen 10000000000"]);
     assertEquals(advance(cluster, via, 5).map(formatResult), ["chosen 10000000001"]);

@@ -59,7 +59,8 @@ function countKeys(cluster: VirtualCluster, name: string, isLost = (_from: strin
 }
 
 function assertInStep(cluster: VirtualCluster, name: string, other = "A"): void {
-  const [node, peer] = [cluster.node(name), cluster.node(other)];
+  const node = cluster.node(name);
+  const peer = cluster.node(other);
   assert(cluster.runUntil(() => node.hasVote && node.instanceNumber === peer.instanceNumber), `${name} does not vote`);
   assertEquals(JSON.stringify(node.state.save()), JSON.stringify(peer.state.save()));
 }
@@ -110,7 +111,8 @@ Deno.test("a transfer continues at another peer when its donor crashes, and mean
   cluster.runUntil(() => keysOf(cluster, "C") >= KEYS / 2);
   const { transfer, votes } = cluster.node("C").health.status(null);
   assertEquals([votes, transfer?.totalKeys, transfer?.keys], [false, KEYS, keysOf(cluster, "C")]);
-  const [[read], [written]] = [cluster.get("C", { key: "k1", local: true }), cluster.propose("C", "x")];
+  const [read] = cluster.get("C", { key: "k1", local: true });
+  const [written] = cluster.propose("C", "x");
   assertEquals([read?.result, Object(written).master], ["refused", transfer!.from]);
   cluster.crash(transfer!.from);
   assert(cluster.runUntil(() => cluster.node("C").state.store?.rows.size === KEYS));
@@ -223,7 +225,8 @@ Deno.test("the state file stays small, and the segments stay in proportion to th
       (_, at) => ({ op: "set", key: `k${(index * 70 + at * 7) % KEYS}`, value: VALUE }),
     );
     write(cluster, null, { steps });
-    const [{ length }, { size }] = [cluster.disks.get("A")!, cluster.segments.get("A")!];
+    const { length } = cluster.disks.get("A")!;
+    const { size } = cluster.segments.get("A")!;
     assert(length < 25_000 && size <= 45, `${length} bytes, ${size} segments`);
   }
 });

@@ -96,7 +96,8 @@ Deno.test("the live heap decides whether a store may grow, and a small store may
 
 /** Returns the room for growth on a disk of this size, whose reserve file takes a fifth, or 32 MB. */
 function spareOn(diskBytes: number, bytes: number, keyBytes: number, longest = keyBytes): number {
-  const [limit, ownBytes] = [diskBytes - Math.min(diskBytes / 5, 32 * MB), 3 * bytes];
+  const limit = diskBytes - Math.min(diskBytes / 5, 32 * MB);
+  const ownBytes = 3 * bytes;
   return spareOnDisk(
     { freeBytes: limit - ownBytes, ownBytes, stateFileBytes: 2 * MB },
     bytes,

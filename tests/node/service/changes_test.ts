@@ -190,9 +190,12 @@ for (const nodeClass of [FollowingNode, MasterNode]) {
     const watched = writer === "C" ? "B" : "C";
     const write = (step: Step) =>
       expect(cluster, "proposed", send(cluster, proposal({ value: null, steps: [step] }), writer));
-    let [after, from, answers] = [now(cluster), cluster.node("A").instanceNumber, 0];
+    let after = now(cluster);
+    let from = cluster.node("A").instanceNumber;
+    let answers = 0;
     const watch = (node: string) => send(cluster, { operation: "watch", key: "p/a", from, timeoutMs: 600_000 }, node);
-    let [changes, updates] = [ask(cluster, after, {}, watched), watch(watched)];
+    let changes = ask(cluster, after, {}, watched);
+    let updates = watch(watched);
     for (let count = 0; count < 30; count++) {
       write(set("q", "x".repeat(10_000)));
       if (changes.length === 0) continue;

@@ -113,7 +113,9 @@ Deno.test("expiries that fill an instance are proposed again, and take turns wit
 });
 
 Deno.test("with many leases, the lease clock keeps few marks, and ages that are at most an eighth too low", () => {
-  const [clock, random, readings] = [new LeaseClock(), new Random(1), [0]];
+  const clock = new LeaseClock();
+  const random = new Random(1);
+  const readings = [0];
   for (let revision = 1; revision <= 5000; revision++) {
     readings.push(readings.at(-1)! + 250 + random.below(revision % 100 === 0 ? 60_000 : 100));
     clock.advance(readings[revision]!, revision, { size: 100_000, list: [] });
@@ -125,10 +127,12 @@ Deno.test("with many leases, the lease clock keeps few marks, and ages that are 
 });
 
 Deno.test("a heap agrees with a list under random changes", () => {
-  const [heap, random] = [new Heap<number>(), new Random(1)];
+  const heap = new Heap<number>();
+  const random = new Random(1);
   const nodes: HeapNode<number>[] = [];
   for (let item = 0; item < 3000; item++) {
-    const [action, key] = [nodes.length === 0 ? 0 : random.below(nodes.length < 40 ? 4 : 6), random.below(100)];
+    const action = nodes.length === 0 ? 0 : random.below(nodes.length < 40 ? 4 : 6);
+    const key = random.below(100);
     if (action < 2) nodes.push(heap.add(item, key));
     else if (action === 2) heap.move(random.pick(nodes), key);
     else heap.remove(nodes.splice(random.below(nodes.length), 1)[0]!);

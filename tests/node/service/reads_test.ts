@@ -78,7 +78,8 @@ Deno.test("a lagging node catches up before it answers a linearizable read", () 
   cluster.propose("A", "x");
   cluster.run(20);
   cluster.heal();
-  const [read, local] = [cluster.get("C"), cluster.get("C", { local: true })];
+  const read = cluster.get("C");
+  const local = cluster.get("C", { local: true });
   cluster.run(100);
   assertEquals([read, local].map((responses) => responses.map(formatResult)), [["value x"], ["value null"]]);
 });

@@ -28,7 +28,8 @@ function choose(cluster: VirtualCluster, values: readonly (string | null)[], key
 
 Deno.test("a watcher is notified of updates to its key only", () => {
   const cluster = new VirtualCluster();
-  const [named, unnamed] = [watch(cluster, "B", 1, "k"), watch(cluster, "B", 1)];
+  const named = watch(cluster, "B", 1, "k");
+  const unnamed = watch(cluster, "B", 1);
   choose(cluster, ["x"]);
   assertEquals([batches(named), batches(unnamed)], [[], [[1, [[1, "x"]], 2]]]);
   choose(cluster, [null], "k");

@@ -25,7 +25,8 @@ class Writes {
 
   write(): void {
     const { random, store } = this;
-    const [key, at] = [randomKey(random), this.instanceNumber++];
+    const key = randomKey(random);
+    const at = this.instanceNumber++;
     store.rows.set(key, random.chance(0.3) ? undefined : [key, "x".repeat(random.pick([0, 5, 60])), at]);
     store.commit(revisionAt(at));
   }

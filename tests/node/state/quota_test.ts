@@ -98,9 +98,11 @@ Deno.test("the changes of one instance fit in a message, and what does not fit i
 
 Deno.test("pages and the changes between them yield an exact copy of a store that keeps changing", () => {
   for (let seed = 0; seed < 30; seed++) {
-    const [random, replica] = [new Random(seed), new Replica()];
+    const random = new Random(seed);
+    const replica = new Replica();
     const change = () => {
-      const [key, lease] = [random.pick(["", "a", "a/", "😀", "\uffff"]) + random.below(9), `l${random.below(4)}`];
+      const key = random.pick(["", "a", "a/", "😀", "\uffff"]) + random.below(9);
+      const lease = `l${random.below(4)}`;
       replica.txn([random.pick<Step>([
         ...[set(key, `${replica.at}`), set(key, "", { flags: "1" }), set(key, "held", { lease, acquire: true })],
         ...[{ op: "delete", key }, { op: "delete", key: "a/", prefix: true }] as const,
@@ -109,7 +111,8 @@ Deno.test("pages and the changes between them yield an exact copy of a store tha
     };
     for (let count = 0; count < 100; count++) change();
     const copy = new Contents();
-    let [since, cursor] = [replica.at, "" as Cursor];
+    let since = replica.at;
+    let cursor = "" as Cursor;
     do {
       for (let count = random.below(5); count > 0; count--) change();
       for (const [[, changes]] of replica.contents.history.since(since)) copy.replay(changes);

@@ -49,11 +49,9 @@ export const set = (key: string, value = "", more: Partial<SetStep> = {}): SetSt
 
 export function randomCommand(random: Random, { store }: Replica): Command {
   const step = (): Step => {
-    const [key, lease, value] = [
-      random.pick(["", "a", "a/1", "a/2", "b"]),
-      random.pick(["k", "l", "m"]),
-      random.pick(["", "AA==", "é"]),
-    ];
+    const key = random.pick(["", "a", "a/1", "a/2", "b"]);
+    const lease = random.pick(["k", "l", "m"]);
+    const value = random.pick(["", "AA==", "é"]);
     const conditions = random.pick([
       ...[{}, {}, {}, { ifRevision: 0 }, { ifRevision: store.list({ key, prefix: false }, Infinity).revision }],
       ...[{ ifValue: value }, { ifExists: random.chance(0.5) }, { ifLease: lease }],

@@ -45,7 +45,8 @@ Deno.test("every attribute is validated, compared, hashed and counted", () => {
   const rowWith = (attributes: KeyAttributes) => createRow("k", "", 2048, 2048, attributes);
   for (const name of ATTRIBUTE_NAMES) {
     const attributes = { [name]: LARGEST[name] };
-    const [row, bare] = [rowWith(attributes), rowWith({})];
+    const row = rowWith(attributes);
+    const bare = rowWith({});
     assert(rowShape(row) === null && rowShape(rowWith({ [name]: [] })) !== null, name);
     assert(isSameRow(row, structuredClone(row)) && !isSameRow(row, bare) && rowHash(row) !== rowHash(bare), name);
     assert(attributeBytes(attributes) >= jsonBytes(attributes) - 1, name);

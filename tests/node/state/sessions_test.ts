@@ -119,10 +119,8 @@ Deno.test("on a session ID collision, the newer session replaces the older, whos
 });
 
 Deno.test("sessions restored from a snapshot apply and evict exactly like the originals", () => {
-  const [before, after] = [
-    new ChainState(new Members([]), new Values(), 3),
-    new ChainState(new Members([]), new Values(), 3),
-  ];
+  const before = new ChainState(new Members([]), new Values(), 3);
+  const after = new ChainState(new Members([]), new Values(), 3);
   for (let i = 0; i < 5; i++) apply(before, i, update(`v${i}`, 1, i, `s${i}`));
   after.restoreContent(copy(before.saveContent()));
   for (const state of [before, after]) apply(state, 5, update("more", 2, 2, "s2"));

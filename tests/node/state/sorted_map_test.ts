@@ -22,7 +22,8 @@ Deno.test("keys are ordered like their UTF-8 bytes, and totally even with lone s
 longTest("a sorted map agrees with a Map while it grows over many leaves and shrinks again", () => {
   const random = new Random(2);
   const hashOf = (item: string) => Math.imul(Number(item.split("=")[1]), 0x9e3779b1);
-  const [map, model] = [new SortedMap(hashOf), new Map<string, string>()];
+  const map = new SortedMap(hashOf);
+  const model = new Map<string, string>();
   for (const setRate of [0.9, 0.5, 0, 0.9]) {
     for (let step = 0; step < 6000; step++) {
       const key = setRate === 0 ? model.keys().next().value ?? "" : drawKey(random);

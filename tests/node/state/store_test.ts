@@ -21,7 +21,8 @@ import { randomCommand, Replica, set } from "./replica.ts";
 
 Deno.test("random transactions agree with the sequential model (C4)", () => {
   const random = new Random(48);
-  const [replica, restarted] = [new Replica(), new Replica()];
+  const replica = new Replica();
+  const restarted = new Replica();
   let model = modelOf(replica.state.save());
   const lists = new Map<string, { text: string; revision: number }>();
   let applied = 0;
@@ -52,7 +53,8 @@ Deno.test("random transactions agree with the sequential model (C4)", () => {
 
     for (const [key, prefix] of [["a/", true], ["a", false]] as const) {
       const { items: rows, revision } = replica.store.list({ key, prefix }, Infinity);
-      const [last, text] = [lists.get(key), JSON.stringify(rows)];
+      const last = lists.get(key);
+      const text = JSON.stringify(rows);
       if (last) {
         assert(revision >= last.revision + Number(text !== last.text), `the revision of ${key} in instance ${at}`);
       }
@@ -161,9 +163,11 @@ Deno.test("before protocol version 3 the snapshot has nothing new, and a retry l
 
 /** Returns the largest size that a store reaches under clients who try to leave key names behind in lock delays. */
 function peakBytes(version: number, seed: number): number {
-  const [random, replica] = [new Random(seed), new Replica(version)];
+  const random = new Random(seed);
+  const replica = new Replica(version);
   const namesOf = (round: number) => Array.from({ length: 400 }, (_, index) => `${round}/${index}/`.padEnd(200, "k"));
-  let [peak, latest] = [0, 0];
+  let peak = 0;
+  let latest = 0;
   for (let round = 1; round < 40; round++) {
     const lease = `l${round}`;
     const behavior = seed % 2 === 0 ? "release" : random.pick(["delete", "release"] as const);
@@ -192,7 +196,8 @@ longTest(
 );
 
 Deno.test("a lease that ends where it was granted leaves the same snapshot on a restarted replica", () => {
-  const [steady, restarted] = [new Replica(), new Replica()];
+  const steady = new Replica();
+  const restarted = new Replica();
   for (const replica of [steady, restarted]) {
     replica.run({ op: "grant", lease: "l", lockDelayMs: 1 }, set("k", "", { lease: "l", acquire: true }), {
       op: "revoke",

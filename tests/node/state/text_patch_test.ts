@@ -36,14 +36,16 @@ Deno.test("an overlay reads like the table with its writes applied", () => {
   const random = new Random(2);
   const key = () => String(random.below(30));
   for (let round = 0; round < 300; round++) {
-    const [base, expected] = [new Contents().rows, new Contents().rows];
+    const base = new Contents().rows;
+    const expected = new Contents().rows;
     for (let count = random.below(20); count > 0; count--) {
       const row = [key(), "old", 1] as const;
       for (const table of [base, expected]) table.put(row[0], row);
     }
     const overlay = new Overlay(base);
     for (let count = random.below(20); count > 0; count--) {
-      const [name, value] = [key(), random.chance(0.5) ? null : "new"];
+      const name = key();
+      const value = random.chance(0.5) ? null : "new";
       overlay.add([[name, value]]);
       expected.put(name, value === null ? undefined : [name, value, 1]);
     }

@@ -48,7 +48,8 @@ Deno.test("the reason for a failed condition truncates long values", () => {
 });
 
 Deno.test("values and their instances survive save and restore", () => {
-  const [before, after] = [new Values(), new Values()];
+  const before = new Values();
+  const after = new Values();
   apply(before, 1, { key: "k", value: "x" });
   after.restore(copy(before.save()));
   assertEquals([after.read("k"), after.decidedBy("k")], ["x", 1]);

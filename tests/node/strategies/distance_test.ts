@@ -279,7 +279,8 @@ longTest("a slow disk on the leader or master does not delay the other nodes, wh
 longTest("a master stays through single stalls, and if all disks slow down together", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { cluster } = apart({ nodeClass: MasterNode, latencyMs: 2, seed });
-    const [random, [master]] = [new Random(seed), cluster.masters as [string]];
+    const random = new Random(seed);
+    const [master] = cluster.masters as [string];
     new ClosedLoop(cluster, [master], 1).pauseMs = () => 50;
     for (let ms = 0; ms < 10_000; ms += 100) {
       cluster.saveMsOf.set(master, random.chance(0.3) ? 200 : 1);

@@ -103,7 +103,8 @@ systemTest("a node calls each method that the guide lists", () => {
   cluster.propose(master, "z");
   cluster.run(10);
   const { instanceNumber, paxos: { proposer } } = cluster.node(master);
-  const [proposalId, promisedId] = [proposer.proposalId!, { number: 99, node: other }];
+  const proposalId = proposer.proposalId!;
+  const promisedId = { number: 99, node: other };
   cluster.heal();
   cluster.send(other, master, { type: "nack", instanceNumber, proposalId, promisedId });
   cluster.isolate(master);

@@ -96,7 +96,8 @@ Deno.test("an instance that sees an ID in any message prepares above it (S3)", (
 });
 
 Deno.test("a restored instance resumes a proposal in progress", () => {
-  const [before, after] = [new PaxosInstance("A", 2), new PaxosInstance("A", 2)];
+  const before = new PaxosInstance("A", 2);
+  const after = new PaxosInstance("A", 2);
   before.proposeValue("mine");
   before.receivePrepare(before.prepare());
   before.receivePromise("A", promise("1.A"));

@@ -30,7 +30,8 @@ Deno.test("a learner keeps each acceptor's highest vote regardless of arrival or
 });
 
 Deno.test("a restored learner keeps its votes and its decision", () => {
-  const [before, after] = [new Learner(2), new Learner(2)];
+  const before = new Learner(2);
+  const after = new Learner(2);
   before.receiveAccepted("A", accepted("1.A"));
   after.receiveAccepted("C", accepted("1.A"));
   after.restore(copy(before.save()));

@@ -65,7 +65,8 @@ Deno.test("each nack doubles the backoff window up to 2 s, and a decision resets
 Deno.test("an accept is retransmitted unchanged, with backoff, only to peers that have not replied (S3)", () => {
   const cluster = new VirtualCluster({ nodes: ["A", "B", "C", "D", "E"] });
   cluster.isLost = (_from, to, { type }) => type === "accept" && to !== "B";
-  const [toB, toC] = [sentTo(cluster, "B", "accept"), sentTo(cluster, "C", "accept")];
+  const toB = sentTo(cluster, "B", "accept");
+  const toC = sentTo(cluster, "C", "accept");
   cluster.propose("A", "x", {}, 60_000);
   cluster.run(1);
   cluster.propose("A", "y", {}, 60_000);

@@ -16,16 +16,19 @@ function leader(): StableProposer<unknown> {
 }
 
 Deno.test("a proposer reuses the ID that a quorum promised in an earlier instance (S4)", () => {
-  const [led, unled] = [new StableProposer("A", 2), new StableProposer("A", 2)];
+  const led = new StableProposer("A", 2);
+  const unled = new StableProposer("A", 2);
   led.continueFrom(leader());
   unled.continueFrom(new StableProposer("A", 2));
   assertEquals([led.propose(entry("x")), unled.propose(entry("x"))], [accept("1.A", entry("x")), null]);
 });
 
 Deno.test("a proposer that has seen a higher ID must run phase 1 again (L9)", () => {
-  const [before, after] = [leader(), leader()];
+  const before = leader();
+  const after = leader();
   before.observe(id("1.B"));
-  const [next, later] = [new StableProposer("A", 2), new StableProposer("A", 2)];
+  const next = new StableProposer("A", 2);
+  const later = new StableProposer("A", 2);
   next.continueFrom(before);
   later.continueFrom(after);
   later.observe(id("1.B"));

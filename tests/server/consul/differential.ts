@@ -58,7 +58,8 @@ export async function transcript(urls: readonly string[], seed: number, length: 
     "PUT",
     "txn",
     Array.from({ length: 1 + random.below(maxLength) }, () => {
-      const [Verb, Key] = [random.pick(verbs), pickKey([...ODD_KEYS, ...UNCLEAN_KEYS])];
+      const Verb = random.pick(verbs);
+      const Key = pickKey([...ODD_KEYS, ...UNCLEAN_KEYS]);
       if (Verb === "lock") locked.add(Key);
       if (Verb === "set" || Verb === "cas") plain(Key);
       const Value = new Uint8Array(pickValue()).toBase64();

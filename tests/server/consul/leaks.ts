@@ -26,7 +26,9 @@ export async function leakSockets(port: number, token: string, leak: SocketLeak)
   const { count, request, body = "", bodyBytes = body.length, copies = 1, repeats = false } = leak;
   const headers = `host: 127.0.0.1\r\nauthorization: Bearer ${token}\r\ncontent-length: ${bodyBytes}`;
   const bytes = new TextEncoder().encode(`${request} HTTP/1.1\r\n${headers}\r\n\r\n${body}`.repeat(copies));
-  const [sockets, uses, buffer]: [Deno.Conn[], Promise<void>[], Uint8Array] = [[], [], new Uint8Array(4096)];
+  const sockets: Deno.Conn[] = [];
+  const uses: Promise<void>[] = [];
+  const buffer: Uint8Array = new Uint8Array(4096);
   const batch = Math.ceil(count / STEPS);
   let isOver = false;
   const use = async (socket: Deno.Conn) => {
@@ -74,7 +76,8 @@ export class Caller implements Disposable {
 
   fetch(request: string, body?: string): Promise<Response> {
     const [method, path] = request.split(" ") as [string, string];
-    const [headers, signal] = [{ authorization: `Bearer ${this.token}` }, AbortSignal.timeout(HANG_MS)];
+    const headers = { authorization: `Bearer ${this.token}` };
+    const signal = AbortSignal.timeout(HANG_MS);
     return fetch(this.url + path, { method, headers, signal, body: body ?? null, client: this.#client });
   }
 
@@ -114,7 +117,8 @@ export class LockHolder implements AsyncDisposable {
 
   constructor(urls: readonly string[], token: string, key: string, session: string) {
     this.#loops = urls.flatMap((url) => {
-      let [index, writes] = ["0", 0];
+      let index = "0";
+      let writes = 0;
       const watch = async (caller: Caller) => {
         const answer = await caller.ask(`GET /v1/kv/${key}?index=${index}&wait=2s`);
         assert(answer.status === 200 && answer.text.includes(session), `the watch got ${answer.status} ${answer.text}`);

@@ -191,7 +191,8 @@ async function awaitFindings(scene: Scene, { node, codes }: Phase): Promise<Node
 async function assertShownEverywhere(scene: Scene, node: string, findings: readonly NodeFinding[]): Promise<void> {
   using caller = scene.caller("b", node);
   const metrics = await caller.expect("GET /metrics");
-  const [status, doctor] = [await scene.paxos("status"), await scene.paxos("doctor")];
+  const status = await scene.paxos("status");
+  const doctor = await scene.paxos("doctor");
   assertEquals([status.code, doctor.code], [SLOW_DISK.test(status.stdout) ? 1 : 0, 1], status.stdout + doctor.stdout);
   for (const { code, token = "", text } of findings) {
     assertStringIncludes(metrics, `paxos_findings{code="${code}",level="warning",token="${token}"} 1`);

@@ -93,7 +93,8 @@ async function run(partitions: number, isMaster: boolean): Promise<void> {
     }, SUCCESSOR_MS);
   await untilTerm(1, SERVERS);
 
-  const [stops, starts]: [number[], number[]] = [[], []];
+  const stops: number[] = [];
+  const starts: number[] = [];
   for (let round = 1; round <= partitions; round++) {
     contenders.start(SERVERS);
     // Vary the time since the last renewal.
@@ -117,7 +118,8 @@ async function run(partitions: number, isMaster: boolean): Promise<void> {
     const output = contenders.takeOutput(others);
     assert(!output.includes("failed to read lock"), `a blocking query failed on the majority's side:\n${output}`);
 
-    const [stop, start] = [(terms.at(-2)!.lastMs - cutMs) / 1000, (terms.at(-1)!.firstMs - cutMs) / 1000];
+    const stop = (terms.at(-2)!.lastMs - cutMs) / 1000;
+    const start = (terms.at(-1)!.firstMs - cutMs) / 1000;
     stops.push(stop);
     starts.push(start);
     console.log(

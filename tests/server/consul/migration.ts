@@ -61,7 +61,8 @@ async function exportFromEtcd(pairs: readonly Pair[], programs: Programs): Promi
 
 /** Returns each key except the service's, with its value and flags, and separately with its revision. */
 async function contentsOf({ kv }: PaxosClient): Promise<[Map<string, string>, Map<string, number>]> {
-  const [values, revisions] = [new Map<string, string>(), new Map<string, number>()];
+  const values = new Map<string, string>();
+  const revisions = new Map<string, number>();
   for await (const page of kv.pages("", { timeoutMs: 30_000 })) {
     assert(page.outcome === "value");
     for (const { key, bytes, flags = "0", revision } of page.entries.filter(({ key }) => key !== SERVICE)) {
@@ -119,7 +120,8 @@ export async function migrate(count: number, log: (line: string) => void): Promi
 
   // Only a holder that has kept its key can renew it.
   const renewals = client.kv.watch(SERVICE, { signal: AbortSignal.timeout(30_000) });
-  const [now, renewed] = [(await renewals.next()).value!, (await renewals.next()).value!];
+  const now = (await renewals.next()).value!;
+  const renewed = (await renewals.next()).value!;
   await renewals.return();
   assertEquals(renewed.entries[0]!.createRevision, now.entries[0]!.createRevision);
   assertEquals(lines.filter((line) => /elected|stopped/.test(line)).length, 1, lines.join("\n"));

@@ -58,7 +58,8 @@ export async function patroniFaults(
       const { stdout } = await hosts.run(1, "curl", "-s", "--noproxy", "*", "127.0.0.1:8500/v1/kv/service/pg/leader");
       return JSON.parse(stdout)[0];
     };
-    const [lockBefore, failuresBefore] = [await lock(), databases.failedWrites];
+    const lockBefore = await lock();
+    const failuresBefore = databases.failedWrites;
     for (const host of SERVERS) {
       const { child } = nodes.running.get(host)!;
       child.kill("SIGTERM");
@@ -222,7 +223,8 @@ class Databases implements AsyncDisposable {
   }
 
   async #start(host: number): Promise<void> {
-    const [home, ip] = [`${this.#directory}/${host}`, `10.77.0.${host}`];
+    const home = `${this.#directory}/${host}`;
+    const ip = `10.77.0.${host}`;
     Deno.mkdirSync(home);
     Deno.writeTextFileSync(`${home}/patroni.yml`, patroniConfiguration(`db${host}`, home, ip));
     await this.hosts.run(host, "chown", "postgres", home);
@@ -239,7 +241,8 @@ class Databases implements AsyncDisposable {
     using database = new Postgres(`${this.#directory}/${host}`);
     for (; this.#isProbing; await sleep(PROBE_MS)) {
       const isWritten = await database.query("insert into probe default values") !== null;
-      const [term, nowMs] = [this.terms.at(-1), performance.now()];
+      const term = this.terms.at(-1);
+      const nowMs = performance.now();
       if (term?.host !== host) {
         if (isWritten) this.terms.push({ host, firstMs: nowMs, lastMs: nowMs });
       } else if (isWritten) term.lastMs = nowMs;

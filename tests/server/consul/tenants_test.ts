@@ -81,7 +81,8 @@ longTest("Patroni and Vault share a cluster, and neither token reaches the other
   assertEquals(log.filter((line) => /forbidden|unauthorized/.test(line)), [], "their own prefixes suffice");
 
   for (const [index, { name, prefix: own }] of TENANTS.entries()) {
-    const [{ prefix, lock }, session] = [TENANTS[1 - index]!, sessions[1 - index]];
+    const { prefix, lock } = TENANTS[1 - index]!;
+    const session = sessions[1 - index];
     const requests = [
       ...[`GET /v1/kv/${lock}`, `GET /v1/kv/${prefix}?recurse`, `GET /values/${lock}`],
       ...[`GET /changes?prefix=${prefix}&after=1`, `PUT /v1/txn [{"KV":{"Verb":"get-tree","Key":"${prefix}"}}]`],

@@ -91,7 +91,8 @@ systemTest("a query for an unclean name waits its full time, however old the two
   for (const [count, [method, key]] of writes.entries()) {
     await c.write(method, key);
     assertEquals((await client.advance(10_000 * (count + 1))).outcome, "chosen");
-    const [before, startMs] = [await c.get("a//b"), performance.now()];
+    const before = await c.get("a//b");
+    const startMs = performance.now();
     assertEquals(await c.get(`a//b?index=${before.index}&wait=100ms`), before);
     assert(performance.now() - startMs > 90, `after ${method} ${key}`);
   }

@@ -24,7 +24,9 @@ const Bank = defineMachine({
 
 /** Once armed, terminates the next step of a node between the two writes of `move`, and then calls `after`. */
 function interrupter() {
-  const [{ run }, { set }, { set: setTimer }] = [Messenger.prototype, Table.prototype, Timers.prototype];
+  const { run } = Messenger.prototype;
+  const { set } = Table.prototype;
+  const { set: setTimer } = Timers.prototype;
   let after: (() => void) | null = null;
   let isTimed = false;
   const interruptible = (step: () => void) => {

@@ -9,7 +9,8 @@ import { Servers } from "../../support/servers.ts";
 
 systemTest("a node that gives up its reserve logs that, and measures its room at once", async () => {
   await using servers = new Servers();
-  let [failures, hasMeasured] = [0, false];
+  let failures = 0;
+  let hasMeasured = false;
   const openSync: FileSystem["openSync"] = (path, mode) => {
     // The first failure only makes the node try a smaller file.
     if (path.endsWith("A.json.tmp") && failures-- > 0) throw Object.assign(new Error("planted"), { code: "ENOSPC" });

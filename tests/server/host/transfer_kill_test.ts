@@ -9,7 +9,9 @@ import { longTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { until } from "../../support/until.ts";
 
-const [KEYS, VALUE_BYTES, WAIT_MS] = [16, 410_000, 60_000];
+const KEYS = 16;
+const VALUE_BYTES = 410_000;
+const WAIT_MS = 60_000;
 
 longTest("a transfer survives kill -9 of its receiver and of its donor, and leaves no remains", async () => {
   await using cluster = await Cluster.create();

@@ -38,7 +38,8 @@ function lagging({ isTooLarge = false } = {}) {
       yield { outcome: "value", leases: LEASES };
     },
   };
-  const [tokens, log] = [new TestTokens(TOKENS), [] as AuditRecord[]];
+  const tokens = new TestTokens(TOKENS);
+  const log = [] as AuditRecord[];
   const gate = new Gate(pollsOf(node as never, { kv }), {
     isLocal: true,
     isEncrypted: false,
@@ -74,7 +75,9 @@ Deno.test("a step for a missing lease cannot reach one that is granted meanwhile
 
 Deno.test("a request is either refused or written when its token is removed, never both", async () => {
   const { as, tokens } = lagging();
-  const [writing, waiting, ended] = [as("a"), as("a"), [] as string[]];
+  const writing = as("a");
+  const waiting = as("a");
+  const ended = [] as string[];
   writing.onRevoked(() => ended.push("writing"));
   waiting.onRevoked(() => ended.push("waiting"));
   await writing.write([{ op: "delete", key: "a/k" }], () => (tokens.replace({}), chosen()));
@@ -140,7 +143,8 @@ Deno.test("the errors of a custom state machine reach neither health checks nor 
 
 Deno.test("a write that has waited for its turn is not sent once its token or its client is gone", async () => {
   for (const loss of ["token", "client", "nothing"]) {
-    const [tokens, store] = [new TestTokens({ a: { write: [""] } }), pollsOf(new VirtualCluster().node("A"))];
+    const tokens = new TestTokens({ a: { write: [""] } });
+    const store = pollsOf(new VirtualCluster().node("A"));
     const gate = new Gate(store, { isLocal: true, isEncrypted: false, mayWrite: true, tokens });
     const held = Array.from({ length: store.shares.writes.limit }, () => store.shares.writes.take("a")!);
     const client = new AbortController();

@@ -6,10 +6,8 @@ const folder = new URL("./certificate/", import.meta.url);
 const TOKEN = "0123456789abcdef0123456789abcdef";
 
 systemTest("remote access to values requires both TLS and a token", async () => {
-  const [cert, key] = [
-    Deno.readTextFileSync(new URL("cert.pem", folder)),
-    Deno.readTextFileSync(new URL("key.pem", folder)),
-  ];
+  const cert = Deno.readTextFileSync(new URL("cert.pem", folder));
+  const key = Deno.readTextFileSync(new URL("key.pem", folder));
   const secure = { host: "0.0.0.0", mayWrite: false, token: TOKEN };
   // First, because this blocks the process, and a node that notices a pause refuses writes for a moment.
   using client = Deno.createHttpClient({ caCerts: [cert] });

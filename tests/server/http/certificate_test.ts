@@ -121,7 +121,8 @@ systemTest("an HTTPS port closes connections with plain, damaged or truncated in
   // The damage moves through the handshake and the request, until it lies behind them.
   for (let at = 0, response = ""; !response.endsWith("ok"); at += 37) {
     const answer = Deno.connectTls({ hostname, port: link.addr.port, caCerts: [authority.cert] }).then(exchange);
-    const [near, far] = [await link.accept(), await Deno.connect({ hostname, port })];
+    const near = await link.accept();
+    const far = await Deno.connect({ hostname, port });
     let left = at;
     const damage = new TransformStream<Uint8Array, Uint8Array>({
       transform(bytes, stream) {
@@ -159,7 +160,8 @@ systemTest("the lab follows a node over HTTPS, and says when it lacks the issuer
 
 systemTest("an unusable new certificate leaves the old one in force, with one warning", () => {
   let nowMs = 10 * DAY_MS;
-  const [first, next] = [authority.issue(0, 90 * DAY_MS), authority.issue(20 * DAY_MS, 90 * DAY_MS)];
+  const first = authority.issue(0, 90 * DAY_MS);
+  const next = authority.issue(20 * DAY_MS, 90 * DAY_MS);
   using files = filesOf(first);
   const lines: string[] = [];
   const log = { warn: (text: string) => lines.push(text), reloaded: (text: string) => lines.push(text) };
@@ -192,7 +194,8 @@ systemTest("an unusable new certificate leaves the old one in force, with one wa
 });
 
 systemTest("every layout of PEM files that Deno.serve accepts is served", async () => {
-  const [{ cert, key }, other] = [authority.issue(), authority.issue()];
+  const { cert, key } = authority.issue();
+  const other = authority.issue();
   const layouts = [
     other.cert.replace(/^(?=.)/gm, "# ") + key + cert,
     (cert + key).replace(/^(?=[^-])/gm, "  "),

@@ -9,7 +9,8 @@ const ADDRESS = { transport: "tcp", hostname: "127.0.0.1", port: 1 } as const;
 /** A process with `files` free descriptors, of which each connection takes one. */
 function setUp(files: number) {
   const world = { nowMs: 0, files, measurements: 0, shortages: 0 };
-  const [open, now] = [new Set<Admitted>(), () => world.nowMs];
+  const open = new Set<Admitted>();
+  const now = () => world.nowMs;
   const pool = new Pool({ limit: Infinity, preempts: true, now, onShortage: () => world.shortages++ });
   const freeFiles = (atMost: number) => (world.measurements++, Math.min(atMost, world.files - open.size));
   const limit = new ConnectionLimit(pool, freeFiles, now);

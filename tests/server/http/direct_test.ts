@@ -42,7 +42,8 @@ async function setUp(network: VirtualNetwork) {
   const client = await PaxosClient.open({ cluster: "test", nodes, localNode });
   const reads = new DirectReads(localNode, client, 5000);
   const read = async () => {
-    const [startMs, found] = [network.nowMs, await network.run(reads.text("k", false))];
+    const startMs = network.nowMs;
+    const found = await network.run(reads.text("k", false));
     return [found.outcome === "value" ? found.value : found.outcome, network.nowMs - startMs];
   };
   const wait = (ms: number) => network.run(new Promise<void>((resolve) => platform.startTimer(ms, resolve)));
@@ -164,7 +165,8 @@ Deno.test("call timers fire on time unless they are stopped, also across a close
 
 Deno.test("the parameters of a request read like those of URLSearchParams", () => {
   for (const text of ["", "?a", "?a=1&a=2&b=%20+x", "?a=1&a=2&b=%20+x", "??a=&=b&%zz", "?b"]) {
-    const [query, expected] = [targetOf({ url: `http://h/p${text}` }).searchParams, new URLSearchParams(text)];
+    const query = targetOf({ url: `http://h/p${text}` }).searchParams;
+    const expected = new URLSearchParams(text);
     const viewOf = (of: URLSearchParams) =>
       ["a", "b", "", "?a"].map((name) => [of.get(name), of.has(name), of.has(name, "2"), of.getAll(name), [...of]]);
     assertEquals(viewOf(query), viewOf(expected), text);

@@ -79,7 +79,8 @@ Deno.test("a slow event reader gets a count of missed events and does not affect
 });
 
 Deno.test("/events admits 16 readers and frees a slot when one disconnects", async () => {
-  const [feed, node] = [new EventFeed("A"), new VirtualCluster().node("A")];
+  const feed = new EventFeed("A");
+  const node = new VirtualCluster().node("A");
   const store = pollsOf(node);
   const monitoring = new Monitoring({ name: "A", feed, observed: { node } as never }, store.client, store.shares, null);
   const open = () => received(monitoring.events(fullAccess(store), requestTo("http://localhost/events")));

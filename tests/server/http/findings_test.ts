@@ -30,9 +30,11 @@ Deno.test("each level of the store becomes a finding at its threshold", () => {
 });
 
 Deno.test("a refusal is listed once per code and token, for a minute after the last one or until it is over", () => {
-  let [nowMs, isOver] = [0, false];
+  let nowMs = 0;
+  let isOver = false;
   const recent = new RecentRefusals(() => nowMs);
-  const [ofA, ofB] = [refusal("polls", "a"), refusal("polls", "b")];
+  const ofA = refusal("polls", "a");
+  const ofB = refusal("polls", "b");
   for (const one of [ofA, ofB, { ...refusal("room"), isOver: () => isOver }]) recent.add(one);
   assertEquals(recent.list(), [ofA, ofB, refusal("room")]);
   [nowMs, isOver] = [60_000, true];
@@ -74,7 +76,9 @@ systemTest("the log, status, doctor, /status and the metrics show the same short
 
   const findings = await warnings();
   assertEquals(findings.map(({ code, token }) => [code, token]), [["full_store", undefined], ["token_leases", "a"]]);
-  const [status, doctor, asJson] = [await it.run("status"), await it.run("doctor"), await it.run("doctor --json")];
+  const status = await it.run("status");
+  const doctor = await it.run("doctor");
+  const asJson = await it.run("doctor --json");
   assertEquals([status.code, doctor.code, asJson.code], [0, 1, 1]);
   const metrics = await get("/metrics");
   for (const { code, token = "", text, next } of findings) {

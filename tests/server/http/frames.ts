@@ -2,8 +2,12 @@
 export const [DATA, HEADERS, PRIORITY, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE, CONTINUATION] = [
   ...[0, 1, 2, 3, 4, 6, 7, 8, 9] as const,
 ];
-export const [END_STREAM, END_HEADERS, ACK] = [1, 4, 1];
-export const [NO_ERROR, INTERNAL_ERROR, CANCEL] = [0, 2, 8];
+export const END_STREAM = 1;
+export const END_HEADERS = 4;
+export const ACK = 1;
+export const NO_ERROR = 0;
+export const INTERNAL_ERROR = 2;
+export const CANCEL = 8;
 export const PREFACE = `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${frame(SETTINGS, 0, 0)}`;
 
 export function uint32(value: number): string {

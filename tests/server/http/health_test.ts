@@ -82,7 +82,8 @@ Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", 
 /** A node that is fetching changes until `transferMs`, on a fake clock. As on a real node, only a probe finds the peers' votes. */
 async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = (_: { members: object[] }) => {}) {
   const healthy = await healthOf({ B: "votes", C: "votes" }).status();
-  const [seen, members] = [{ nowMs: 0, probes: 0 }, [...healthy!.members]];
+  const seen = { nowMs: 0, probes: 0 };
+  const members = [...healthy!.members];
   const clock = {
     now: () => seen.nowMs,
     sleep: (ms: number) => (onSleep({ members }), Promise.resolve(seen.nowMs += ms)),

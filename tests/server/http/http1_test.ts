@@ -125,7 +125,8 @@ Deno.test("a streamed response to HEAD is cancelled, so that it gives up its sha
 for (const transport of TRANSPORTS) {
   systemTest(`a ${transport} port answers pipelined requests in order`, async () => {
     await using port = openPort(transport, echo);
-    const [client, cases] = [await port.connect(), Object.values(ACCEPTED)];
+    const client = await port.connect();
+    const cases = Object.values(ACCEPTED);
     await client.send(cases.map(([request]) => request).join("") + head("GET /last", "Connection: close"));
     assertEquals(
       summaryOf(await client.rest()),
@@ -194,7 +195,8 @@ for (const transport of TRANSPORTS) {
     const { promise, resolve } = Promise.withResolvers<void>();
     let requests = 0;
     await using port = openPort(transport, (request) => requests++ ? promise.then(() => echo(request)) : echo(request));
-    const [idle, busy] = [await port.connect(), await port.connect()];
+    const idle = await port.connect();
+    const busy = await port.connect();
     await idle.send(NEXT);
     await idle.receive(/next >/);
     await busy.send(head("GET /k") + NEXT);

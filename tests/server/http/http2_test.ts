@@ -98,7 +98,8 @@ for (const transport of TRANSPORTS) {
   });
 
   test("holds a response's claim while a client with large windows reads nothing", async () => {
-    const [body, exchanges] = [new Uint8Array(100_000_000), [] as Exchange[]];
+    const body = new Uint8Array(100_000_000);
+    const exchanges = [] as Exchange[];
     await using port = openPort(transport, (exchange) => (exchanges.push(exchange), withBody(200, body, {})));
     using client = await port.connect("h2");
     const windows = frame(WINDOW_UPDATE, 0, 0, "\x70\0\0\0") + frame(WINDOW_UPDATE, 0, 1, "\x70\0\0\0");
@@ -124,7 +125,8 @@ for (const transport of TRANSPORTS) {
 
   test("receives many large uploads at once, for which it narrows the windows", async () => {
     await using port = openPort(transport, async (exchange) => text(200, `${(await bodyOf(exchange)).length}`));
-    const [client, body] = [port.http2Client(), "x".repeat(300_000)];
+    const client = port.http2Client();
+    const body = "x".repeat(300_000);
     const put = async () => await (await fetch(port.url, { client, method: "PUT", body })).text();
     for (const count of [1, 12, 1, 12]) {
       assertEquals(await Promise.all(Array.from({ length: count }, put)), Array(count).fill("300000\n"));
@@ -219,7 +221,9 @@ for (const transport of TRANSPORTS) {
   });
 
   test("keeps a connection whose client cancels 2,000 long polls, and ends each of them", async () => {
-    let [begun, ended, newestId] = [0, 0, 1];
+    let begun = 0;
+    let ended = 0;
+    let newestId = 1;
     const change = Promise.withResolvers<void>();
     await using port = openPort(transport, (exchange) => {
       if (exchange.url.endsWith("/kept")) return change.promise.then(() => text(200, "changed"));
@@ -304,7 +308,8 @@ for (const transport of TRANSPORTS) {
       503: () => Promise.resolve(text(503, "busy", { connection: "close" })),
     };
     await using port = openPort(transport, (exchange) => refusals[exchange.url.slice(-3)]!(exchange));
-    const [client, body] = [port.http2Client(), new Uint8Array(3_000_000)];
+    const client = port.http2Client();
+    const body = new Uint8Array(3_000_000);
     for (const status of Object.keys(refusals)) {
       const response = await fetch(`${port.url}/${status}`, { client, method: "PUT", body });
       assertEquals([`${response.status}`, (await response.text()).endsWith("\n")], [status, true]);

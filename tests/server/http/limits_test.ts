@@ -49,7 +49,8 @@ Deno.test("large responses wait for earlier ones, and requests beyond the limit 
     const request = requestTo("http://localhost/value");
     return await admit(shares, request, () => response).finally(() => request.end());
   };
-  const [small, large] = [text(200, "x"), text(200, "x".repeat(shares.download_bytes.limit))];
+  const small = text(200, "x");
+  const large = text(200, "x".repeat(shares.download_bytes.limit));
   const unread = requestTo("http://localhost/value");
   await admit(shares, unread, () => large);
   assertEquals((await get(small)).status, 200);

@@ -33,7 +33,8 @@ Deno.test("/status shows no value after a lost step", () => {
 
 Deno.test("/events is refused after a lost step, and the refused reader holds no place", () => {
   const { observed, loseStep } = counting();
-  const [shares, feed] = [createShares("A", { add() {} }), new EventFeed("A")];
+  const shares = createShares("A", { add() {} });
+  const feed = new EventFeed("A");
   const monitoring = new Monitoring({ name: "A", observed, feed }, {} as PaxosClient, shares, null);
   const access = { may: () => true, read() {}, onRevoked: () => () => {} } as unknown as Access;
   const open = () => monitoring.events(access, { method: "GET", user: "reader" } as HttpRequest);

@@ -4,7 +4,8 @@ import { systemTest } from "../../permissions.ts";
 import { HttpCluster } from "./service.ts";
 
 Deno.test("requests count as stale briefly after a process pause or host suspend", () => {
-  let [monotonicMs, wallMs] = [0, 1_000_000];
+  let monotonicMs = 0;
+  let wallMs = 1_000_000;
   const pauseDetector = new PauseDetector({ monotonicMs: () => monotonicMs, wallMs: () => wallMs });
   const after = (monotonic: number, wall = monotonic) => {
     [monotonicMs, wallMs] = [monotonicMs + monotonic, wallMs + wall];

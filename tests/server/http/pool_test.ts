@@ -152,7 +152,9 @@ scaledTest("a pool accounts for exactly the claims that are held, in any order o
   const seen = new Set<string>();
   for (let seed = 1; seed <= scale(20, 500); seed++) {
     const random = new Random(seed);
-    const [limit, preempts, users] = [1 + random.below(20), seed % 2 === 0, ["a", "b", "c", "d"]];
+    const limit = 1 + random.below(20);
+    const preempts = seed % 2 === 0;
+    const users = ["a", "b", "c", "d"];
     const maxAmount = preempts ? 1 : 5;
     using world = setUp({ limit, preempts });
     const { pool, time } = world;
@@ -160,7 +162,9 @@ scaledTest("a pool accounts for exactly the claims that are held, in any order o
     const held = () => claims.filter(({ state }) => state === "held");
     const check = (condition: boolean, what: string) => assert(condition, `seed ${seed}: ${what}`);
     for (let step = 0; step < 150; step++) {
-      const [before, user, action] = [held(), random.pick(users), random.below(6)];
+      const before = held();
+      const user = random.pick(users);
+      const action = random.below(6);
       const isEntitled = pool.used < limit || pool.usedBy(user) < limit / users.length;
       if (action < 3) {
         const usedBefore = pool.used;

@@ -92,7 +92,8 @@ for (const master of [false, true]) {
     const first = [...http.servers.running].find(([, { node }]) => node.isMaster)?.[0] ?? "C";
     const [name, second] = ["A", "B", "C"].filter((name) => name !== first) as [string, string];
     const url = http.url("", name);
-    const [{ index }, sessions] = [await ask(url, "GET", "kv/k"), await ask(url, "GET", "session/list")];
+    const { index } = await ask(url, "GET", "kv/k");
+    const sessions = await ask(url, "GET", "session/list");
     const get = async (path: string) => (await http.ask("GET", path, { name }))[0];
     const paths = [
       ...[`/values/k?after=${tag}`, `/values?prefix=k&after=${index}`],

@@ -14,7 +14,8 @@ const WRITE = { operation: "propose", update: { value: "v", session: [0, "s", 1]
 
 /** Node A without peers. It gives the `answer` that is set, or none until the clients leave. */
 function setUp() {
-  const [counts, clients] = [new RequestCounts(), new AbortController()];
+  const counts = new RequestCounts();
+  const clients = new AbortController();
   const node = {
     ...{ name: "A", health: { isInTouch: true }, leaseStatus: () => ({ master: null }) },
     state: { members: { names: ["A"], find() {} }, machine: {}, runner: { program: null } },
@@ -31,7 +32,8 @@ function setUp() {
       }),
   });
   const post = async (fields: object, { target = "A", bytes = 0, completed = Promise.resolve() } = {}) => {
-    const [url, body] = [new URL(`http://localhost/rpc?node=${target}`), JSON.stringify({ ...fields, requestId: "1" })];
+    const url = new URL(`http://localhost/rpc?node=${target}`);
+    const body = JSON.stringify({ ...fields, requestId: "1" });
     const headers = { "content-length": `${bytes || body.length}` };
     const request = requestTo(url, { method: "POST", body, headers, signal: clients.signal });
     const response = await admit(store.shares, request, () => relayRoute(fullAccess(store), request, url, counts));
@@ -59,7 +61,8 @@ Deno.test("/rpc frees the memory of a waiting poll's body, and large answers to 
   const { promise: completed, resolve } = Promise.withResolvers<void>();
   node.answer = { result: "value", value: "x".repeat(store.shares.download_bytes.limit) };
   await post(GET, { completed });
-  const [read, write] = [post(GET).then(() => "read"), post(WRITE).then(() => "write")];
+  const read = post(GET).then(() => "read");
+  const write = post(WRITE).then(() => "write");
   assertEquals(await Promise.race([read, write]), "write");
   resolve();
   await read;

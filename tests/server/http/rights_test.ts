@@ -27,7 +27,9 @@ systemTest("a removed or narrowed token loses its open watches, and other watche
   ];
   const watch = (token: string) => Promise.all(paths.map(async (path) => (await http.ask("GET", path, as(token)))[0]));
   const lookups = tokens.lookups;
-  const [removed, narrowed, kept] = [watch("a"), watch("narrowed"), watch("kept")];
+  const removed = watch("a");
+  const narrowed = watch("narrowed");
+  const kept = watch("kept");
   // A request looks its token up twice: for its share of the node, and for its rights.
   await until("all watches are open", () => tokens.lookups === lookups + 2 * 3 * paths.length);
   const streams = await Promise.all(

@@ -18,7 +18,8 @@ systemTest("the files of token add --output reach a node over HTTPS, and each re
   };
   const authority = new Authority();
   const { cert, key } = authority.issue();
-  const [pem, tokenFile] = [file("both.pem", key + cert + authority.cert), file("tokens", '{"tokens": []}')];
+  const pem = file("both.pem", key + cert + authority.cert);
+  const tokenFile = file("tokens", '{"tokens": []}');
   const flags = { "http-tokens": tokenFile, "http-cert": pem, "http-key": pem };
   const credentials = new Credentials(flags, { warn() {}, reloaded() {} });
   const certificate = credentials.certificate!;

@@ -62,7 +62,8 @@ systemTest("serve exits with advice if the HTTP port is in use", async () => {
 longTest("--http-token protects routes that expose values, but not monitoring routes", async () => {
   await using cluster = await Cluster.create();
   await cluster.start("B", "C");
-  const [file, token] = [`${cluster.directory}/token`, "t".repeat(64)];
+  const file = `${cluster.directory}/token`;
+  const token = "t".repeat(64);
   Deno.writeTextFileSync(file, token, { mode: 0o600 });
   const log: string[] = [];
   const args = ["serve", "A", "--verbose", "--http", "0", "--http-token", file, "--config", cluster.configFile];

@@ -66,7 +66,9 @@ export class HttpCluster implements AsyncDisposable {
       "test.json",
     );
     for (const name of names) {
-      const [observed, feed, address] = [servers.running.get(name)!, feeds.get(name)!, { host, port: 0 }];
+      const observed = servers.running.get(name)!;
+      const feed = feeds.get(name)!;
+      const address = { host, port: 0 };
       const own = { address, name, configuration, observed, feed, mayWrite, adapter: CONSUL_API };
       cluster.#services.set(name, await HttpService.start({ ...own, clocks: STOPPED_CLOCKS, ...more }));
     }

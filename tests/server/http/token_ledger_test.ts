@@ -56,10 +56,12 @@ const put = ({ rows }: Contents, key: string, length: number) =>
 
 scaledTest("the ledger equals a recount, with writes and rollbacks during and after its scan", async (scale) => {
   for (let seed = 1; seed <= scale(10, 200); seed++) {
-    const [random, contents] = [new Random(seed), new Contents(seed % 3 > 0)];
+    const random = new Random(seed);
+    const contents = new Contents(seed % 3 > 0);
     changeAtRandom(contents, random, 200);
     finish(contents, "commit");
-    let [nowMs, msPerRow] = [0, 1];
+    let nowMs = 0;
+    let msPerRow = 1;
     const ledger = new Ledger(contents, TOKENS, () => nowMs += msPerRow);
     assert(ledger.accounts.get("all")!.stored.keys < contents.rows.size, "the scan has paused");
     for (let round = 0; round < 16; round++) {
@@ -106,7 +108,8 @@ Deno.test("the ledger charges a token for what it adds beyond the threshold, unt
 });
 
 Deno.test("a token's usage is counted again when the store is replaced or its prefixes change", async () => {
-  const [first, second] = [new Contents(), new Contents()];
+  const first = new Contents();
+  const second = new Contents();
   const state = { store: { contents: first }, quota: 1e6 };
   const tokens = new TestTokens({ t: { write: ["a/"] } });
   const limits = new TokenLimits({ state } as never, tokens, new RecentRefusals(() => 0));

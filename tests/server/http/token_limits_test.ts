@@ -26,7 +26,8 @@ async function leakKeys({ ask }: TokenCluster, node: string): Promise<void> {
 
 systemTest("--max-bytes refuses only growth, in every API, also with a node down", async () => {
   await using it = await startWithTokens({ a: { ...TOKEN_A, maxBytes: 5000 }, b: TOKEN_B });
-  const [statuses, { kv }] = [statusesOf(it, "a"), await it.library("a")];
+  const statuses = statusesOf(it, "a");
+  const { kv } = await it.library("a");
   const set = { op: "set", key: "a/2", value: LARGE } as const;
   assertEquals(await statuses({ "PUT /values/a/1": LARGE }), [200]);
   for (const isDown of [false, true]) {
@@ -73,7 +74,8 @@ systemTest("--max-bytes counts concurrent writes, and those that other nodes and
 
 systemTest("--max-leases refuses new leases in every API, but not renewals or rewriting a key with a TTL", async () => {
   await using it = await startWithTokens({ a: { ...TOKEN_A, maxLeases: 2 }, b: TOKEN_B });
-  const [statuses, { kv }] = [statusesOf(it, "a"), await it.library("a")];
+  const statuses = statusesOf(it, "a");
+  const { kv } = await it.library("a");
   const session = JSON.parse((await it.ask("a", "PUT /v1/session/create", "{}")).text).ID;
   assertEquals(await statuses({ "PUT /values/a/1?ttl=1h": "v" }), [200]);
   for (const isDown of [false, true]) {
@@ -89,7 +91,8 @@ systemTest("--max-leases refuses new leases in every API, but not renewals or re
     assertEquals((await it.ask("b", "PUT /v1/session/create", "{}")).status, 200);
   }
   // The lock delay keeps the ended session in the table.
-  const [end, create] = [`PUT /v1/session/destroy/${session}`, "PUT /v1/session/create"];
+  const end = `PUT /v1/session/destroy/${session}`;
+  const create = "PUT /v1/session/create";
   assertEquals(await statuses({ [end]: "", [create]: "{}", "POST /leases?ttl=1h": "" }), [200, 200, 507]);
 });
 

@@ -128,7 +128,8 @@ Deno.test("message logging to a file is capped unless --verbose is given", () =>
 Deno.test("the text log hides heartbeats, lease renewals and routine drops, and the JSON log keeps them", () => {
   const linesOf = (style: Partial<LogStyle>) => {
     const { lines, log } = busyLog(style);
-    const [proposalId, entry] = [{ number: 1, node: "B" }, { lease: { node: "B", memory: "m" } }];
+    const proposalId = { number: 1, node: "B" };
+    const entry = { lease: { node: "B", memory: "m" } };
     log.event({ kind: "lease", change: "granted", holder: "B", forMs: 2000 });
     log.sent("B", { type: "sync", instanceNumber: 3 });
     log.received("B", { type: "accept", instanceNumber: 3, proposalId, value: entry });

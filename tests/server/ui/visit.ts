@@ -7,8 +7,10 @@ import { newContext } from "../../learn/lab/browser.ts";
 /** Starts a cluster and a blank tab. Disposal fails if the page has thrown or violated its policy. */
 export async function visit(options: Parameters<typeof HttpCluster.start>[0] = {}) {
   const [http, context] = await Promise.all([HttpCluster.start({ ui: uiFiles, ...options }), newContext()]);
-  const [page, client] = [await context.newPage(), await http.servers.client()];
-  const [errors, requests]: [string[], string[]] = [[], []];
+  const page = await context.newPage();
+  const client = await http.servers.client();
+  const errors: string[] = [];
+  const requests: string[] = [];
   page.on("pageerror", (error) => void errors.push(error.message));
   page.on("console", (message) => void (/Security Policy/.test(message.text()) && errors.push(message.text())));
   page.on("request", (request) => void requests.push(request.url()));

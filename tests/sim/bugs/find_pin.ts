@@ -33,7 +33,9 @@ export function findPin(bug: Bug, old: Pin = {}): Found {
   let story = old.story && [old.story, ...reseeded(old.story)].find((story) => storyShows(bug, story));
   const search = new Search(bug.subject);
   const block = blockOf(bug.subject);
-  let [storms, shrinks, shrinksInBlock] = [0, 0, 0];
+  let storms = 0;
+  let shrinks = 0;
+  let shrinksInBlock = 0;
   for (let seed = 0; seed < MAX_SEEDS && shrinks < MAX_SHRINKS && !(storm && story); seed++) {
     if (seed % block === 0) shrinksInBlock = 0;
     if (shrinksInBlock === SHRINKS_PER_BLOCK) continue;

@@ -16,7 +16,8 @@ function kindsOf(subject: Subject): Set<string> {
 }
 
 longTest("clock jumps, suspensions and state rollbacks occur only when enabled", () => {
-  const [usual, extra] = [kindsOf({}), kindsOf({ faults: ["clocks", "copies"] })];
+  const usual = kindsOf({});
+  const extra = kindsOf({ faults: ["clocks", "copies"] });
   for (const kind of ["set_clock", "suspend", "put_back"]) {
     assertEquals([usual.has(kind), extra.has(kind)], [false, true], kind);
   }

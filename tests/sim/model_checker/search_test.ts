@@ -45,7 +45,9 @@ longTest("a paused search reports that it is incomplete and can resume", () => {
 
 longTest("allowing more crashes enlarges the state space", () => {
   const states = (crashes: number) => searchAll(boundedModel("restart", { crashes })).progress.states;
-  const [none, one, two] = [states(0), states(1), states(2)];
+  const none = states(0);
+  const one = states(1);
+  const two = states(2);
   assert(none < one && one < two, `${none}, ${one}, ${two}`);
 });
 

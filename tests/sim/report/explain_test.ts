@@ -32,7 +32,8 @@ function traceOf(seed: number): string[] {
 }
 
 longTest("explainTrace agrees with the nodes' own record of each decision", () => {
-  let [compared, forced] = [0, 0];
+  let compared = 0;
+  let forced = 0;
   for (const seed of [0, 2, 3, 7, 11]) {
     const lines = traceOf(seed);
     for (const [instanceNumber, records] of recorded) {

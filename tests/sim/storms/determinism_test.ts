@@ -51,7 +51,8 @@ longTest("the storm of a seed does not depend on which seeds were run before it"
 
 Deno.test("a trace consists of a header, one line per event and a verdict", () => {
   const trace = traceOf({ seed: 4, forks: [] }).map((line) => JSON.parse(line));
-  const [head, verdict] = [trace[0], trace.at(-1)];
+  const head = trace[0];
+  const verdict = trace.at(-1);
   const events: Line[] = trace.slice(1, -1);
   assertEquals(Object.keys(head), ["trace", "seed", "bug", "chance", "founded", "nodes"]);
   assertEquals([verdict.verdict, verdict.message, verdict.events], ["ok", null, events.length]);

@@ -18,7 +18,8 @@ longTest("Search forks earlier storms of a block, which diverge only after the f
   assert(forked !== undefined, "no storm of the block was a fork");
   const { seed, forks } = forked.genes;
   const atEvent = forks.at(-1)!.atEvent;
-  const [child, parent] = [eventsOf(seed, forks), eventsOf(seed, forks.slice(0, -1))];
+  const child = eventsOf(seed, forks);
+  const parent = eventsOf(seed, forks.slice(0, -1));
   assertEquals(child.slice(0, atEvent), parent.slice(0, atEvent));
   assertNotEquals(child.slice(atEvent), parent.slice(atEvent));
 });

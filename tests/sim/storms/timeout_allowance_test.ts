@@ -47,7 +47,8 @@ Deno.test("the cap equals the longest timeout that round-trip samples cause in a
   const { hosts } = new Replay({ ...CALM, shortcuts: [] }, {}).world;
   const node = hosts.get("A")!.node!;
   const hello = hosts.get("B")!.node!.heartbeats.helloTo("A");
-  let [longestMs, roundTripMs] = [0, 0];
+  let longestMs = 0;
+  let roundTripMs = 0;
   for (let sampleMs = 0; sampleMs <= 10 * MAX_TIMEOUT_MS; sampleMs++) {
     node.heartbeats.roundTrips.hear("B", { ...hello, echoMs: node.env.now() - sampleMs });
     longestMs = Math.max(longestMs, node.resendMs);

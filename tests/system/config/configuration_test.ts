@@ -149,7 +149,8 @@ Deno.test("configuration errors include the line number", () => {
 });
 
 Deno.test("a duplicate node name is rejected instead of overriding the first", () => {
-  const [a, b] = [JSON.stringify(A), JSON.stringify(B)];
+  const a = JSON.stringify(A);
+  const b = JSON.stringify(B);
   const text = `{"cluster": "shop", "nodes": {"A": ${a}, "B": ${b}, "A": {"host": "127.0.0.1", "port": 9}}}`;
   const expected = 'nodes.A is "A": the file names this node twice, keep one of them';
   assertThrows(() => parseConfiguration(text, "paxos.json"), ConfigurationError, expected);

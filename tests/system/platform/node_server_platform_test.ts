@@ -23,7 +23,8 @@ Deno.test("Bun and versions of Node.js before 22.2 are refused", () => {
 systemTest("random reads, writes and seeks give the same results as on Deno's files", () => {
   using directory = temporaryDirectory("paxos-test-");
   const [ours, denos] = [files, Deno].map((system: FileSystem, index) => {
-    const [random, path] = [new Random(1), `${directory.path}/${index}/a/file`];
+    const random = new Random(1);
+    const path = `${directory.path}/${index}/a/file`;
     system.mkdirSync(`${directory.path}/${index}/a`, { recursive: true, mode: 0o700 });
     const file = system.openSync(path, { read: true, write: true, createNew: true, mode: 0o600 });
     const results = Array.from({ length: 300 }, (_, step) => {
@@ -56,12 +57,14 @@ systemTest("the state lock of either runtime keeps both out until it is closed",
 
 systemTest("both kinds of socket report a taken port, and closing a listener ends its queued connections", async () => {
   const address = { hostname: "127.0.0.1", port: freePorts(1)[0]! };
-  const [socket, listener] = [platform.listen(address), serverPlatform.listenTcp(address, 8)];
+  const socket = platform.listen(address);
+  const listener = serverPlatform.listenTcp(address, 8);
   await Promise.all([socket.bound!(), listener.bound!()]);
   for (const open of [() => platform.listen(address), () => serverPlatform.listenTcp(address, 8)]) {
     assert(isNamed(await assertRejects(() => open().bound!(), Error), "AddrInUse"));
   }
-  const [first, second] = [await Deno.connect(address), await Deno.connect(address)];
+  const first = await Deno.connect(address);
+  const second = await Deno.connect(address);
   const accepted = await listener.accept();
   assertEquals(accepted.address.port, first.localAddr.port);
   listener.close();

@@ -8,7 +8,8 @@ import { longTest } from "../../permissions.ts";
 const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-const [SECRET, NEXT] = [encode("0123456789abcdef0123456789abcdef"), encode("f".repeat(32))];
+const SECRET = encode("0123456789abcdef0123456789abcdef");
+const NEXT = encode("f".repeat(32));
 
 const ring = (...secrets: Secrets["ring"]): Secrets => ({ ring: secrets, allowsSigned: true });
 
@@ -48,7 +49,8 @@ Deno.test("a protected message authenticates its sender and is accepted only by 
 });
 
 Deno.test("a protected message is rejected if any byte is changed or it is truncated", async () => {
-  const [a, b] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("B", SECRET)];
+  const a = await MessageSecurity.create("A", SECRET);
+  const b = await MessageSecurity.create("B", SECRET);
   for (const protection of protections(a)) {
     const message = a.seal("B", encode('{"cluster":"c"}'), protection)!;
     for (let at = 0; at < message.length; at++) {
@@ -64,13 +66,15 @@ Deno.test("a protected message is rejected if any byte is changed or it is trunc
 });
 
 Deno.test("a signed message is rejected if its sender's name is shortened", async () => {
-  const [b, aa] = [await MessageSecurity.create("B", SECRET), await MessageSecurity.create("AA", SECRET)];
+  const b = await MessageSecurity.create("B", SECRET);
+  const aa = await MessageSecurity.create("AA", SECRET);
   const message = decode(aa.seal("B", encode("x"), aa.signedProtection)!);
   assertEquals(describe(b.open(encode(message.replace("AA", "A")))), "refused: a wrong tag of the secret");
 });
 
 Deno.test("ciphertexts hide the payload and never repeat, even across processes with the same name", async () => {
-  const [one, other] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("A", SECRET)];
+  const one = await MessageSecurity.create("A", SECRET);
+  const other = await MessageSecurity.create("A", SECRET);
   const payload = encode("the same message, which is long enough");
   const bytes = [one, one, other].map((seal) => seal.seal("B", payload)!);
   for (const [index, message] of bytes.entries()) {
@@ -82,7 +86,8 @@ Deno.test("ciphertexts hide the payload and never repeat, even across processes 
 });
 
 Deno.test("an encrypted message encoded for TCP has no newline and still decrypts", async () => {
-  const [a, b] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("B", SECRET)];
+  const a = await MessageSecurity.create("A", SECRET);
+  const b = await MessageSecurity.create("B", SECRET);
   for (const protection of protections(a)) {
     for (let count = 0; count < 300; count++) {
       const line = a.toLine(a.seal("B", encode(`message ${count}`), protection)!);
@@ -107,10 +112,8 @@ Deno.test("the primary secret encrypts, all secrets decrypt, and a response uses
 });
 
 Deno.test("a key ring can allow unauthenticated messages or forbid signed-only ones", async () => {
-  const [a, b] = [
-    await MessageSecurity.create("A", ring(null, SECRET)),
-    await MessageSecurity.create("B", ring(SECRET, null)),
-  ];
+  const a = await MessageSecurity.create("A", ring(null, SECRET));
+  const b = await MessageSecurity.create("B", ring(SECRET, null));
   assertEquals([a.protection, a.isOpen, b.isOpen], [PLAIN, true, true]);
   assertEquals(describe(b.open(a.seal("B", encode("{}"))!)), "null: {}");
   assertEquals(describe(a.open(b.seal("A", encode("{}"))!)), "B: {}");
@@ -130,7 +133,8 @@ Deno.test("a pending response is not sent if its protection has since been forbi
 });
 
 Deno.test("a probe with an unknown secret is rejected with that secret's fingerprint", async () => {
-  const [a, b] = [await MessageSecurity.create("A", SECRET), await MessageSecurity.create("B", NEXT)];
+  const a = await MessageSecurity.create("A", SECRET);
+  const b = await MessageSecurity.create("B", NEXT);
   const question = b.probe("A", b.seal("A", encode("?"))!, "id");
   assertEquals(a.open(question), { refused: "another secret", sender: "B", fingerprint: b.fingerprints[0]! });
 });
@@ -166,7 +170,9 @@ longTest(
 );
 
 Deno.test("secrets are reloaded periodically and after an authentication failure, and survive an invalid file", async () => {
-  let [nowMs, reads, content] = [0, 0, ring(SECRET, NEXT) as Secrets | null];
+  let nowMs = 0;
+  let reads = 0;
+  let content = ring(SECRET, NEXT) as Secrets | null;
   const read = () => {
     reads++;
     if (content === null) throw new Error("it is empty");

@@ -17,7 +17,8 @@ const encode = (text: string): Uint8Array<ArrayBuffer> => new TextEncoder().enco
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
 Deno.test("random client names are unique and distinct from node names", () => {
-  const [one, other] = [randomClientName(), randomClientName()];
+  const one = randomClientName();
+  const other = randomClientName();
   assert(one !== other && isClientName(one) && !isClientName("A") && one.length <= 64 && !one.includes(" "));
 });
 
@@ -57,7 +58,8 @@ Deno.test("a secret file is rejected with advice if it is missing, the wrong siz
   assertEquals(readSecret("s", file(newSecret(), { mode: null }), "linux").length, 64);
 });
 
-const [ONE, TWO] = ["1".repeat(32), "2".repeat(32)];
+const ONE = "1".repeat(32);
+const TWO = "2".repeat(32);
 
 Deno.test("a file that begins with paxos-secrets has a secret on each line, and any other file is one secret", () => {
   assertEquals(readSecrets("s", file(`paxos-secrets\r\n${ONE}\r\n\r\nnone\nsealed-only\n ${TWO}`)), {

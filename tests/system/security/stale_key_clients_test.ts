@@ -3,7 +3,8 @@ import { STALE_CLIENT_TTL_MS, StaleKeyClients } from "../../../src/system/securi
 import { assertEquals } from "../../assert.ts";
 
 Deno.test("a host is reported until all its stale clients use the primary secret, are locked out or expire", async () => {
-  const [old, next] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
+  const old = new Uint8Array(32).fill(1);
+  const next = new Uint8Array(32).fill(2);
   const security = await MessageSecurity.create("A", old);
   const { protection: oldProtection, fingerprints: [fingerprint] } = security;
   security.use({ ring: [next, old, null], allowsSigned: true });

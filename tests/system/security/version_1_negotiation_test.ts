@@ -23,7 +23,8 @@ async function setUp(signedMs?: number, allEncrypt?: () => boolean) {
     allEncrypt,
     () => clock.ms,
   );
-  const [{ protection, signedProtection }, b] = [negotiation.seal, await MessageSecurity.create("B", SECRET)];
+  const { protection, signedProtection } = negotiation.seal;
+  const b = await MessageSecurity.create("B", SECRET);
   /** Returns the format of A's next message to B. */
   const format = (): string => {
     const { bytes, question } = negotiation.write("B", HELLO);

@@ -150,7 +150,8 @@ async function searchFullDisks(seed: number, run: Scenario, every: number): Prom
   for (let failAt = seed % every;; failAt += every) {
     const host = new LoggedHost(new CrashDisk(randomFrom(seed)));
     const { disk } = host;
-    let [count, last] = [0, ""];
+    let count = 0;
+    let last = "";
     disk.before = (verb) => {
       if (["create", "write", "extend"].includes(verb) && (verb !== "extend" || last !== verb)) {
         disk.isFull ||= count++ === failAt;

@@ -15,7 +15,9 @@ const MAX_MIXED_SECTORS = 8;
 /** Offset of the bit flip within a corrupted part. */
 const DAMAGED_BYTE = 20;
 /** Writes are torn at every byte of a block's header, and at every `TEAR_STEP`th byte elsewhere. */
-const [BLOCK_BYTES, HEADER_BYTES, TEAR_STEP] = [4096, 60, 200];
+const BLOCK_BYTES = 4096;
+const HEADER_BYTES = 60;
+const TEAR_STEP = 200;
 
 /** A file system of one directory. */
 export class FakeDisk implements FileSystem {

@@ -10,7 +10,8 @@ import { systemTest } from "../../permissions.ts";
 import { FakeDisk } from "./fake_disk.ts";
 
 const OWNER = { name: "A", cluster: "state" };
-const [OLD, PATH] = ["state/A.json", "state/new.json"];
+const OLD = "state/A.json";
+const PATH = "state/new.json";
 
 function recorded(file: string): Uint8Array {
   return Deno.readFileSync(new URL(`../../promises/8854041/${file}`, import.meta.url));

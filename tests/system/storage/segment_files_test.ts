@@ -68,7 +68,8 @@ Deno.test("a mutated segment file decodes to its segment or to nothing, and is r
   for (let round = 0; round < 1000; round++) {
     let bytes: Uint8Array = whole.slice();
     for (let count = below(3); count >= 0; count--) bytes = mutations[below(mutations.length)]!(bytes, place(bytes));
-    const [segment, repaired] = [decodeSegment(bytes), repairedSegment(bytes)];
+    const segment = decodeSegment(bytes);
+    const repaired = repairedSegment(bytes);
     outcomes.add(segment === null);
     if (segment === null) assertEquals(repaired, null);
     else assert(JSON.stringify(segment) === JSON.stringify(SEGMENT) && Buffer.compare(repaired!, whole) === 0);

@@ -154,7 +154,8 @@ Deno.test("under a growing tail, no save writes a blank file or blanks a whole l
   let calls = 0;
   disk.before = () => calls++;
   for (let at = 15; at < 150; at++) {
-    const [next, before] = [withTail(Math.max(at - 25, 0), at, 3000), disk.bytesWritten];
+    const next = withTail(Math.max(at - 25, 0), at, 3000);
+    const before = disk.bytesWritten;
     calls = 0;
     store.saveState(next, OWNER);
     assert(calls <= 8, `${calls} calls in save ${at}`);
@@ -170,7 +171,8 @@ Deno.test("under a growing tail, no save writes a blank file or blanks a whole l
 Deno.test("verify reads a bounded part of a large file, and still finds damage anywhere", () => {
   const disk = new CrashDisk(randomFrom(1));
   const store = StateStore.open(PATH, { files: disk, os: "linux" });
-  const [next, slotBytes] = [withTail(0, 1, 300_000), 524_288];
+  const next = withTail(0, 1, 300_000);
+  const slotBytes = 524_288;
   store.saveState(next, OWNER);
   const verify = (count: number) => {
     const before = disk.bytesRead;

@@ -317,7 +317,8 @@ systemTest("close releases the lock even if a starting child process shares the 
 });
 
 Deno.test("state files created by root are chowned to the directory's owner", () => {
-  const [disk, given] = [new FakeDisk(), new Map<string, number>()];
+  const disk = new FakeDisk();
+  const given = new Map<string, number>();
   const owners = (path: string) => given.get(path) ?? (path === "state" ? 106 : 0);
   const files = Object.assign(disk, { chownSync: (path: string, uid: number) => void given.set(path, uid) });
   const { statSync } = disk;

@@ -49,7 +49,8 @@ class Transfer {
   }
 
   async slice(changes: number, hasPage: boolean): Promise<void> {
-    const [donor, stage] = [this.#donor, this.#stage];
+    const donor = this.#donor;
+    const stage = this.#stage;
     const contents = donor.state.contents!;
     const since = stage.upTo ?? donor.instanceNumber;
     for (; changes > 0; changes--) write(donor, "k0");

@@ -15,17 +15,21 @@ type Queue = MachineClient<typeof correct>;
 
 const CLIENTS = 8;
 /** Half of the clients retry through an outage. The others give up, and are left with unknown outcomes. */
-const [PATIENT, IMPATIENT] = [{ timeoutMs: 120_000 }, { timeoutMs: 1500 }];
+const PATIENT = { timeoutMs: 120_000 };
+const IMPATIENT = { timeoutMs: 1500 };
 const VISIBILITY_MS = 3000;
 const ABANDONED_SHARE = 0.02;
 /** One job in this many is abandoned every time, and so must fail. */
 const POISON_INTERVAL = 1000;
 const STALL_MS = 600_000;
 
-const [file, jobs, nodes] = [process.argv[2]!, Number(process.argv[3]), process.argv.slice(4)];
+const file = process.argv[2]!;
+const jobs = Number(process.argv[3]);
+const nodes = process.argv.slice(4);
 const clients = await Promise.all(Array.from({ length: CLIENTS }, () => PaxosClient.fromConfig(file)));
 const queues = clients.map((client, i) => client.machine<typeof correct>(i % 2 === 0 ? PATIENT : IMPATIENT));
-const [client, observer] = [clients[0]!, queues[0]!];
+const client = clients[0]!;
+const observer = queues[0]!;
 const neighbours = new Neighbours(client, clients[1]!);
 const ledger = new Ledger();
 const { confirmed } = ledger;

@@ -27,7 +27,9 @@ export class Neighbours {
 
   /** Waits for another write and another term, and until the watch has seen every earlier write. */
   async makeProgress(): Promise<void> {
-    const [written, terms, endMs] = [[...this.#written], this.#terms, performance.now() + TIMEOUT_MS];
+    const written = [...this.#written];
+    const terms = this.#terms;
+    const endMs = performance.now() + TIMEOUT_MS;
     const conditions = {
       "no plain write succeeds": () => this.#written.size > written.length,
       "the watch has missed a write": () => written.every(([key, revision]) => this.#watched.get(key) === revision),

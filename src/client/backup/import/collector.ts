@@ -38,7 +38,8 @@ export class Collector {
     }
     if (keys.#warnings > MAX_WARNINGS) options.warn(`warning: and ${keys.#warnings - MAX_WARNINGS} more`);
     const kept = owned.move();
-    const [hasLostText, items] = [keys.#hasLostText, () => keys.#items()];
+    const hasLostText = keys.#hasLostText;
+    const items = () => keys.#items();
     return { source, origin: {}, count, hasLostText, items, [Symbol.dispose]: () => kept.dispose() };
   }
 

@@ -18,7 +18,8 @@ export function readDirectory(root: string, keys: Collector, onProgress?: OnProg
     const real = attempt(directory, Deno.realPathSync);
     if (parents.includes(real)) keys.refuse(0, `${directory} is a link to a directory that contains it: remove it`);
     for (const name of attempt(directory, (path) => Array.from(Deno.readDirSync(path), ({ name }) => name)).sort()) {
-      const [path, key] = [join(directory, name), prefix + name];
+      const path = join(directory, name);
+      const key = prefix + name;
       if (IGNORED_NAME.test(name)) {
         keys.warn(0, `${key} is left out, because it is hidden or temporary`);
         continue;

@@ -89,7 +89,8 @@ class EnvFile {
   }
 
   #assign(name: string, written: string): void {
-    const [line, earlier] = [this.#line, this.#values.get(name)];
+    const line = this.#line;
+    const earlier = this.#values.get(name);
     const next: Assignment = { line, value: "" };
     this.#remarks.clear();
     try {
@@ -150,13 +151,15 @@ class EnvFile {
 
   /** Reads on to the closing quote. */
   #quoted(first: string, quote: string): string {
-    const [line, parts] = [this.#line, [first]];
+    const line = this.#line;
+    const parts = [first];
     let end: number;
     while ((end = closingQuote(parts.at(-1)!, quote)) === -1 && this.#line < this.lines.length) {
       parts.push(this.lines[this.#line++]!);
     }
     const last = parts.pop()!;
-    const [text, rest] = [[...parts, last.slice(0, end)].join("\n"), last.slice(end + 1)];
+    const text = [...parts, last.slice(0, end)].join("\n");
+    const rest = last.slice(end + 1);
     // The quote may have been meant to open something, as in COLOR="#fff" after an unclosed value.
     const opensValue = parts.length > 0 && last[end - 1] === "=";
     const isCut = rest.includes(quote) && (rest[0] === "#" || opensValue);

@@ -10,7 +10,8 @@ const ETCD = "use the output of `etcdctl get --prefix PREFIX -w json`";
 /** Also reads Consul's HTTP answers, whose names have capitals. `isGuess` is set unless the user has named the format. */
 export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boolean): void {
   for (const entry of entriesOf(scanner, keys, CONSUL)) {
-    const [key, flags = "0"] = [entry.text("key")!, entry.json("flags")];
+    const key = entry.text("key")!;
+    const flags = entry.json("flags") ?? "0";
     if (!/^\d{1,20}$/.test(flags) || BigInt(flags) >= 2n ** 64n) {
       keys.refuse(entry.line, `the flags of ${key} are ${flags.slice(0, 40)}: use an unsigned 64-bit number`);
     }
@@ -31,7 +32,10 @@ export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boole
 
 export function readEtcd(scanner: JsonScanner, keys: Collector): void {
   if (scanner.peek() !== "{") keys.refuse(scanner.line, `this is no JSON object: ${ETCD}`);
-  let [listed, values, matching, hasHeader] = [0, 0, 0, false];
+  let listed = 0;
+  let values = 0;
+  let matching = 0;
+  let hasHeader = false;
   for (const [name, line] of scanner.members()) {
     if (name !== "kvs") {
       const value = scanner.value();

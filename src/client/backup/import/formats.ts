@@ -35,7 +35,8 @@ export function readAs(
   env: EnvOptions = {},
 ): Backup {
   const { source } = input;
-  let [isUtf16, isGarbled] = [false, false];
+  let isUtf16 = false;
+  let isGarbled = false;
   const isProperties = expected === anyFormat ? PROPERTIES_NAME.test(source) : expected === "properties";
   if (isProperties) input = { ...input, chunks: latin1AsUtf8(input, options) };
   const rest = decodeChunks(input, (encoding) => isUtf16 = encoding === "utf-16le", options.onProgress);

@@ -18,7 +18,8 @@ export function readNestedJson(
     // Refuse two objects with the same name: JSON parsers keep only the last one, whereas this reader would merge them.
     const objects = new Map<string, number>();
     for (const [name, line] of scanner.members()) {
-      const [key, first] = [path + name, scanner.peek()];
+      const key = path + name;
+      const first = scanner.peek();
       hasMembers = true;
       if (path === "") onMember?.(name, first);
       if (first === '"') keys.add(line, key, scanner.value() as string);

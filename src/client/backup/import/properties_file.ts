@@ -6,7 +6,8 @@ const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", f: "\f", r
 
 export function readProperties(text: string, keys: Collector): void {
   const values = new Map<string, { line: number; value: string }>();
-  let [joined, line] = ["", 0];
+  let joined = "";
+  let line = 0;
   // The added line ends a continuation at the end of the file.
   for (const [index, indented] of [...text.split(/\r\n|\r|\n/), ""].entries()) {
     const part = indented.replace(/^[ \t\f]+/, "");
@@ -17,8 +18,10 @@ export function readProperties(text: string, keys: Collector): void {
     if (continues) continue;
     // An escaped character does not end the key.
     const [start, name] = KEY.exec(joined.replace(/\\[^]/g, "__"))!;
-    const [key, written] = [unescaped(joined.slice(0, name!.length), line, keys), joined.slice(start.length)];
-    const [value, earlier] = [unescaped(written, line, keys), values.get(key)];
+    const key = unescaped(joined.slice(0, name!.length), line, keys);
+    const written = joined.slice(start.length);
+    const value = unescaped(written, line, keys);
+    const earlier = values.get(key);
     if (/^[A-Za-z]:\\[^\\u]/.test(written)) keys.warn(line, `the path in ${key} loses its backslashes: double them`);
     if (earlier && earlier.value !== value) {
       keys.warn(line, `the value of ${key} replaces that of line ${earlier.line}`);

@@ -71,7 +71,8 @@ class YamlFile {
     const lines = new Map<string, number>();
     let merged: YamlNode = [];
     for (const [marked, value] of Object.entries(map)) {
-      const [name, line] = [unmarked(marked), markedLine(marked) || this.#line];
+      const name = unmarked(marked);
+      const line = markedLine(marked) || this.#line;
       // The parser would take such a line for one that is not indented.
       if (/^ {0,200}[^\S ]/.test(this.lines[line - 1]!)) {
         this.keys.refuse(line, "this line is indented with a tab or an invisible character: use spaces");

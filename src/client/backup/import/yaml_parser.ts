@@ -32,7 +32,8 @@ export function parseYaml(text: string, keys: Collector): YamlNode[] {
     keys.refuse(0, `the YAML parser cannot be loaded (${reason}): ${advice}`);
   }
   if (/\ufdd0|\\u(0000)?fdd0/i.test(text)) keys.refuse(0, "it has the reserved character U+FDD0: remove it");
-  let [line, warnings] = [1, 0];
+  let line = 1;
+  let warnings = 0;
   const marked = text.replace(PLACES, (found) => {
     if (found === "\n") line++;
     const mark = MARK + line + MARK;

@@ -46,7 +46,8 @@ async function reloadingSource(given: string, what: string, pattern: RegExp, con
     throw new ConfigurationError(`Cannot use ${given}: it has another format. Put ${content} into it.`);
   }
   // The working directory may change later.
-  const [path, advice] = [await absolutePath(given), `Name a file that contains ${content}`];
+  const path = await absolutePath(given);
+  const advice = `Name a file that contains ${content}`;
   const read = (): string => {
     const text = readText(path, what, advice).trim();
     if (pattern.test(text)) return text;

@@ -84,7 +84,8 @@ export class Endpoints {
 
   async post(endpoint: Endpoint, post: Omit<Post, "url" | "rights">): Promise<RelayReply | Failure> {
     const { token, ca } = this.#credentials;
-    const [used, rights] = [token(RELOAD_INTERVAL_MS), this.#rights];
+    const used = token(RELOAD_INTERVAL_MS);
+    const rights = this.#rights;
     const result = await this.#poster.post({ ...post, url: endpoint.url, rights }, used, ca(RELOAD_INTERVAL_MS));
     if ("via" in result) {
       Object.assign(endpoint, { node: result.via, heardAtMs: performance.now(), failure: null });

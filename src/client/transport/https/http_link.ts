@@ -93,7 +93,8 @@ export class HttpLink implements Link {
     const { exchange, endpoints } = this;
     const { node, request } = pending;
     const endpoint = endpoints.choose(node, delivery.tried);
-    const [cancel, beganMs] = [new AbortController(), performance.now()];
+    const cancel = new AbortController();
+    const beganMs = performance.now();
     const usualMs = "update" in request ? slowWriteMs(largeBytesOf(request.update)) : isLongPoll(request) ? HOLD_MS : 0;
     const patienceMs = STALL_MS * 2 ** delivery.open.size;
     const begin = (): string | null => {

@@ -7,9 +7,11 @@ import type { Run, RunEvent } from "../run.ts";
 import { describeTime } from "../wording.ts";
 import { late, MINUTE_MS, slowest } from "./shared.ts";
 
-const [ROUNDS, ROUND_MS] = [15, 10_000];
+const ROUNDS = 15;
+const ROUND_MS = 10_000;
 /** Enough decisions and time for a backoff that shrinks gradually, or expires. */
-const [CALM_DECISIONS, CALM_ROUNDS] = [100, 12];
+const CALM_DECISIONS = 100;
+const CALM_ROUNDS = 12;
 const LAST_ROUND = ROUNDS + CALM_ROUNDS;
 /** Higher than the limit of "recovers in time", so that only a backoff that has grown exceeds it, and not a long first wait. */
 const LIMIT_MS = 750;

@@ -68,7 +68,8 @@ function cutsAfterAccept(master: string, others: readonly string[], fromMs: numb
 
 /** A node returns after more than a lease, just as the master is cut off. */
 function returnsDuringCutOff(others: readonly string[]): Step[][] {
-  const [awayMs, backMs] = [1.5 * LEASE_MS, ELECTED_MS + 1.5 * LEASE_MS];
+  const awayMs = 1.5 * LEASE_MS;
+  const backMs = ELECTED_MS + 1.5 * LEASE_MS;
   const cut = isolate(MASTER, backMs, 2 * LEASE_MS);
   return [
     // The node that returns is the old master, and a client still waits there.
@@ -129,7 +130,8 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
     .flatMap(({ node }) => events.findLast((event) => event.node === node && learning(node)(event)) ?? [])
     .sort((a, b) => a.instanceNumber! - b.instanceNumber!);
   if (learned === undefined || newer === undefined) return violation;
-  const [old, next] = [learned.node, newer.node];
+  const old = learned.node;
+  const next = newer.node;
   let proposed = learned;
   while (proposed.kind === "message") proposed = events[proposed.sentBy]!;
   const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.startsWith("catches up"));

@@ -66,7 +66,9 @@ export function survivesDuel(hint: string): GoalDefinition {
 
 /** Measures a client at A that writes now and then, on a fast and on a slower network that lose nothing. */
 export function messagesPerDecision(limit: number, hint: string): GoalDefinition {
-  const [count, fromMs, everyMs] = [10, 1000, 400];
+  const count = 10;
+  const fromMs = 1000;
+  const everyMs = 400;
   // The first value is left out, because it always needs a prepare.
   const perDecision = (run: Run) => sentSince(run, fromMs + everyMs).length / (count - 1);
   const plan = (latencyMs: number) =>

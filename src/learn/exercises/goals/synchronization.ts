@@ -76,7 +76,8 @@ export const SYNCHRONIZATION_GOALS: readonly Goal[] = forParts(BASIC, [
       "A position is small, and a snapshot is large. Send the first rarely, and the second only to a node that needs it.",
     plans: () => [planOf(IDLE_FROM_MS + MINUTE_MS, [MISSED, lose("accept", "A", "C")])],
     problem(run) {
-      const [sent, large] = [sentSince(run, IDLE_FROM_MS), snapshots(run, IDLE_FROM_MS)];
+      const sent = sentSince(run, IDLE_FROM_MS);
+      const large = snapshots(run, IDLE_FROM_MS);
       if (sent.length <= 100 && large.length === 0) return null;
       return needless(`An idle minute had ${tally(sent)}.`, large.length > 0 ? large : sent, 0);
     },

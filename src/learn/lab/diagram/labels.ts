@@ -40,9 +40,11 @@ export function wrap(text: string, width: number, maxLines: number, measure: Mea
 }
 
 export function cornersOf({ x, y, width, height, angle }: Omit<Label, "role" | "lines">): Shape {
-  const [cos, sin] = [Math.cos(angle), Math.sin(angle)];
+  const cos = Math.cos(angle);
+  const sin = Math.sin(angle);
   return [[-1, -1], [1, -1], [1, 1], [-1, 1]].map(([right, down]) => {
-    const [dx, dy] = [right! * width / 2, down! * height / 2];
+    const dx = right! * width / 2;
+    const dy = down! * height / 2;
     return { x: x + dx * cos - dy * sin, y: y + dx * sin + dy * cos };
   });
 }
@@ -50,7 +52,8 @@ export function cornersOf({ x, y, width, height, angle }: Omit<Label, "role" | "
 /** Returns whether two convex shapes overlap. They are apart exactly if a line parallel to one of their edges separates them. */
 export function collide(a: Shape, b: Shape): boolean {
   const isApart = (dx: number, dy: number) => {
-    const [[minA, maxA], [minB, maxB]] = [extent(a, dx, dy), extent(b, dx, dy)];
+    const [minA, maxA] = extent(a, dx, dy);
+    const [minB, maxB] = extent(b, dx, dy);
     return maxA < minB || maxB < minA;
   };
   const separates = (shape: Shape) =>
@@ -86,7 +89,8 @@ function bandsOf(shape: Shape): number[] {
 }
 
 function extent(shape: Shape, dx: number, dy: number): [min: number, max: number] {
-  let [min, max] = [Infinity, -Infinity];
+  let min = Infinity;
+  let max = -Infinity;
   for (const { x, y } of shape) {
     min = Math.min(min, x * dx + y * dy);
     max = Math.max(max, x * dx + y * dy);

@@ -36,7 +36,8 @@ export interface Layout {
 }
 
 /** The least distance to the row above, for an event that can be clicked and for a faint message. */
-const [ROW, FAINT_ROW] = [30, 9];
+const ROW = 30;
+const FAINT_ROW = 9;
 /** If at least this much time passes between two rows, a label between them says how much. */
 const LONG_MS = 100;
 /** Text is not turned further than this, in radians. */
@@ -122,7 +123,8 @@ class Sheet {
 
   #grazes({ message, node }: ChartEvent, y: number, sentY: number): boolean {
     if (!message?.label) return false;
-    const [fromX, toX] = [this.xOf(message.from), this.xOf(node)];
+    const fromX = this.xOf(message.from);
+    const toX = this.xOf(node);
     return this.rows.slice(message.sentBy + 1).some((row) => {
       const part = ((row.arrow?.[1] ?? row).x - fromX) / (toX - fromX);
       return part > 0 && part < 1 && !isMinor(row.event) && Math.abs(sentY + (y - sentY) * part - row.y) < 11;
@@ -185,7 +187,8 @@ class Sheet {
 
   /** Returns the places for the label of a message: on top of a flat arrow, or level across a steep one. */
   #along(text: string, [from, to]: readonly [Point, Point]): Label[] {
-    const [dx, dy] = [to.x - from.x, to.y - from.y];
+    const dx = to.x - from.x;
+    const dy = to.y - from.y;
     const slope = Math.atan(dy / dx);
     const label = this.#label("message", text, Math.max(Math.abs(dx) - SYMBOL - 6, 124), 3);
     const isFlat = Math.abs(slope) <= MAX_ANGLE && label.width < Math.hypot(dx, dy) + SYMBOL;

@@ -14,7 +14,8 @@ export function holderAt({ nodes }: Moment, name: string): string | null {
 export function expiries(before: Moment, moment: Moment): ChartEvent[] {
   return [...before.nodes.values()].flatMap(({ name: node, knownLease }): ChartEvent[] => {
     if (knownLease === null || holderAt(moment, node) === knownLease.holder) return [];
-    const [atMs, note] = [before.atMs + knownLease.leftMs, `lease ${knownLease.holder} ends`];
+    const atMs = before.atMs + knownLease.leftMs;
+    const note = `lease ${knownLease.holder} ends`;
     if (atMs > moment.atMs + TOLERANCE_MS) return [];
     return [{ id: null, atMs, node, kind: "step", note, lease: null, description: `${node}: ${note}` }];
   }).sort((a, b) => a.atMs - b.atMs);

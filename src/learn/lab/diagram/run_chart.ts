@@ -23,12 +23,14 @@ export function withoutIdle(moments: readonly Moment[], visibility: Visibility):
   const isBusy = ({ flights }: Moment) => flights.some((flight) => isCharted(flight, visibility));
   return moments.filter((moment, at) => {
     if (at === 0 || at === moments.length - 1) return true;
-    const [before, { flight, event, nodes }] = [moments[at - 1]!, moment];
+    const before = moments[at - 1]!;
+    const { flight, event, nodes } = moment;
     if (flight === null && event!.act.kind !== "timer") return true;
     const isNewLease = (name: string) => holderAt(before, name) !== holderAt(moment, name);
     if (visibility.leases && [...nodes.keys()].some(isNewLease)) return true;
     const node = nodeOf(event!.act)!;
-    const [then, now] = [before.nodes.get(node)?.drink, nodes.get(node)?.drink];
+    const then = before.nodes.get(node)?.drink;
+    const now = nodes.get(node)?.drink;
     return isBusy(before) || isBusy(moment) || then?.id !== now?.id || then?.chosenBy !== now?.chosenBy;
   });
 }
@@ -38,7 +40,8 @@ export function withoutIdle(moments: readonly Moment[], visibility: Visibility):
  * `covers` are hidden from when they first hold a value.
  */
 export function chartOfRun(moments: readonly Moment[], visibility: Visibility, covers: readonly string[] = []): Chart {
-  const [first, last] = [moments[0]!, moments.at(-1)!];
+  const first = moments[0]!;
+  const last = moments.at(-1)!;
   const hiddenFrom = moments.find(({ nodes }) => covers.some((name) => nodes.get(name)?.drink))?.index ?? Infinity;
   const isHidden = (name: string, { index }: Moment) => index >= hiddenFrom && covers.includes(name);
   const trips = tripsOf(moments, visibility);
@@ -63,7 +66,9 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
   const events: ChartEvent[] = [];
   for (const moment of moments.slice(1)) {
     const { index: id, atMs, event } = moment;
-    const [before, trip, sender] = [previous(moment), trips.get(moment), senders.get(event!.id)];
+    const before = previous(moment);
+    const trip = trips.get(moment);
+    const sender = senders.get(event!.id);
     const ended = visibility.leases ? expiries(before, moment) : [];
     events.push(...ended);
     untold.push(...ended.map(({ description }) => description));
@@ -75,7 +80,8 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
       if (id === hiddenFrom) events.push({ id, atMs, node, ...hidden, ...message });
       continue;
     }
-    const [then, view] = [saved.get(node)!, moment.nodes.get(node)!];
+    const then = saved.get(node)!;
+    const view = moment.nodes.get(node)!;
     const now = view.disk.writing === null || view.trouble !== null || then.trouble !== null ? view : then;
     saved.set(node, now);
     const mark = markOf(moment, before, sender !== undefined);
@@ -104,7 +110,8 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
       ...chosen,
     });
   }
-  const [end, latest] = [{ id: null, atMs: last.atMs, note: "" }, events.at(-1)];
+  const end = { id: null, atMs: last.atMs, note: "" };
+  const latest = events.at(-1);
   for (const flight of open) {
     const trip = { flight, fate: "in flight", isFaint: false } as const;
     const message = messageOf(trip);
@@ -202,7 +209,9 @@ function markOf({ event, nodes, history, index }: Moment, before: Moment, sends:
 /** Says what a running node has newly accepted or learned. */
 function changeOf(then: NodeView, now: NodeView, visibility: Visibility): string {
   if (then.isDown || now.isDown) return "";
-  const [old, drink, learned] = [then.drink, now.drink, now.known.at(-1)];
+  const old = then.drink;
+  const drink = now.drink;
+  const learned = now.known.at(-1);
   const isNew = drink?.id !== old?.id || drink?.value !== old?.value || now.instanceNumber !== then.instanceNumber;
   // An accept can carry the previous decision, so both may happen at once.
   return [

@@ -10,7 +10,8 @@ interface Sent {
 
 /** Counts messages and round trips, in words. A phase of a proposal is a round trip once its first answer has reached the proposer. */
 export function costOf(sent: readonly Sent[]): string {
-  const [inPhase2, answered] = [new Set<string>(), new Set<string>()];
+  const inPhase2 = new Set<string>();
+  const answered = new Set<string>();
   for (const { flight: { message, to }, isLost } of sent) {
     if (message === null || !("proposalId" in message)) continue;
     const { type, instanceNumber, proposalId } = message;

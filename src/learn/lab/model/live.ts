@@ -85,7 +85,8 @@ export class LiveCluster {
 
   #state({ node, nodes = [], master = null, promised_id, accepted_id, accepted = null, ...rest }: NodeEvent): void {
     for (const name of nodes) if (!this.#nodes.has(name)) this.#nodes.set(name, viewOfAbsentNode(name, "not watched"));
-    const [promisedId, acceptedId] = [idOf(promised_id), idOf(accepted_id)];
+    const promisedId = idOf(promised_id);
+    const acceptedId = idOf(accepted_id);
     const acceptor = { promisedId, acceptedId, acceptedValue: accepted };
     const instanceNumber = rest.node_instance_number ?? 0;
     // The card shows the size in place of the latest value.

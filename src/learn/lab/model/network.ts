@@ -4,7 +4,8 @@ import { type Act, letterOf } from "../../../sim/shrink/schedule.ts";
 import type { World } from "../../../sim/world/world.ts";
 import type { Flights } from "./flights.ts";
 
-const [MIN_LATENCY_MS, JITTER_MS] = [2, 2];
+const MIN_LATENCY_MS = 2;
+const JITTER_MS = 2;
 const SAVE_MS = 1;
 
 /** Schedules deliveries, saves and timers. It depends only on the world's state, so a run can resume from any moment. */

@@ -104,7 +104,8 @@ function textOf(file: string): string {
   let text = texts.get(file);
   if (text !== undefined) return text;
   const state = JSON.parse(file) as NodeState;
-  const [drink, promised] = [drinkIn(state), idIn(state)];
+  const drink = drinkIn(state);
+  const promised = idIn(state);
   const value = drink && (drink.id === null ? drink.value : `${drink.value} ${drink.id}`);
   // Omit the promise beside a learned value, and beside a value that was accepted under the same ID.
   const isPromised = promised !== null && drink?.id !== promised && (drink === null || drink.chosenBy === null);
@@ -131,7 +132,8 @@ function tallyOf({ node }: Host): Tally | null {
 function leasesOf({ name, node }: Host): Pick<NodeView, "lease" | "knownLease"> {
   const lease = leaseOf(node);
   if (node === null || lease === null) return { lease: null, knownLease: null };
-  const [holder, leftMs] = [lease.holder(node.env.now())?.node ?? name, lease.remainingMs(node.env.now())];
+  const holder = lease.holder(node.env.now())?.node ?? name;
+  const leftMs = lease.remainingMs(node.env.now());
   // A master's own lease ends when it steps down, which is earlier than for the others.
   if (!node.isMaster) return { lease: null, knownLease: holder === name ? null : { holder, leftMs } };
   return { lease: { left: Math.min(leftMs / lease.masterWindowMs, 1) }, knownLease: { holder: name, leftMs } };

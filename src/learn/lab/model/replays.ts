@@ -3,7 +3,8 @@ import { compareProposalIds, formatProposalId, type ProposalId } from "../../../
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
 /** How many decisions to remember, and how many messages of each. */
-const [MAX_KEPT, MAX_MESSAGES] = [30, 60];
+const MAX_KEPT = 30;
+const MAX_MESSAGES = 60;
 
 /** The order of messages about one proposal. The nodes report them separately, so they come in any order. */
 const PHASES = ["prepare", "promise", "accept", "accepted", "nack"];

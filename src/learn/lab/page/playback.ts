@@ -57,7 +57,8 @@ export class Playback {
 
   /** Shows the next moment; resolves with `false` if there is none or something else is shown by then. */
   async step(): Promise<boolean> {
-    const [before, run] = [this.moment, this.run];
+    const before = this.moment;
+    const run = this.run;
     const next = run.moments[this.index + 1] ?? run.next();
     if (next === null) return false;
     const isDone = await this.player.play([before, next], this.visibility);

@@ -5,13 +5,16 @@ import type { Visibility } from "../model/visibility.ts";
 import { isVisible, type Stage } from "./drawing/stage.ts";
 
 /** The duration of a message and of an event on the screen, in milliseconds. */
-const [FLIGHT_MS, ACT_MS] = [900, 500];
+const FLIGHT_MS = 900;
+const ACT_MS = 500;
 /** Pauses after a new majority and after a disagreement. */
-const [CHOSEN_MS, UNEQUAL_MS] = [900, 1300];
+const CHOSEN_MS = 900;
+const UNEQUAL_MS = 1300;
 /** How many real milliseconds a virtual one takes while only the lease of a master is visible. */
 const LEASE_PACE = 12;
 /** The longest pause for invisible events, and the shortest virtual time that causes one. */
-const [MAX_WAIT_MS, LONG_MS] = [400, 40];
+const MAX_WAIT_MS = 400;
+const LONG_MS = 40;
 
 /** Plays moments on a stage, one message at a time. */
 export class Player {

@@ -67,7 +67,8 @@ export class Board {
 
   /** Describes a possible retry, with the message that it sends. That is a new prepare only if the node has had a nack. */
   describeRetry(side: Side): string {
-    const [message, { repeats }] = [this.#graph.sentBy(this.position, `${side}+`), this.position];
+    const message = this.#graph.sentBy(this.position, `${side}+`);
+    const { repeats } = this.position;
     const what = message && "proposalId" in message ? `: ${message.type} ${formatProposalId(message.proposalId)}` : "";
     return `${side} asks again${what} (${repeats} left in total)`;
   }

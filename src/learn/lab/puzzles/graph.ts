@@ -109,7 +109,8 @@ export class Graph {
     if (move.kind === "copy") {
       return apply("B", { kind: "copy", from: "A", disk: machines.A.state.disk }, `${code} ${machines.A.number}`);
     }
-    const [to, { number, message }] = [receiverOf(move), messages.get(code)!];
+    const to = receiverOf(move);
+    const { number, message } = messages.get(code)!;
     return apply(to, { kind: "message", from: to === "B" ? move.side : "B", message }, `${code} ${number}`);
   }
 

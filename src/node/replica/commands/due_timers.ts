@@ -21,7 +21,8 @@ const MAX_LOGGED = 200;
 /** Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that they do not duel. */
 const TURN_MS = 50;
 /** Retry delays for timers that failed because the store was full: between two timers, and after all of them have been tried. */
-const [NEXT_TRY_MS, NEXT_ROUND_MS] = [100, 5000];
+const NEXT_TRY_MS = 100;
+const NEXT_ROUND_MS = 5000;
 const LOG_INTERVAL_MS = 60_000;
 /** Limits the search for a timer whose command is not suspended. */
 const MAX_SKIPPED = 1000;

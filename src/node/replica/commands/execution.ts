@@ -145,12 +145,14 @@ export class Execution {
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
-    let [ran, reserves]: [Update[], boolean] = [[], false];
+    let ran: Update[] = [];
+    let reserves = false;
     const tookMs = this.timeLimit.run(runner.policyOf()!.timeLimitMs + START_WITHIN_MS, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
       [done, ran, running] = [[], [], undefined];
       const speculation = speculate(state);
-      let [bytes, written] = [0, 0];
+      let bytes = 0;
+      let written = 0;
       for (const update of entry.updates!) {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;

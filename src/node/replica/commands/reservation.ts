@@ -12,7 +12,8 @@ export const RESERVATION_CHECK = "reservation check";
 /** With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its client gives up. */
 const MAX_UNRESERVED_LIMIT_MS = 1000;
 /** A command needs no reservation after this many calls in a row that each took less than this many milliseconds. */
-const [QUICK_CALLS, QUICK_MS] = [10, 500];
+const QUICK_CALLS = 10;
+const QUICK_MS = 500;
 /** Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per command. */
 const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */

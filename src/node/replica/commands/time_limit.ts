@@ -14,7 +14,8 @@ const MIN_REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
 const MAX_REMEMBERED = 1000;
 /** After `STRIKES` calls of one name exceed the limit in quick succession, that name is suspended for `SUSPENDED_LIMITS` times the limit. */
-const [STRIKES, SUSPENDED_LIMITS] = [3, 10];
+const STRIKES = 3;
+const SUSPENDED_LIMITS = 10;
 
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
 export const SLOW_MS = 50;
@@ -129,7 +130,8 @@ export class TimeLimit {
 
   /** Logs an overlong call, and refuses it for a while. */
   remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
-    const [known, last] = [this.#overlong.get(id), this.#strikes.get(name)];
+    const known = this.#overlong.get(id);
+    const last = this.#strikes.get(name);
     if (known !== undefined && nowMs < known.untilMs) return;
     const forMs = known === undefined ? MIN_REFUSED_MS : Math.min(2 * known.forMs, MAX_REFUSED_MS);
     setBounded(this.#overlong, id, { text, untilMs: nowMs + forMs, forMs }, MAX_REMEMBERED);

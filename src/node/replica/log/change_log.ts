@@ -150,7 +150,8 @@ export class ChangeLog implements Store {
   /** Begins a log for each store that is new. */
   #trackStores(): void {
     if (this.#staged?.hasExcessTail) this.#dropStaged();
-    const [own, fetched] = [this.node.state.contents, this.node.transfer.stage?.contents ?? null];
+    const own = this.node.state.contents;
+    const fetched = this.node.transfer.stage?.contents ?? null;
     // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its transfer.
     const staged = this.node.sizes.savesSpace && fetched !== this.#staged?.contents ? null : fetched;
     if (own === (this.#current?.contents ?? null) && staged === (this.#staged?.contents ?? null)) return;
@@ -242,7 +243,8 @@ function logOf({ log, snapshot: { digest } }: NodeState): LogState | undefined {
 
 function readInto(sweep: Sweep, { log, ...state }: NodeState, files: Pick<SegmentFiles, "read">): NodeState {
   sweep.load(log!, state.snapshot.digest!.bytes, (name) => files.read(log!.directory, name));
-  const [found, expected] = [sweep.contents.digest, state.snapshot.digest];
+  const found = sweep.contents.digest;
+  const expected = state.snapshot.digest;
   if (found.sum !== expected?.sum) {
     const message = `its segments have other keys than it was saved with (${found.keys} of ${expected?.keys})`;
     throw new StateDamage("damaged", message);

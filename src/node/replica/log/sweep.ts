@@ -207,7 +207,9 @@ export class Sweep {
       dropped.push(segmentName(this.generation, this.#first++));
     }
     this.#coveredAtSave = covered.count;
-    const [generation, first, historyFrom] = [this.generation, this.#first, this.#historyFrom];
+    const generation = this.generation;
+    const first = this.#first;
+    const historyFrom = this.#historyFrom;
     const next = first + this.#written.length;
     return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];
   }

@@ -105,7 +105,8 @@ export class Heartbeats {
     const { runner: { identity, wantsTime }, hasCustomValues, version } = state;
     const timeMs = wantsTime ? env.wallNow?.() : undefined;
     const { mode } = this.node.leaseStatus();
-    const [known, saveMs] = [this.of(name), this.saveTimes.ownMs];
+    const known = this.of(name);
+    const saveMs = this.saveTimes.ownMs;
     return {
       version: newestVersion,
       memory: this.own.storageId,

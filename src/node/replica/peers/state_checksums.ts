@@ -243,7 +243,8 @@ export class StateChecksums {
       return [{ kind: "other", code: "diverged", about: null, text }];
     }
     return peers.flatMap((name): Diagnostic[] => {
-      const [hello, difference] = [this.#helloOf(name), this.#differences.get(name)];
+      const hello = this.#helloOf(name);
+      const difference = this.#differences.get(name);
       if (hello?.outvotedAt !== undefined) return outvoted(name, describeOutvoted(name, hello.outvotedAt, true));
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;

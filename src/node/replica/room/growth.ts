@@ -39,7 +39,8 @@ export class Growth {
     const { rows } = this.contents;
     const all: readonly Step[] = steps ?? (value === null ? [] : [{ op: "set", key, value }]);
     const written = new Map<string, string | undefined>();
-    let [weight, addsKeys] = [0, false];
+    let weight = 0;
+    let addsKeys = false;
     for (const step of all.some(({ op }) => op === "set" || op === "grant") ? all : []) {
       if (step.op === "grant") weight += jsonBytes(step) + OVERHEAD_BYTES;
       if (step.op === "set") {

@@ -73,7 +73,8 @@ export class Room {
   measure(): void {
     const { options, state: { contents }, sizes } = this.node;
     if (options.measureRoom === undefined) return;
-    const [weight, before] = [contents?.weight ?? 0, this.#own];
+    const weight = contents?.weight ?? 0;
+    const before = this.#own;
     const { resource, spareWeight, entryBytes } = options.measureRoom();
     const ceiling = Math.floor(Math.min(Math.max(weight + spareWeight, 0), UNLIMITED));
     this.#own = { resource, ceiling, weight, ...(entryBytes !== undefined && { entryBytes }) };
@@ -120,7 +121,8 @@ export class Room {
     if (near.length === 0) return entry;
     const scales = new Set(near.map(({ resource }) => resource !== "disk"));
     const growths = [...scales].map((isMemory) => new Growth(contents!, isMemory));
-    let [added, saved] = [0, 0];
+    let added = 0;
+    let saved = 0;
     const updates = entry.updates.map((update) => {
       const { weight, wholeWeight, addsKeys } = runner.program !== null && isCommand(update)
         ? { weight: 0, wholeWeight: 0, addsKeys: false }

@@ -14,7 +14,8 @@ import type { Upgrade } from "../versions/upgrade.ts";
 import { Stage } from "./stage.ts";
 
 /** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
-const [FIRST_WAIT_RESENDS, MAX_WAIT_INTERVALS] = [4, 2];
+const FIRST_WAIT_RESENDS = 4;
+const MAX_WAIT_INTERVALS = 2;
 
 /** The slowest expected transfer rate. A slice that takes longer was delayed by losses, which must not prolong the next wait. */
 const SLOWEST_WEIGHT_PER_MS = 50;

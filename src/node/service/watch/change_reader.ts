@@ -76,7 +76,9 @@ export class ChangeReader {
   #collect(target: Target, after: number, records: Records, last: number): ChangesResult | GapResult {
     const budget = budgetOf(this.node);
     const changes: KeyChange[] = [];
-    let [bytes, scanned, previous] = [0, 0, after];
+    let bytes = 0;
+    let scanned = 0;
+    let previous = after;
     const answer = (through: number): ChangesResult => {
       budget.spend(bytes + SCAN_UNITS * scanned);
       return { result: "changes", changes, through: Math.max(through, after), ...(through < last && { more: true }) };

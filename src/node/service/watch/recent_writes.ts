@@ -66,7 +66,8 @@ export class RecentWrites {
   /** Records that the node has reached its instance by other means. Catching up by changes continues the store's history. */
   skipped(): void {
     const { instanceNumber, state: { store } } = this.node;
-    const [stored, last] = [store?.history ?? null, this.#spans.at(-1)];
+    const stored = store?.history ?? null;
+    const last = this.#spans.at(-1);
     if (last !== undefined && last.next > instanceNumber) this.#spans = [];
     else if (last?.stored === stored && (stored !== null || last.next === instanceNumber)) {
       last.next = instanceNumber;
@@ -99,7 +100,8 @@ export class RecentWrites {
     const current = Math.max(wanted, this.node.instanceNumber);
     let from = run[0]?.from ?? current;
     if (this.#isOlder(target, wanted)) return { from: wanted, next: current, updates };
-    let [units, scanned] = [0, 0];
+    let units = 0;
+    let scanned = 0;
     for (const record of run.values().flatMap(({ span, from }) => recordsOf(span, from))) {
       if (isSkip(record)) {
         if (updates.length > 0) return { from, next: record[0], updates };

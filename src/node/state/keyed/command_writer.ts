@@ -138,7 +138,8 @@ export class CommandWriter extends DirectWriter {
   objection(before: StoreSize): string | null {
     if (this.#origin !== "command") return null;
     const { shortage, store: { rows, leases } } = this;
-    const [rowGrowth, resultGrowth] = [rows.bytes - before.rowBytes, this.#resultGrowth];
+    const rowGrowth = rows.bytes - before.rowBytes;
+    const resultGrowth = this.#resultGrowth;
     if (shortage && rowGrowth > 0 && (rows.size > before.keys || rows.bytes > shortage.maxBytes)) {
       return shortage.result;
     }

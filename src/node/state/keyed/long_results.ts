@@ -15,7 +15,8 @@ export function isLong(result: string | undefined): result is string {
 
 /** Provisionally replaces the session's last long result. Returns how many bytes that adds. */
 export function keepResult({ leases }: Store, session: string, result: string, revision: number): number {
-  const [id, before] = [RESULT_MARK + session, leases.bytes];
+  const id = RESULT_MARK + session;
+  const before = leases.bytes;
   leases.set(id, { id, createRevision: revision, revision, lockDelayMs: KEPT_MS, delayedKeys: [], result });
   return leases.bytes - before;
 }

@@ -151,7 +151,8 @@ export class Contents {
 
   /** Returns the sum that the digest would have after replaying these changes. */
   sumAfter(records: readonly InstanceChanges[]): number {
-    const [rows, leases] = [new Map<string, Row | undefined>(), new Map<string, StoredLease | undefined>()];
+    const rows = new Map<string, Row | undefined>();
+    const leases = new Map<string, StoredLease | undefined>();
     for (const [, changes] of records) {
       for (const change of changes) {
         if (isKeyChange(change)) rows.set(change[0], change[1] === null ? undefined : change);
@@ -164,7 +165,8 @@ export class Contents {
 
   /** Returns the page at a cursor, and its weight. That exceeds `maxWeight` only if the page has a single item. */
   page(cursor: Cursor, maxWeight: number): readonly [page: Page, weight: number] {
-    const [rows, leases]: [Row[], StoredLease[]] = [[], []];
+    const rows: Row[] = [];
+    const leases: StoredLease[] = [];
     let weight = 0;
     const fits = (item: Change) => {
       const more = changeBytes(item) + OVERHEAD_BYTES;

@@ -72,7 +72,8 @@ export class LeaseClock {
 function thinned(marks: readonly Mark[], nowMs: number): Mark[] {
   const kept: Mark[] = [];
   for (const [index, mark] of marks.entries()) {
-    const [older, newer] = [kept.at(-1), marks[index + 1]];
+    const older = kept.at(-1);
+    const newer = marks[index + 1];
     if (!older || !newer || newer[1] - older[1] > MAX_LOST_SHARE * (nowMs - older[1])) kept.push(mark);
   }
   return kept;

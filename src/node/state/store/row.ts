@@ -132,7 +132,8 @@ function pick(source: { readonly [N in Name]?: unknown }, names: readonly Name[]
 }
 
 export function isSameContent(a: ContentAttributes, b: ContentAttributes): boolean {
-  const [first, second] = [pickContent(a), pickContent(b)];
+  const first = pickContent(a);
+  const second = pickContent(b);
   return CONTENT_NAMES.every((name) => first?.[name] === second?.[name]);
 }
 

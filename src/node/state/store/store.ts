@@ -253,8 +253,12 @@ export class Store {
 
   /** Returns a function that undoes all later commits, except for their rows. */
   mark(): () => void {
-    const [state, announced, { length }] = [this.save(), this.#announced, this.#announced];
-    const [count, weight, revision] = [this.#committed.length, this.#committedWeight, this.#lastRevision];
+    const state = this.save();
+    const announced = this.#announced;
+    const { length } = this.#announced;
+    const count = this.#committed.length;
+    const weight = this.#committedWeight;
+    const revision = this.#lastRevision;
     return () => {
       this.restore(state);
       announced.length = length;

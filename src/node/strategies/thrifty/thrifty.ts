@@ -18,7 +18,8 @@ const MAX_LAG_MS = 25;
 type Send = Extract<Effect, { kind: "send" }>;
 
 /** What may be held for one peer. It arrives as a burst, which must fit in the peer's receive buffer. */
-const [MAX_COUNT, MAX_BYTES] = [24, 64_000];
+const MAX_COUNT = 24;
+const MAX_BYTES = 64_000;
 
 /** The accepts and polls that one peer has not been sent yet, oldest first. */
 class HeldRequests {

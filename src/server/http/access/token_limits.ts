@@ -62,7 +62,8 @@ export class TokenLimits {
 
   /** Throws `NotSent`, or returns what to call when the write has an outcome. Only growth is refused. */
   admit(token: Token, steps: readonly Step[]): Release | null {
-    const [{ name, maxBytes = Infinity, maxLeases = Infinity }, { store }] = [token, this.node.state];
+    const { name, maxBytes = Infinity, maxLeases = Infinity } = token;
+    const { store } = this.node.state;
     const mayUseReserve = this.#hasSeveralWriters && steps.some((step) => step.op === "grant" || usesLease(step));
     if (name === null || store === null || (!mayUseReserve && maxBytes === Infinity && maxLeases === Infinity)) {
       return null;
@@ -71,7 +72,8 @@ export class TokenLimits {
     const account = ledger?.accounts.get(name);
     if (account === undefined) return null;
     if (!this.#inFlight.has(name)) this.#inFlight.set(name, zeroAmounts());
-    const [growth, inFlight] = [growthOf(steps, store), this.#inFlight.get(name)!];
+    const growth = growthOf(steps, store);
+    const inFlight = this.#inFlight.get(name)!;
     const exceeds = (measure: Measure, limit: number) =>
       growth[measure] > 0 && account.stored[measure] + inFlight[measure] + growth[measure] > limit;
     const set = (option: string) =>
@@ -119,7 +121,9 @@ export class TokenLimits {
 
   #refuse(code: string, token: string, text: string, next: string): never {
     const storedNow = () => this.#ledger?.accounts.get(token)?.stored ?? zeroAmounts();
-    const [tokens, before, { quota }] = [this.#tokens, { ...storedNow() }, this.node.state];
+    const tokens = this.#tokens;
+    const before = { ...storedNow() };
+    const { quota } = this.node.state;
     const isOver = () =>
       this.#tokens !== tokens || this.node.state.quota !== quota ||
       MEASURES.some((measure) => storedNow()[measure] < before[measure] / 2);

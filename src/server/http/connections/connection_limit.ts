@@ -9,7 +9,8 @@ const NEW_CONNECTIONS = 16;
 /** File descriptors that are kept free for new connections, and for the node's files and peers. */
 const RESERVED_FILES = NEW_CONNECTIONS + 40;
 /** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
-const [GRACE_MS, MIN_GRACE_MS] = [500, 20];
+const GRACE_MS = 500;
+const MIN_GRACE_MS = 20;
 const MAX_GROWTH_PER_MEASUREMENT = 64;
 const MEASURE_INTERVAL_MS = 1000;
 
@@ -33,7 +34,8 @@ export class ConnectionLimit {
 
   /** Makes room for a connection that has been accepted. Returns `false` if it cannot yet. */
   makeRoom(): boolean {
-    const [size, nowMs] = [this.pool.used + this.#new.size, this.now()];
+    const size = this.pool.used + this.#new.size;
+    const nowMs = this.now();
     if (size < NEW_CONNECTIONS) return true;
     // Measure again periodically, because the rest of the node opens and closes files too.
     if (nowMs - this.#measuredAtMs >= MEASURE_INTERVAL_MS || (size >= this.pool.limit && !this.#isExact)) {
@@ -52,7 +54,9 @@ export class ConnectionLimit {
   }
 
   admit(address: Deno.NetAddr, close: () => void): Admitted {
-    let [owner, release, isOpen]: [string | null, Release | null, boolean] = [null, null, true];
+    let owner: string | null = null;
+    let release: Release | null = null;
+    let isOpen = true;
     const link: Admitted = {
       address,
       idleSinceMs: this.now(),

@@ -98,7 +98,8 @@ export class Exchange implements HttpRequest, Holder {
       }
       return;
     }
-    const [reader, { signal }] = [body.getReader(), this];
+    const reader = body.getReader();
+    const { signal } = this;
     const cancel = (): void => void reader.cancel().catch(() => {});
     signal.addEventListener("abort", cancel);
     if (signal.aborted) cancel();

@@ -13,7 +13,8 @@ const MAX_HEAD_BYTES = 65_536;
 /** Closing a connection with unread input resets it, and the client may lose the response. So this much of a body is skipped. */
 const MAX_SKIPPED_BYTES = 16_000_000;
 const HTTP2_PREFACE = "PRI * HTTP/2.0\r";
-const [CR, LF] = [13, 10];
+const CR = 13;
+const LF = 10;
 const NOTHING = new Uint8Array();
 const CRLF = encodeText("\r\n");
 

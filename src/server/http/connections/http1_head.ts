@@ -42,7 +42,8 @@ export function parseHead(lines: readonly string[]): RequestHead {
     const colon = line.indexOf(":");
     headers.add(line.slice(0, colon).toLowerCase(), trimmed(line, colon + 1));
   }
-  const [host, connection] = [headers.get("host") ?? "localhost", headers.get("connection") ?? ""];
+  const host = headers.get("host") ?? "localhost";
+  const connection = headers.get("connection") ?? "";
   if (host.includes(", ")) malformed("it has two Host headers");
   const path = decodeTarget(target!) ?? malformed("its path is not UTF-8");
   return {
@@ -70,7 +71,8 @@ export function decodeTarget(target: string): string | null {
 }
 
 function lengthOf(headers: Fields): number | null {
-  const [encoding, length] = [headers.get("transfer-encoding"), headers.get("content-length")];
+  const encoding = headers.get("transfer-encoding");
+  const length = headers.get("content-length");
   if (encoding === null && length === null) return 0;
   if (encoding === null) {
     return Number(/^(\d{1,15})(?:, \1)*$/.exec(length!)?.[1] ?? malformed("of its Content-Length"));

@@ -9,7 +9,9 @@ import { decodeTarget, Fields, MAX_FIELDS } from "./http1_head.ts";
 import { resetStreamOf, withoutResets } from "./http2_resets.ts";
 
 /** An upload that waits for its turn buffers a whole window. So a connection with more than a few large ones gets narrow windows. */
-const [WIDE_BYTES, NARROW_BYTES, FEW_UPLOADS] = [2 ** 20, 2 ** 16, 4];
+const WIDE_BYTES = 2 ** 20;
+const NARROW_BYTES = 2 ** 16;
+const FEW_UPLOADS = 4;
 const OPTIONS = {
   settings: { maxConcurrentStreams: 200, initialWindowSize: WIDE_BYTES },
   /** In megabytes. Each stream may have one piece of its response queued. */
@@ -37,7 +39,8 @@ export async function serveHttp2(
   let sent: Promise<unknown> = Promise.resolve();
   let turn: Promise<unknown> | null = null;
   const requests = new Map<number, ServerHttp2Stream>();
-  let [newestId, cancelledId] = [0, 0];
+  let newestId = 0;
+  let cancelledId = 0;
   const frames = withoutResets(input, () => newestId, (id) => {
     cancelledId = id;
     requests.get(id)?.destroy(BROKEN_OFF);
@@ -55,10 +58,12 @@ export async function serveHttp2(
   });
   const session = globalThis.process.getBuiltinModule("node:http2").performServerHandshake(socket, OPTIONS);
   // Deno 2.9 calls these while nghttp2 is reading a GOAWAY. Freeing the session there can abort the process.
-  const [close, destroy] = [session.close.bind(session), session.destroy.bind(session)];
+  const close = session.close.bind(session);
+  const destroy = session.destroy.bind(session);
   Object.assign(session, { close: () => void setImmediate(() => close()), destroy: end });
   session.setLocalWindowSize(WIDE_BYTES);
-  let [uploads, isNarrow] = [0, false];
+  let uploads = 0;
+  let isNarrow = false;
   const countUploads = (change: number): void => {
     uploads += change;
     const mustChange = isNarrow ? uploads === 0 && !session.pendingSettingsAck : uploads > FEW_UPLOADS;

@@ -2,7 +2,9 @@
 // `streamResetBurst` and `streamResetRate`, which would raise that limit. Resets by the server are not limited.
 import { concat } from "../../../system/platform/bytes.ts";
 
-const [PREFACE_BYTES, HEAD_BYTES, RESET_BYTES] = [24, 9, 13];
+const PREFACE_BYTES = 24;
+const HEAD_BYTES = 9;
+const RESET_BYTES = 13;
 /** The length and type with which a RST_STREAM frame begins (RFC 9113, section 6.4). */
 const RESET_START = 0x000004_03;
 

@@ -1,6 +1,8 @@
 import type { AcceptMessage, BaseChain, Constructor } from "@paxos/paxos";
 
-const [RESEND_MS, BACKOFF_MS, TAKEOVER_MS] = [200, 50, 2000];
+const RESEND_MS = 200;
+const BACKOFF_MS = 50;
+const TAKEOVER_MS = 2000;
 
 export default function MyResolution(Base: Constructor<BaseChain>): Constructor<BaseChain> {
   return class extends Base {

@@ -137,7 +137,8 @@ Deno.test("a forced removal that has timed out lends no force to a patient one (
   cluster.isLost = (_from, _to, { type }) => type === "prepare" || type === "accept";
   remove(cluster, "A", "B", { timeoutMs: 30_000 });
   remove(cluster, "A", "B", { force: true, timeoutMs: 100 });
-  const [{ memberChanges }, change] = [cluster.node("A"), { kind: "remove", name: "B", instead: "b0" } as const];
+  const { memberChanges } = cluster.node("A");
+  const change = { kind: "remove", name: "B", instead: "b0" } as const;
   cluster.run(50);
   assert(memberChanges.isForced(change));
   cluster.run(100);

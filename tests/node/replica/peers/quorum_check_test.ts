@@ -24,7 +24,8 @@ Deno.test("in a star partition only the hub proposes, and the other nodes redire
 
   const before = cluster.trace.length;
   for (let write = 0; write < 20; write++) {
-    const [beganMs, answer] = [cluster.nowMs, cluster.propose("A", `${write}`)];
+    const beganMs = cluster.nowMs;
+    const answer = cluster.propose("A", `${write}`);
     assert(cluster.runUntil(() => answer.length > 0, 1000));
     assert(cluster.nowMs - beganMs <= 5, `a write took ${cluster.nowMs - beganMs} ms`);
   }

@@ -24,7 +24,8 @@ function master(): Lease {
 }
 
 Deno.test("the master measures a lease from its first proposal, and followers from learning it (L1)", () => {
-  const [own, other] = [master(), begun("b")];
+  const own = master();
+  const other = begun("b");
   own.originate(3, 900);
   other.learn(A, 3, 150);
   assertEquals([own.isMaster(1049), own.isMaster(1050)], [true, false]);

@@ -35,7 +35,8 @@ export class Bands {
       const ends = majority.members.toSorted((a, b) => Number(b === proposer) - Number(a === proposer))
         .map((name) => places.get(name)!);
       lines.forEach((line, index) => {
-        const [from, to] = [ends[index]!, ends[index + 1]!];
+        const from = ends[index]!;
+        const to = ends[index + 1]!;
         set(line, { x1: from.x, y1: from.y, x2: to.x, y2: to.y, "stroke-width": width });
       });
       label.classList.toggle("flat", Math.abs(ends[0]!.y - ends.at(-1)!.y) < 1);

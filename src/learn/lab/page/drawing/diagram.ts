@@ -77,7 +77,9 @@ export class Diagram {
   }
 
   #select(): void {
-    const [selected, current, list] = [this.#selected, this.#current, this.#list];
+    const selected = this.#selected;
+    const current = this.#current;
+    const list = this.#list;
     for (const stop of this.#svg.querySelectorAll(".stop")) stop.ariaSelected = String(stop.id === `event-${selected}`);
     const row = this.#rows[selected] ?? null;
     const earlier = this.#rows.findLastIndex(({ event }) => (event.id ?? Infinity) <= this.#since);
@@ -88,7 +90,8 @@ export class Diagram {
     set(list, { "aria-activedescendant": selected >= 0 && `event-${selected}`, "data-rewound": current !== null });
     // Only the diagram scrolls. `scrollIntoView` would move the page too.
     const scale = this.#svg.clientWidth / width;
-    const [y, room] = [(row?.y ?? 0) * scale, list.clientHeight];
+    const y = (row?.y ?? 0) * scale;
+    const room = list.clientHeight;
     if (current === null) list.scrollTop = list.scrollHeight;
     else if (y < list.scrollTop + room * 0.05 || y > list.scrollTop + room * 0.85) list.scrollTop = y - room / 2;
   }

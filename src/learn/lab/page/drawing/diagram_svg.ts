@@ -91,7 +91,8 @@ function drawArrow({ event: { message }, arrow }: Row): SVGElement {
   // A message to the sender itself swings out of the lane.
   const bend = { x: (from.x + to.x) / 2 + (from.x === to.x ? 40 : 0), y: (from.y + to.y) / 2 };
   const degrees = Math.atan2(to.y - bend.y, to.x - bend.x) * 180 / Math.PI;
-  const [place, turn] = [`translate(${to.x},${to.y})`, `rotate(${degrees})`];
+  const place = `translate(${to.x},${to.y})`;
+  const turn = `rotate(${degrees})`;
   const tip = {
     arrived: { d: label === "" ? "M-4,0 l-8,-3 v6z" : "M-5,0 l-10,-4 v8z", transform: `${place} ${turn}` },
     lost: { d: label === "" ? "M-3,-3 l6,6 m0,-6 l-6,6" : "M-5,-5 l10,10 m0,-10 l-10,10", transform: place },

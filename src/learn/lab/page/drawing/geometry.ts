@@ -23,8 +23,10 @@ const GAP = 6;
 
 /** Returns the centres of the nodes. Two stand in opposite corners, which gives them the longest wire. */
 export function placeNodes(count: number, stage: Size, card: Size, layout: Layout = "ring"): Point[] {
-  const [left, top] = [card.width / 2 + 4, card.height / 2 + 4];
-  const [right, bottom] = [stage.width - left, stage.height - top];
+  const left = card.width / 2 + 4;
+  const top = card.height / 2 + 4;
+  const right = stage.width - left;
+  const bottom = stage.height - top;
   const part = (index: number, from: number, to: number) => from + (index / (count - 1)) * (to - from);
   const indexes = Array.from({ length: count }, (_, index) => index);
   if (count === 2) return [{ x: left, y: top }, { x: right, y: bottom }];
@@ -34,7 +36,8 @@ export function placeNodes(count: number, stage: Size, card: Size, layout: Layou
     return { x: Math.cos(angle), y: Math.sin(angle) };
   });
   const stretch = (values: readonly number[], from: number, to: number) => {
-    const [min, max] = [Math.min(...values), Math.max(...values)];
+    const min = Math.min(...values);
+    const max = Math.max(...values);
     return values.map((value) => from + (value - min) / (max - min) * (to - from));
   };
   const xs = stretch(places.map(({ x }) => x), left, right);
@@ -49,7 +52,8 @@ export function middleOf(points: readonly Point[]): Point {
 
 /** Positions a band's label beside the band, away from the other nodes. */
 export function besideBand(ends: readonly Point[], all: readonly Point[], band: number, text: Size): Point {
-  const [middle, centre] = [middleOf(ends), middleOf(all)];
+  const middle = middleOf(ends);
+  const centre = middleOf(all);
   const along = { x: ends.at(-1)!.x - ends[0]!.x, y: ends.at(-1)!.y - ends[0]!.y };
   const length = Math.hypot(along.x, along.y) || 1;
   let aside = { x: -along.y / length, y: along.x / length };
@@ -129,7 +133,8 @@ export function overlap(a: Box, b: Box): boolean {
 
 /** Returns the closest place on the stage at which the box touches no other; `null` if the stage is full. */
 export function nearestFree(wanted: Box, taken: readonly Box[], stage: Size): Box | null {
-  const [left, top] = [wanted.width / 2, wanted.height / 2];
+  const left = wanted.width / 2;
+  const top = wanted.height / 2;
   // The candidate coordinates are the wanted one, the edges of the stage, and those next to another box.
   const beside = (at: number, size: number, half: number) => [-1, 1].map((to) => at + to * (size / 2 + half + GAP));
   const xs = [wanted.x, left, stage.width - left, ...taken.flatMap(({ x, width }) => beside(x, width, left))];

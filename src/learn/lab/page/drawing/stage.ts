@@ -112,7 +112,8 @@ export class Stage {
     const { flight, isLost } = moment;
     const message = flight && this.#elementOf(flight);
     if (!flight || !message || this.#past !== null) return;
-    const [from, to] = [this.#places.get(flight.from)!, this.#places.get(flight.to)!];
+    const from = this.#places.get(flight.from)!;
+    const to = this.#places.get(flight.to)!;
     const [x, y] = ["--x", "--y"].map((name) => parseFloat(message.style.getPropertyValue(name)));
     // It ends at the edge of the receiver's card, or well before it.
     const end = { x: to.x + (from.x - to.x) * 0.15, y: to.y + (from.y - to.y) * 0.15 };
@@ -136,7 +137,8 @@ export class Stage {
   }
 
   #draw(): void {
-    const [moment, visibility] = [this.visible, this.#visibility];
+    const moment = this.visible;
+    const visibility = this.#visibility;
     if (moment === null || visibility === null || this.element.clientWidth === 0) return;
     const names = [...moment.nodes.keys()];
     if (names.join() !== [...this.#cards.keys()].join()) this.#setUp(names);
@@ -194,7 +196,8 @@ export class Stage {
     const isCut = moment.cuts.has(`${a}>${b}`) || moment.cuts.has(`${b}>${a}`);
     // In a row a cut link would run through the node between its ends.
     if (isCut && this.layout === "row") return [];
-    const [from, to] = [this.#places.get(a)!, this.#places.get(b)!];
+    const from = this.#places.get(a)!;
+    const to = this.#places.get(b)!;
     const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
     const length = Math.hypot(to.x - from.x, to.y - from.y);
     const oneWay = oneWayCut(a, b, moment);

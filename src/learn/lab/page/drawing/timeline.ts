@@ -26,7 +26,8 @@ export class Timeline {
     this.element = this.#diagram.element;
     this.#diagram.heading.append(this.#words, this.#return);
     stage.watch(() => {
-      const [moment, present] = [stage.moment!, this.#present];
+      const moment = stage.moment!;
+      const present = this.#present;
       const isPast = goTo !== undefined && present?.history === moment.history && moment.index < present!.index;
       if (!isPast) this.#present = moment;
       // Draw at most once per frame, because many moments may pass within one.
