@@ -1,8 +1,9 @@
 /**
  * The nodes of `paxos serve` and the simulator, and their parts.
  *
- * A node is a synchronous state machine. An `EffectLoop` runs it: it processes the inputs, saves the state, and only then sends messages.
- * You provide the network, the storage and the clock. This example runs three nodes in one process, without a disk:
+ * A node is a synchronous state machine. An `EffectLoop` runs it: it processes the inputs, saves the state, and only
+ * then sends messages. You provide the network, the storage and the clock. This example runs three nodes in one
+ * process, without a disk:
  *
  * ```ts
  * import { DEFAULT_SETTINGS, describeEntry, EffectLoop, PlainNode } from "@paxos/paxos";
@@ -17,7 +18,8 @@
  *   const store = { save: (_state: unknown, done: (error: Error | null) => void) => done(null) };
  *   const loop = new EffectLoop(node, store, {
  *     send: (to, message) => queueMicrotask(() => loops.get(to)?.push({ kind: "message", from: name, message })),
- *     respond: (_to, response) => response.result === "proposed" && chosen.resolve(`instance ${response.instanceNumber}`),
+ *     respond: (_to, response) =>
+ *       response.result === "proposed" && chosen.resolve(`instance ${response.instanceNumber}`),
  *     setTimer(name, delayMs, fire) {
  *       clearTimeout(timers.get(name));
  *       timers.set(name, setTimeout(fire, delayMs));
@@ -38,8 +40,8 @@
  * for (const loop of loops.values()) loop.stop();
  * ```
  *
- * Your own strategy overrides a hook of the node. `paxos serve A --node FILE.ts` runs such a class, and `paxos sim --node FILE.ts` tests
- * it in storms:
+ * Your own strategy overrides a hook of the node. `paxos serve A --node FILE.ts` runs such a class, and
+ * `paxos sim --node FILE.ts` tests it in storms:
  *
  * ```ts
  * import { type Constructor, MasterLease, ReplicatedValue, Resolution, Synchronization } from "@paxos/paxos";
@@ -59,15 +61,24 @@
  * Every shipped strategy is exported, so you can choose your own combination:
  *
  * ```ts
- * import { DistinguishedLearner, Following, LeadershipTransfer, MasterLease, PlainNode, SingleRoundTrip, StableLeader, Thrifty } from "@paxos/paxos";
+ * import {
+ *   DistinguishedLearner,
+ *   Following,
+ *   LeadershipTransfer,
+ *   MasterLease,
+ *   PlainNode,
+ *   SingleRoundTrip,
+ *   StableLeader,
+ *   Thrifty,
+ * } from "@paxos/paxos";
  *
  * export class WithoutPhase1 extends Following(DistinguishedLearner(SingleRoundTrip(PlainNode))) {}
  * export class WithoutLeases extends Thrifty(StableLeader(PlainNode)) {}
  * export class WithMaster extends LeadershipTransfer(MasterLease(PlainNode)) {}
  * ```
  *
- * By default nodes replicate a small key-value store. You can use another state machine, such as this extension. Here node A may become master,
- * and node B only follows:
+ * By default nodes replicate a small key-value store. You can use another state machine, such as this extension. Here
+ * node A may become master, and node B only follows:
  *
  * ```ts
  * import { type Command, DEFAULT_SETTINGS, FollowingNode, MasterNode, Values } from "@paxos/paxos";
@@ -102,7 +113,8 @@ import { Synchronization as synchronization } from "./paxos/strategies/synchroni
 import { SingleRoundTrip as singleRoundTrip } from "./paxos/strategies/single_round_trip.ts";
 import type { Chain } from "./node/replica/chain.ts";
 
-// These three strategies work on any `BaseChain`. Their public types name `Chain`, which programs derive their own types from.
+// These three strategies work on any `BaseChain`. Their public types name `Chain`, which programs derive their own
+// types from.
 
 /** Drives instances to a decision: it retransmits, backs off after a nack, and takes over from a silent proposer. */
 export const Resolution: <B extends Constructor<Chain>>(Base: B) => B & Constructor<Resolving> = resolution;

@@ -33,8 +33,8 @@ const SLOWEST = [
   "tests/promises/store_test.ts",
 ];
 /**
- * The long suite runs these files last, one at a time. They fail if a node misses one of its own deadlines, such as the 400 ms for which
- * `/readyz` waits for the peers, so beside other files they would measure the host.
+ * The long suite runs these files last, one at a time. They fail if a node misses one of its own deadlines, such as the
+ * 400 ms for which `/readyz` waits for the peers, so beside other files they would measure the host.
  */
 const EXCLUSIVE = ["tests/server/consul/leaks_test.ts"];
 

@@ -63,7 +63,9 @@ function usage(group: string): string {
   return [`Usage: deno task ${group} NAME [ARGUMENT...]`, "", ...lines].join("\n");
 }
 
-/** Uses a child process, because the scripts read `Deno.args` and `import.meta.main`, and differ in their permissions. */
+/**
+ * Uses a child process, because the scripts read `Deno.args` and `import.meta.main`, and differ in their permissions.
+ */
 async function run([script, , flags = ["-A", "--unstable-net"]]: Task, args: readonly string[]): Promise<number> {
   const { os } = Deno.build;
   // On Windows, the console signals every attached process itself.

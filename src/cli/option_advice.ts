@@ -1,4 +1,5 @@
-// Advice for a user who gives a command an option that only other commands have: how to get the same effect with this command.
+// Advice for a user who gives a command an option that only other commands have: how to get the same effect with this
+// command.
 import { didYouMean } from "../system/platform/spelling.ts";
 import { DASH_ADVICE, optionsOf, SurplusArgument, type UnknownOption } from "./shared/arguments.ts";
 import type { Description } from "./shared/command.ts";
@@ -47,7 +48,8 @@ const CONNECTION: Advice = [
 
 const ADVICE: Readonly<Record<string, Advice>> = {
   "--prefix": PREFIX,
-  // These get advice instead of being aliases of --prefix: they suggest a folder, but the prefix `app` also matches `app2/`.
+  // These get advice instead of being aliases of --prefix: they suggest a folder, but the prefix `app` also matches
+  // `app2/`.
   "--recurse": PREFIX,
   "--recursive": PREFIX,
   "--all": [
@@ -133,7 +135,10 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "--ca-file": CONNECTION,
 };
 
-/** Advice for a surplus argument, for commands that take it as an option although similar commands take it as an argument. */
+/**
+ * Advice for a surplus argument, for commands that take it as an option although similar commands take it as an
+ * argument.
+ */
 const ARGUMENTS: Advice = [
   [/^kv export$/, "To write a file, use --output FILE"],
   [/^(backup|restore)$/, "To select keys, use --prefix PREFIX"],

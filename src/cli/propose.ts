@@ -28,7 +28,8 @@ export const propose: Command = command({
     "expect-instance N": "write only if instance N chose the current value (`paxos get --json` prints it)",
     ...WRITE_TIMEOUT,
     "no-wait": "send the value and exit immediately; it may be lost",
-    // Declare --node explicitly. As an alias of the parameter NODE, its argument would be taken for VALUE if that is missing.
+    // Declare --node explicitly. As an alias of the parameter NODE, its argument would be taken for VALUE if that is
+    // missing.
     ...NODE,
     ...QUIET,
     ...JSON_OUTPUT,

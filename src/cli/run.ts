@@ -10,7 +10,8 @@ export const MIN_DENO = "2.9.0";
 
 export async function main(): Promise<never> {
   if (Deno.pid === 1) (await import("./shared/signals.ts")).exitOnUnhandledSignals();
-  // Only `serve` and `bench` need many connections. The commands that `elect` and `watch` run keep the limit that their user has set.
+  // Only `serve` and `bench` need many connections. The commands that `elect` and `watch` run keep the limit that their
+  // user has set.
   if (Deno.build.standalone && ["serve", "bench"].includes(Deno.args[0] ?? "")) {
     (await import("./shared/file_limit.ts")).raiseFileLimit();
   }

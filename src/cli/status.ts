@@ -42,7 +42,8 @@ export const status: Command = command({
     const timeoutMs = statusTimeoutMs(given.timeout);
     const reports = await askNodes(client, { timeoutMs, reach: true }, names);
     const findings = findingsOf(reports, { config: given.config });
-    // Findings about space leave the status healthy, because scripts wait for that and a filling store must not hold them up.
+    // Findings about space leave the status healthy, because scripts wait for that and a filling store must not hold
+    // them up.
     const isHealthy = findings.every(isAboutSpace);
     const colour = colours(terminal.isInteractive && !given.json, terminal.env("NO_COLOR"));
     const print = (text: string, paint = (text: string) => text) => {

@@ -39,7 +39,8 @@ export const verify: Command = command({
     throw new ConfigurationError(`${backup.source} is no backup, because it lacks ${lacking}. ${advice}.`);
   }
   const bytes = checkedStoreBytes(backup);
-  // No release writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means that the file has changed.
+  // No release writes a file that makes the reader warn, so a warning, such as of a damaged checksum name, means that
+  // the file has changed.
   const isDamaged = peer ? backup.hasLostText : hasWarned;
   const [code, verdict] = backup.isIntact
     ? [EXIT.done, "is intact: its checksum matches"]

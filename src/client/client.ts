@@ -93,12 +93,12 @@ const KEY_HINT = " To use a key, pass { key }.";
 /**
  * Talks to the nodes of one cluster.
  *
- * Every call ends by its deadline. Requests are resent until they are answered. If a call names no node, the client first asks the one that
- * answered last, and then the others. Each update has a session and sequence number, so it is applied only once, even if several
- * nodes receive it. At most 64 updates can be outstanding; others wait.
+ * Every call ends by its deadline. Requests are resent until they are answered. If a call names no node, the client
+ * first asks the one that answered last, and then the others. Each update has a session and sequence number, so it is
+ * applied only once, even if several nodes receive it. At most 64 updates can be outstanding; others wait.
  *
- * It learns new addresses from the members, or else from `locate`. It follows a recovered or re-created cluster once a quorum has the new
- * `clusterId`; pending writes then end as `unknown`.
+ * It learns new addresses from the members, or else from `locate`. It follows a recovered or re-created cluster once a
+ * quorum has the new `clusterId`; pending writes then end as `unknown`.
  *
  * This example turns on a feature flag, unless somebody has changed it in the meantime, and then watches it:
  *
@@ -151,8 +151,8 @@ export class PaxosClient extends ComposedCalls {
   readonly outages: OutageMonitor;
 
   /**
-   * Opens a client that needs only HTTPS and a token. It waits up to 2 s for a first answer. If there is none, it rejects with a
-   * `ConfigurationError` for a wrong token, certificate or URL, but not for nodes that are down.
+   * Opens a client that needs only HTTPS and a token. It waits up to 2 s for a first answer. If there is none, it
+   * rejects with a `ConfigurationError` for a wrong token, certificate or URL, but not for nodes that are down.
    */
   static open(options: UrlOptions): Promise<PaxosClient>;
   /** @deprecated Name the cluster too. */
@@ -166,9 +166,10 @@ export class PaxosClient extends ComposedCalls {
   }
 
   /**
-   * Opens a client for the cluster in a configuration file. It finds the file like the command `paxos`: the given path, `$PAXOS_CONFIG`,
-   * or `paxos.json` in the current directory. Without one, it uses `PAXOS_URLS` or `PAXOS_NODES` and their related variables, or
-   * else the built-in configuration. It reads the addresses of a file again while the cluster cannot be reached.
+   * Opens a client for the cluster in a configuration file. It finds the file like the command `paxos`: the given path,
+   * `$PAXOS_CONFIG`, or `paxos.json` in the current directory. Without one, it uses `PAXOS_URLS` or `PAXOS_NODES` and
+   * their related variables, or else the built-in configuration. It reads the addresses of a file again while the
+   * cluster cannot be reached.
    */
   static fromConfig(path?: string, options: Pick<ClientOptions, "maxOutageMs"> = {}): Promise<PaxosClient> {
     const configuration = loadConfiguration({ configFile: path, allowsUrls: true });
@@ -297,11 +298,11 @@ export class PaxosClient extends ComposedCalls {
   /** @deprecated Use `watch({ node })`. */
   watch(node: string | null, options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   /**
-   * Returns each update once and in order, as soon as the node has applied it. Updates that have left the history are reported as
-   * a gap. If the cluster is recovered or re-created, a gap from instance 0 follows.
+   * Returns each update once and in order, as soon as the node has applied it. Updates that have left the history are
+   * reported as a gap. If the cluster is recovered or re-created, a gap from instance 0 follows.
    *
-   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it, or after
-   * `maxOutageMs` without a quorum.
+   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it,
+   * or after `maxOutageMs` without a quorum.
    */
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
@@ -310,8 +311,9 @@ export class PaxosClient extends ComposedCalls {
   }
 
   /**
-   * Returns the first changes of the built-in store above a revision, or a gap. Repeat it from `through` for more. It needs protocol version
-   * 4, which every store with a quota has. With `waits`, an unknown outcome is normal: nothing has changed.
+   * Returns the first changes of the built-in store above a revision, or a gap. Repeat it from `through` for more. It
+   * needs protocol version 4, which every store with a quota has. With `waits`, an unknown outcome is normal: nothing
+   * has changed.
    *
    * @internal
    */
@@ -353,20 +355,23 @@ export class PaxosClient extends ComposedCalls {
   }
 
   /**
-   * Sets the limit on the size of the store, from 1,000 to 1,000,000,000 bytes; rejects with a `RangeError` otherwise. A limit below the
-   * present use deletes nothing. The outcome is `not_chosen` if a member cannot hold a large store.
+   * Sets the limit on the size of the store, from 1,000 to 1,000,000,000 bytes; rejects with a `RangeError` otherwise.
+   * A limit below the present use deletes nothing. The outcome is `not_chosen` if a member cannot hold a large store.
    */
   async setQuota(bytes: number, options: CallOptions = {}): Promise<ProposeOutcome> {
     return this.#withAuthFailure(await setQuota(this.#router, bytes, options));
   }
 
-  /** Removes a member, which then shuts down. Without `force`, it is refused if the others would have no live quorum. */
+  /**
+   * Removes a member, which then shuts down. Without `force`, it is refused if the others would have no live quorum.
+   */
   remove(member: string, options: CallOptions & { readonly force?: boolean } = {}): Promise<ProposeOutcome> {
     return removeMember(this.#router, member, options);
   }
 
   /**
-   * Moves the cluster's instance number forward to at least this one. `paxos restore` uses it to keep fencing tokens rising.
+   * Moves the cluster's instance number forward to at least this one. `paxos restore` uses it to keep fencing tokens
+   * rising.
    *
    * @internal
    */
@@ -374,7 +379,10 @@ export class PaxosClient extends ComposedCalls {
     return advanceInstance(this.#router, instanceNumber, options);
   }
 
-  /** Closes the socket. Waiting calls end with an unknown outcome. Leases end too, but others get them only after their ttl. */
+  /**
+   * Closes the socket. Waiting calls end with an unknown outcome. Leases end too, but others get them only after their
+   * ttl.
+   */
   override close(): void {
     super.close();
     this.#router.close();

@@ -7,7 +7,10 @@ import { ConfigurationError } from "../system/platform/errors.ts";
 import type { NodeEvent } from "../server/host/log.ts";
 import type { Server } from "../server/host/server.ts";
 
-/** How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report why. */
+/**
+ * How long startup waits for the node to be ready. One with a full disk never is, and the client's calls then report
+ * why.
+ */
 const READY_TIMEOUT_MS = 5000;
 
 /** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
@@ -25,7 +28,9 @@ export function openLocalClient(
   return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
 }
 
-/** Wraps the program's `log` callback so that it never throws, which would interrupt the node in the middle of a step. */
+/**
+ * Wraps the program's `log` callback so that it never throws, which would interrupt the node in the middle of a step.
+ */
 export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: NodeEvent) => void {
   let hasFailed = false;
   return async (event) => {
@@ -38,7 +43,9 @@ export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: Nod
   };
 }
 
-/** Waits until a node without peers votes and has upgraded its state machine. A restarted master waits out its lease. */
+/**
+ * Waits until a node without peers votes and has upgraded its state machine. A restarted master waits out its lease.
+ */
 export async function untilReady({ node, finished }: Server): Promise<void> {
   let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
   finished.then(() => untilMs = 0);

@@ -1,6 +1,7 @@
 /**
- * Runs a durable node inside your own program, with its socket and state file, like `paxos serve`. It works on Deno, and as
- * `@paxos/client/server` on Node.js. The process stays yours: the node handles no signals or uncaught errors, and never exits.
+ * Runs a durable node inside your own program, with its socket and state file, like `paxos serve`. It works on Deno,
+ * and as `@paxos/client/server` on Node.js. The process stays yours: the node handles no signals or uncaught errors,
+ * and never exits.
  *
  * Without a name and a configuration, it runs a temporary one-node cluster, as for a test:
  *
@@ -77,8 +78,8 @@ export interface RunOptions {
 /** A running node. */
 export interface RunningNode {
   /**
-   * Resolves once the node has exited: with `null` if it was stopped or removed, otherwise with the error. If the program neither reads
-   * this property nor passes `log`, an error or removal is printed to stderr.
+   * Resolves once the node has exited: with `null` if it was stopped or removed, otherwise with the error. If the
+   * program neither reads this property nor passes `log`, an error or removal is printed to stderr.
    */
   readonly finished: Promise<Error | null>;
   /** A readable reason for the exit: stop, removal or an error message. `null` while the node is running. */
@@ -92,11 +93,17 @@ const machinesInUse = new WeakSet<StateMachine>();
 
 const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { host: "127.0.0.1", port: 0 } } };
 
-/** Starts a node, with a client that closes when the node ends. Rejects with an error that says what to do if that fails. */
+/**
+ * Starts a node, with a client that closes when the node ends. Rejects with an error that says what to do if that
+ * fails.
+ */
 export function runNode(
   options?: Partial<RunOptions>,
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
-/** Starts a named node. This overload is the last, because programs of 0.4 expect a name in `Parameters<typeof runNode>`. */
+/**
+ * Starts a named node. This overload is the last, because programs of 0.4 expect a name in
+ * `Parameters<typeof runNode>`.
+ */
 export function runNode(
   options: RunOptions,
 ): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;

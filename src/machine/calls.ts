@@ -11,8 +11,8 @@ const MAX_QUOTED = 60;
 const MAX_DEPTH = 64;
 
 /**
- * Properties of `Object.prototype`, rejected if the state `isObject`, to prevent prototype pollution through code such as `(state[user] ??=
- * {})[key] = value`. The list is hard-coded because it must be identical on every node.
+ * Properties of `Object.prototype`, rejected if the state `isObject`, to prevent prototype pollution through code such
+ * as `(state[user] ??= {})[key] = value`. The list is hard-coded because it must be identical on every node.
  */
 const INHERITED: ReadonlySet<unknown> = new Set([
   ...["constructor", "hasOwnProperty", "isPrototypeOf", "propertyIsEnumerable", "toLocaleString", "toString"],

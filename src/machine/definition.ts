@@ -15,7 +15,10 @@ export interface Edition {
 
 /** How nodes run the functions of one version of a machine. */
 export interface RunPolicy {
-  /** How long a command, a query or `upgrade` may run, in milliseconds. The node does nothing else meanwhile. The default is 5,000. */
+  /**
+   * How long a command, a query or `upgrade` may run, in milliseconds. The node does nothing else meanwhile. The
+   * default is 5,000.
+   */
   readonly timeLimitMs?: number;
   /** Runs each command on every node, instead of once. Commands must then be deterministic, and have no time limit. */
   readonly everyNode?: boolean;
@@ -32,14 +35,18 @@ export interface Moment {
 }
 
 /**
- * Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. A command is also
- * refused if it is `async` or exceeds a limit. With `initial`, so is an argument that names a property such as `constructor`.
+ * Functions that mutate the state. If one throws, its changes are rolled back and the client gets the error message. A
+ * command is also refused if it is `async` or exceeds a limit. With `initial`, so is an argument that names a property
+ * such as `constructor`.
  */
 export type Commands<State, More extends unknown[] = []> = Readonly<
   Record<string, (state: State, argument: never, moment: Moment, ...more: More) => unknown>
 >;
 
-/** Functions that read the state. If one throws, the read is refused. In a machine with `initial`, `now` is the time of the last command, and changes to the state are undone. */
+/**
+ * Functions that read the state. If one throws, the read is refused. In a machine with `initial`, `now` is the time of
+ * the last command, and changes to the state are undone.
+ */
 export type Queries<State> = Readonly<
   Record<string, (state: State, argument: never, moment: Pick<Moment, "now">) => unknown>
 >;
@@ -69,7 +76,10 @@ export interface Definition<State, Calls extends Commands<State>, Asks extends Q
   readonly commands: Calls;
   /** The functions that read the state. */
   readonly queries?: Asks;
-  /** Migrates the previous version's state. By default the state is kept as is. If it throws, the previous version stays. */
+  /**
+   * Migrates the previous version's state. By default the state is kept as is. If it throws, the previous version
+   * stays.
+   */
   upgrade?(old: never): State;
   /** Throws if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(state: State): void;

@@ -1,6 +1,6 @@
 /**
- * Replicated programs in a few lines. A machine has collections, commands that change them, and queries that read them. One node runs each
- * command, and all apply its writes in the same order.
+ * Replicated programs in a few lines. A machine has collections, commands that change them, and queries that read them.
+ * One node runs each command, and all apply its writes in the same order.
  *
  * ```ts
  * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
@@ -26,7 +26,8 @@
  * console.log(stock.ask("left", "chair")); // 3
  * ```
  *
- * `paxos serve A --node stock.ts` runs the machine that `stock.ts` exports by default, and `paxos sim --node stock.ts` tests it.
+ * `paxos serve A --node stock.ts` runs the machine that `stock.ts` exports by default, and `paxos sim --node stock.ts`
+ * tests it.
  *
  * `withSchema` validates an argument. The schema usually comes from a library such as Zod or Valibot:
  *
@@ -129,9 +130,11 @@ export function defineMachine(
 }
 
 /**
- * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is set.
+ * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is
+ * set.
  *
- * The timers that are due then run, with this `now`. If some fail, they are removed, and the first error is thrown after the last timer.
+ * The timers that are due then run, with this `now`. If some fail, they are removed, and the first error is thrown
+ * after the last timer.
  */
 export function setTime(machine: StateMachine, now: number): void {
   if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);

@@ -17,12 +17,14 @@ interface Issue {
 
 type Validation = { readonly value?: unknown; readonly issues?: readonly Issue[] };
 
-/** Maximum length of the path in a refusal. Refusals are truncated, so long keys would otherwise push out the message. */
+/**
+ * Maximum length of the path in a refusal. Refusals are truncated, so long keys would otherwise push out the message.
+ */
 const MAX_PATH = 150;
 
 /**
- * Returns a command or query that refuses an argument unless it matches the schema. Callers pass the schema's input, and `run` gets its
- * output. The schema must be synchronous.
+ * Returns a command or query that refuses an argument unless it matches the schema. Callers pass the schema's input,
+ * and `run` gets its output. The schema must be synchronous.
  */
 export function withSchema<Input, Output, State, Rest extends unknown[], Result>(
   schema: StandardSchema<Input, Output>,

@@ -1,6 +1,6 @@
 /**
- * The core of Paxos: the three roles that every node has, for one decision. You pass messages in by calling methods, and send what they
- * return. Network, disk and instance numbers are up to you.
+ * The core of Paxos: the three roles that every node has, for one decision. You pass messages in by calling methods,
+ * and send what they return. Network, disk and instance numbers are up to you.
  *
  * Two nodes decide. Each asks the other, and itself:
  *
@@ -27,8 +27,8 @@
  * // hello is chosen under 1.A
  * ```
  *
- * You can also use each role alone. An acceptor refuses IDs below its promise. A proposer that learns of an accepted value proposes that
- * value:
+ * You can also use each role alone. An acceptor refuses IDs below its promise. A proposer that learns of an accepted
+ * value proposes that value:
  *
  * ```ts
  * import { Acceptor, compareProposalIds, Proposer, sameProposalId } from "@paxos/paxos/core";

@@ -1,4 +1,5 @@
-// Three nodes that replicate one string, built from nothing but the files of the reading list. Kill any of them at any time.
+// Three nodes that replicate one string, built from nothing but the files of the reading list. Kill any of them at any
+// time.
 //
 //   deno task example A          runs node A, B or C, with its state in ./example-A.json
 //   deno task example A hello    asks node A to propose "hello"
@@ -37,8 +38,8 @@ class ValueChain extends BaseChain<string, string | null> {
   }
 }
 
-// Try leaving one out. Without `Resolution` nothing is proposed, without `Synchronization` a returning node stays behind, and
-// without `SingleRoundTrip` every value needs a prepare.
+// Try leaving one out. Without `Resolution` nothing is proposed, without `Synchronization` a returning node stays
+// behind, and without `SingleRoundTrip` every value needs a prepare.
 class ExampleNode extends SingleRoundTrip(Resolution(Synchronization(ValueChain))) {}
 
 const [name = "", proposal, ...rest] = Deno.args;

@@ -31,7 +31,9 @@ async function runDeno(cwd: string, args: string[]): Promise<number> {
   return (await new Deno.Command(Deno.execPath(), { args, cwd }).spawn().status).code;
 }
 
-/** Adds a bundle like that of npm/bundle.cjs, and a start.js that runs either it or the source. Returns an exit code. */
+/**
+ * Adds a bundle like that of npm/bundle.cjs, and a start.js that runs either it or the source. Returns an exit code.
+ */
 function addBundle(folder: string): Promise<number> {
   Deno.writeTextFileSync(
     `${folder}/start.js`,
@@ -57,8 +59,9 @@ async function compile(name: string, target: string): Promise<void> {
     // The cache has a predictable name in the shared temp folder, where another user could plant bytecode.
     "--no-code-cache",
     "--unstable-net",
-    // The compile runtime ignores DENO_V8_FLAGS, so the heap limit must suit the largest quota, whatever the store holds. With so
-    // high a limit, V8's first collection would come too late for a small host, so the initial size is set too.
+    // The compile runtime ignores DENO_V8_FLAGS, so the heap limit must suit the largest quota, whatever the store
+    // holds. With so high a limit, V8's first collection would come too late for a small host, so the initial size is
+    // set too.
     `${V8_FLAGS},--max-old-space-size=8192,--initial-old-space-size=32`,
     // Clients may use any port, and files may be anywhere.
     "--allow-net",

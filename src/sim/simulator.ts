@@ -1,5 +1,6 @@
 /**
- * The simulator. It runs the real node in a world full of faults, and checks every step. A seed determines the whole run.
+ * The simulator. It runs the real node in a world full of faults, and checks every step. A seed determines the whole
+ * run.
  *
  * This example runs storms with your own node, which counts the decisions that it learns:
  *

@@ -1,14 +1,15 @@
-// Measures a large store on three real nodes, beside an empty store and beside etcd with the same data, on the disk of TMPDIR.
-// It prints each row as soon as it is known. Linux only.
+// Measures a large store on three real nodes, beside an empty store and beside etcd with the same data, on the disk of
+// TMPDIR. It prints each row as soon as it is known. Linux only.
 //
 //   deno task bench capacity [--keys 1000000] [--value-bytes 270] [--master] [--no-etcd | --etcd PATH]
 //     [--rounds 3] [--seconds 2] [--warm-up 50000] [--overwrite-seconds N] [--only REGEXP] [--profile]
 //
-// A key counts 40 bytes besides its value, so `--value-bytes 950` stores 0.99 GB. `--rounds` and `--seconds` apply to the rates.
-// Before its rounds, each system gets `--warm-up` writes of that kind, or a tenth as many from a single client.
-// Before the disk is measured, as many random keys are overwritten as the store has; `--overwrite-seconds` sets a time instead.
-// `--only` selects among the phases rates, pauses, restart, disk and refill; puts is only the first rate, without the empty store.
-// `--profile` prints where the nodes of the full store spend their time, which slows them down, and skips the pauses.
+// A key counts 40 bytes besides its value, so `--value-bytes 950` stores 0.99 GB. `--rounds` and `--seconds` apply to
+// the rates. Before its rounds, each system gets `--warm-up` writes of that kind, or a tenth as many from a single
+// client. Before the disk is measured, as many random keys are overwritten as the store has; `--overwrite-seconds` sets
+// a time instead. `--only` selects among the phases rates, pauses, restart, disk and refill; puts is only the first
+// rate, without the empty store. `--profile` prints where the nodes of the full store spend their time, which slows
+// them down, and skips the pauses.
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { MAX_KEYS, MAX_QUOTA_BYTES } from "../../src/node/state/limits.ts";

@@ -13,7 +13,9 @@ const CHANGED = "the changed value";
 
 const http1 = (path: string) => Buffer.from(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
 
-/** The preface, empty settings, and a GET on stream 1. HPACK's static table has the method, the scheme and two names. */
+/**
+ * The preface, empty settings, and a GET on stream 1. HPACK's static table has the method, the scheme and two names.
+ */
 function http2(path: string): Buffer {
   const field = (index: number, value: string) => Buffer.from([index, value.length, ...Buffer.from(value)]);
   const headers = Buffer.concat([Buffer.of(0x82, 0x87), field(4, path), field(1, "localhost")]);

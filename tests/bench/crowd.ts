@@ -1,10 +1,11 @@
 // Thousands of independent clients connect, write simultaneously, and then write once per second:
 //
-//   deno task bench crowd [--clients 1500,5000] [--ways datagrams,connections,http,library] [--writes 5] [--runs 1] [--keys N]
+//   deno task bench crowd [--clients 1500,5000] [--ways datagrams,connections,http,library] [--writes 5] [--runs 1]
+//   [--keys N]
 //                         [--timeout SECONDS] [--starved] [--plain] [--systems paxos,etcd,bare,fair] [--etcd PATH]
 //
-// With `--starved` each node runs for 10 ms in every 100. Counts are sums over the runs, and the other figures are medians.
-// Fails if one write in a thousand ends as unknown. The shell must allow enough open files: `ulimit -n 20000`.
+// With `--starved` each node runs for 10 ms in every 100. Counts are sums over the runs, and the other figures are
+// medians. Fails if one write in a thousand ends as unknown. The shell must allow enough open files: `ulimit -n 20000`.
 import { Baseline } from "../../src/cli/bench/baseline.ts";
 import { percentile } from "../../src/cli/bench/load.ts";
 import { resourceUsage } from "../../src/cli/bench/processes.ts";

@@ -46,7 +46,10 @@ export class DataSet {
     return written;
   }
 
-  /** Runs closed-loop clients on random keys. Returns their successful writes, the time they took, and the latency of all. */
+  /**
+   * Runs closed-loop clients on random keys. Returns their successful writes, the time they took, and the latency of
+   * all.
+   */
   async run(
     operation: "put" | "compareAndSet",
     count: number,

@@ -1,6 +1,6 @@
-// Measures latency when the nodes are apart, beside etcd and optionally another version, on the same disk (TMPDIR). Each
-// node has a network namespace of its own, which needs root on Linux. A client is on its node's host, so a figure is what
-// the cluster adds.
+// Measures latency when the nodes are apart, beside etcd and optionally another version, on the same disk (TMPDIR).
+// Each node has a network namespace of its own, which needs root on Linux. A client is on its node's host, so a figure
+// is what the cluster adds.
 //
 //   deno task bench distance [--rtt 2,20] [--nodes 3,5] [--rounds 2] [--only REGEXP] [--systems etcd,default,master]
 //                            [--against VERSION|CHECKOUT] [--etcd PATH]
@@ -55,7 +55,10 @@ interface Workload {
   /** `clients` is the number at each of these nodes. */
   readonly at: "leader" | "follower" | "all nodes";
   readonly clients: number;
-  /** The mean pause of each client in round trips. If "occasional", the cluster gets single writes instead, and with "outage" one after each kill. */
+  /**
+   * The mean pause of each client in round trips. If "occasional", the cluster gets single writes instead, and with
+   * "outage" one after each kill.
+   */
   readonly pause: number | "occasional" | "outage";
 }
 
@@ -212,7 +215,10 @@ async function steadyLoad(system: RunningSystem, workload: Workload, pause: numb
   return latenciesMs;
 }
 
-/** Returns the latencies by system. All follow the same schedule, shifted so that their writes do not compete for the host. */
+/**
+ * Returns the latencies by system. All follow the same schedule, shifted so that their writes do not compete for the
+ * host.
+ */
 async function occasionalLoad(systems: readonly RunningSystem[], { at, operation }: Workload): Promise<number[][]> {
   using stack = new DisposableStack();
   const clients: LocalClient[][] = [];

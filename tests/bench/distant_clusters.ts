@@ -1,5 +1,5 @@
-// paxos and etcd with one node on each of several hosts, behind one interface. The last host is this process, which asks
-// from there who leads. Clusters can share the hosts. Their processes end with the hosts.
+// paxos and etcd with one node on each of several hosts, behind one interface. The last host is this process, which
+// asks from there who leads. Clusters can share the hosts. Their processes end with the hosts.
 import { PaxosClient } from "../../src/client/client.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import type { HostProcess, Hosts } from "../network/hosts.ts";

@@ -10,7 +10,10 @@ const SETTLE_MS = 3000;
 const RETRY_MS = 100;
 const TIMEOUT_MS = 10_000;
 
-/** Returns the times from a kill of the leader until a follower confirms a write. The last write precedes the kill by up to a second. */
+/**
+ * Returns the times from a kill of the leader until a follower confirms a write. The last write precedes the kill by up
+ * to a second.
+ */
 export async function measureOutages(cluster: DistantCluster, nodes: number, random: Random): Promise<number[]> {
   const outagesMs: number[] = [];
   while (outagesMs.length < KILLS_PER_ROUND) {

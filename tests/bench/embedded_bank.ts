@@ -1,4 +1,5 @@
-// A process of runtimes.ts. For each `Load` on standard input, it transfers money through its own node and prints the rate.
+// A process of runtimes.ts. For each `Load` on standard input, it transfers money through its own node and prints the
+// rate.
 import process from "node:process";
 import { createInterface } from "node:readline";
 import type Bank from "../machine/examples/bank.ts";

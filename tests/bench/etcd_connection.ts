@@ -1,5 +1,5 @@
-// Just enough gRPC for etcd's KV service, so that its benchmark clients are as light as those of paxos. Concurrent calls
-// share one write.
+// Just enough gRPC for etcd's KV service, so that its benchmark clients are as light as those of paxos. Concurrent
+// calls share one write.
 
 const DATA = 0;
 const HEADERS = 1;

@@ -147,7 +147,9 @@ function headersOf({ token }: System): [string, string][] {
   return token === undefined ? [] : [["Authorization", `Bearer ${token}`]];
 }
 
-/** Writes every key, and tries the workload's request on every node, because wrk would count a redirect as a success. */
+/**
+ * Writes every key, and tries the workload's request on every node, because wrk would count a redirect as a success.
+ */
 async function prepare(system: System, workload: Workload): Promise<void> {
   for (const method of new Set(["PUT", workload.method] as const)) {
     await all(KEYS.map(async (key, i) => {
@@ -240,7 +242,9 @@ async function startSystems(stack: AsyncDisposableStack, withSecret: boolean): P
   return started;
 }
 
-/** The systems with a secret get rows of their own. Those and the native rows repeat Consul's figure for the same load. */
+/**
+ * The systems with a secret get rows of their own. Those and the native rows repeat Consul's figure for the same load.
+ */
 function formatResults(results: Results): string[] {
   const all = [...results.values()].flatMap((row) => [...row.keys()]);
   const consul = all.find((heading) => heading.startsWith("Consul"));

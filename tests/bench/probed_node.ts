@@ -1,5 +1,6 @@
-// Runs `paxos` with a probe for event loop pauses. The line "start" on standard input starts a timer that fires every millisecond.
-// Any other line stops it, and prints "pauses" and a JSON array: the time between each two calls, and the part of it spent in syncs.
+// Runs `paxos` with a probe for event loop pauses. The line "start" on standard input starts a timer that fires every
+// millisecond. Any other line stops it, and prints "pauses" and a JSON array: the time between each two calls, and the
+// part of it spent in syncs.
 import { run } from "../../src/cli/run.ts";
 import { linesOf } from "../../src/cli/shared/lines.ts";
 import { systemTerminal } from "../../src/cli/shared/terminal.ts";

@@ -1,4 +1,5 @@
-// Profiles nodes that run profiled_node.ts. The samples are of the main thread's busy time, which includes waiting for a sync.
+// Profiles nodes that run profiled_node.ts. The samples are of the main thread's busy time, which includes waiting for
+// a sync.
 import type { Profiler } from "node:inspector";
 import { tmpdir } from "node:os";
 import { until } from "../support/until.ts";

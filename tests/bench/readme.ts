@@ -4,7 +4,9 @@ const PAGE = "src/docs/reference/benchmarks.md";
 
 export function speedSummary(): string {
   const page = Deno.readTextFileSync(new URL(PAGE, README)).replaceAll("**", "");
-  /** Returns the figures of the first row with this title. The peer's comes first, and then that of the default mode. */
+  /**
+   * Returns the figures of the first row with this title. The peer's comes first, and then that of the default mode.
+   */
   const cells = (title: string) =>
     new RegExp(`^\\| ${title} +\\|(.*)`, "m").exec(page)![1]!.split("|").map((cell) => cell.trim());
   /** The first table with a workload has its rates, followed by their ratios. */

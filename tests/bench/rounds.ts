@@ -50,8 +50,8 @@ export function medianOf(rounds: readonly Performance[], name: keyof Performance
 export type LoadRow = readonly [title: string, systems: readonly (readonly Performance[])[]];
 
 /**
- * Returns three tables of medians: the rates, the CPU times and the latencies. If `peer` names the first system, the rates are followed by
- * the ratios of the other systems to it.
+ * Returns three tables of medians: the rates, the CPU times and the latencies. If `peer` names the first system, the
+ * rates are followed by the ratios of the other systems to it.
  */
 export function formatLoads(headings: readonly string[], rows: readonly LoadRow[], peer?: string): string[] {
   const table = (title: string, name: keyof Performance, better: "higher" | "lower", hasRatios = false) =>

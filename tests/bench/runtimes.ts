@@ -1,5 +1,5 @@
-// Measures the bank's transfers on three embedded nodes, under Node.js and under Deno, on the disk of TMPDIR. Both run the same
-// program with the npm package of the last commit, and with the default flags of V8.
+// Measures the bank's transfers on three embedded nodes, under Node.js and under Deno, on the disk of TMPDIR. Both run
+// the same program with the npm package of the last commit, and with the default flags of V8.
 //
 //   deno task bench runtimes [--rounds 7] [--seconds 1]
 //

@@ -17,7 +17,10 @@ export function printTable(rows: Table): void {
   console.log(formatTable(rows));
 }
 
-/** Writes tables to the benchmarks page. Each replaces the first table after `heading` whose first column has the same title. */
+/**
+ * Writes tables to the benchmarks page. Each replaces the first table after `heading` whose first column has the same
+ * title.
+ */
 export function writeTables(heading: string, tables: readonly string[]): void {
   const page = new URL("../../src/docs/reference/benchmarks.md", import.meta.url);
   const text = Deno.readTextFileSync(page);
@@ -44,7 +47,10 @@ export function ratioCell(ours: number, peers: number): string {
   return Number.isFinite(ours / peers) ? `${formatRatio(ours / peers)}×` : "";
 }
 
-/** Formats competing figures, with the best in bold. All that print the same as the best are bold, and a figure without a rival is not. */
+/**
+ * Formats competing figures, with the best in bold. All that print the same as the best are bold, and a figure without
+ * a rival is not.
+ */
 export function withBestInBold(
   values: readonly number[],
   better: "higher" | "lower",

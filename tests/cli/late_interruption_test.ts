@@ -5,7 +5,10 @@ import { longTest } from "../permissions.ts";
 import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
 import { withFiles } from "./user_files.ts";
 
-/** The second reading of the clock after a command is the last one under the timer. A native sort cannot be interrupted, like a pause. */
+/**
+ * The second reading of the clock after a command is the last one under the timer. A native sort cannot be interrupted,
+ * like a pause.
+ */
 const PAUSING = `import { collection, defineMachine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
 const [now, numbers] = [performance.now.bind(performance), Float64Array.from({ length: 1e7 }, Math.random)];
 let readings = 0;

@@ -1,4 +1,5 @@
-// Builds the Dockerfile with Buildah, which needs no daemon. No image is pulled: a minimal Debian stands in for each base.
+// Builds the Dockerfile with Buildah, which needs no daemon. No image is pulled: a minimal Debian stands in for each
+// base.
 import { fromFileUrl } from "@std/path";
 import { runOrThrow } from "../network/hosts.ts";
 import { read } from "../support/documents.ts";

@@ -1,5 +1,5 @@
-// Fuzzes the codec and running nodes with random and mutated datagrams. No node may crash, lower its promise or its instance,
-// or answer an unauthenticated sender. Exits with code 1 on a violation:
+// Fuzzes the codec and running nodes with random and mutated datagrams. No node may crash, lower its promise or its
+// instance, or answer an unauthenticated sender. Exits with code 1 on a violation:
 //
 //   deno task fault fuzz [CODEC DATAGRAMS] [NODE DATAGRAMS] [SEED]
 import { fuzzCodec } from "./codec.ts";

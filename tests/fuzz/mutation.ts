@@ -23,7 +23,10 @@ const NUMBERS = [
 /** Replacements for JSON strings. */
 const STRINGS = ['""', '"A"', '"B"', '"\\ud800"', '"\\u0000"', '"__proto__"', '"constructor"', "null", "7", "[]", "{}"];
 
-/** Returns the datagrams of the example conversation, which cover every type, addressed to `cluster`; `isOld` strips its ID and quota. */
+/**
+ * Returns the datagrams of the example conversation, which cover every type, addressed to `cluster`; `isOld` strips its
+ * ID and quota.
+ */
 export function exampleDatagrams(cluster = "test", isOld = false): Uint8Array[] {
   const { text: current } = read("tests/node/wire/conversation.txt");
   const text = isOld

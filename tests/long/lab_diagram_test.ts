@@ -22,7 +22,10 @@ function diagramPixels(page: Page): Promise<number> {
   });
 }
 
-/** Returns the lowest contrast ratio of any text in the diagram, as WCAG defines it, with every shade that lies over that text. */
+/**
+ * Returns the lowest contrast ratio of any text in the diagram, as WCAG defines it, with every shade that lies over
+ * that text.
+ */
 function lowestContrast(page: Page): Promise<number> {
   return page.evaluate(async () => {
     await new Promise(requestAnimationFrame);

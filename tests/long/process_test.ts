@@ -4,7 +4,10 @@ import { selfCommand } from "../../src/cli/shared/self.ts";
 import { assertEquals } from "../assert.ts";
 import { succeeds, systemTest } from "../permissions.ts";
 
-/** Runs a script in which "$@" is paxos, and returns its output. Its own namespaces isolate its ports and end its processes. */
+/**
+ * Runs a script in which "$@" is paxos, and returns its output. Its own namespaces isolate its ports and end its
+ * processes.
+ */
 async function run(script: string): Promise<string> {
   const cwd = Deno.makeTempDirSync();
   const { command, args } = selfCommand([], ["--allow-run"]);
@@ -80,7 +83,10 @@ systemTest("watch warns when it is to run a command as PID 1", async () => {
   assertEquals((await run('exec "$@" watch --config missing.json -- true 2>&1')).includes("runs as PID 1"), true);
 }, NEEDS);
 
-/** Defines `init`, which starts a command as PID 1, and `stop SIGNAL PATTERN`, which waits for its output and prints its code. */
+/**
+ * Defines `init`, which starts a command as PID 1, and `stop SIGNAL PATTERN`, which waits for its output and prints its
+ * code.
+ */
 const AS_INIT = `
   init() { : >log; env --default-signal=INT unshare -pf --mount-proc "$@" >log 2>&1 & outer=$!; }
   stop() { until grep -q "$2" log; do sleep 0.1; done; kill -$1 $(pgrep -P $outer); wait $outer; echo $?; }`;

@@ -22,7 +22,10 @@ export function afterRun(action: () => void): void {
   afterwards.push(action);
 }
 
-/** Lets a command take this much virtual time. Beyond the limit, it really loops until an `InterruptingCluster` stops it. */
+/**
+ * Lets a command take this much virtual time. Beyond the limit, it really loops until an `InterruptingCluster` stops
+ * it.
+ */
 export function spend(ms: number): void {
   spentMs += ms;
   while (isInterruptible && spentMs > allowedMs);

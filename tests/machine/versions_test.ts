@@ -149,7 +149,10 @@ class LateUpgradeHost extends Host {
     super({ ...options, createMachine: () => isLate && starts++ === 0 ? new First() : new Second() }, outside);
   }
 
-  /** An upgrade does not wait for a node that has yet to join. Its operator follows the advice, and restarts it with the new file. */
+  /**
+   * An upgrade does not wait for a node that has yet to join. Its operator follows the advice, and restarts it with the
+   * new file.
+   */
   override push(...inputs: Input[]): void {
     const { node } = this;
     if (this.options.join && node?.voter.status === "joining" && node.machines.troubles.length > 0) {

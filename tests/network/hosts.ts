@@ -35,7 +35,10 @@ export const NAMESPACES: Requirement = succeeds(
   newName(),
 );
 
-/** Hosts `h1`, `h2` and so on at 10.77.0.1, 10.77.0.2 and so on, on one network. `await using` removes them and their processes. */
+/**
+ * Hosts `h1`, `h2` and so on at 10.77.0.1, 10.77.0.2 and so on, on one network. `await using` removes them and their
+ * processes.
+ */
 export class Hosts implements AsyncDisposable {
   readonly #name = newName();
   readonly #children = new Set<HostProcess>();
@@ -44,8 +47,8 @@ export class Hosts implements AsyncDisposable {
   private constructor(readonly count: number) {}
 
   /**
-   * Creates `count` hosts. Every packet is delayed by half of `roundTripMs`. This process becomes the host `ownHost`, for
-   * which it must have called `enterPrivateNetwork`.
+   * Creates `count` hosts. Every packet is delayed by half of `roundTripMs`. This process becomes the host `ownHost`,
+   * for which it must have called `enterPrivateNetwork`.
    */
   static async create(count: number, roundTripMs = 0, ownHost?: number): Promise<Hosts> {
     await using undo = new AsyncDisposableStack();
@@ -91,7 +94,10 @@ export class Hosts implements AsyncDisposable {
     return hosts;
   }
 
-  /** Gives the router real-time priority, so that busy CPUs do not lengthen the delay. Returns whether that is permitted. */
+  /**
+   * Gives the router real-time priority, so that busy CPUs do not lengthen the delay. Returns whether that is
+   * permitted.
+   */
   async prioritizeRouter(): Promise<boolean> {
     return (await run("chrt", "--fifo", "--all-tasks", "--pid", "1", `${this.#router!.child.pid}`)).code === 0;
   }
@@ -140,8 +146,8 @@ export class Hosts implements AsyncDisposable {
   }
 
   /**
-   * Runs `open` with this thread on a host. The sockets that it opens stay there. Calls must not overlap with each other, or
-   * with anything else that opens sockets.
+   * Runs `open` with this thread on a host. The sockets that it opens stay there. Calls must not overlap with each
+   * other, or with anything else that opens sockets.
    */
   async openOn<T>(host: number, open: () => T | Promise<T>): Promise<T> {
     using _ = enterNamespace(`/run/netns/${this.#nameOf(host)}`);

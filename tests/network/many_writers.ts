@@ -1,4 +1,5 @@
-// Runs closed-loop writers, each with its own key, and prints their writes per second: `many_writers.ts CONFIG WRITERS BYTES SECONDS`.
+// Runs closed-loop writers, each with its own key, and prints their writes per second:
+// `many_writers.ts CONFIG WRITERS BYTES SECONDS`.
 import { setTimeout as sleep } from "node:timers/promises";
 import { PaxosClient } from "../../src/client/client.ts";
 

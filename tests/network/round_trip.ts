@@ -23,12 +23,18 @@ async function echoMs(hosts: Hosts, host: number): Promise<number> {
   return median(timesMs);
 }
 
-/** Returns the round trip between the first two hosts in milliseconds, without the time that this process needs for an echo. */
+/**
+ * Returns the round trip between the first two hosts in milliseconds, without the time that this process needs for an
+ * echo.
+ */
 export async function measureRoundTrip(hosts: Hosts): Promise<number> {
   return await echoMs(hosts, 2) - await echoMs(hosts, 1);
 }
 
-/** Returns the delay to give `Hosts.create` for a real round trip of `wantedMs`. The router needs time to wake up and forward. */
+/**
+ * Returns the delay to give `Hosts.create` for a real round trip of `wantedMs`. The router needs time to wake up and
+ * forward.
+ */
 export async function calibrateDelay(wantedMs: number): Promise<number> {
   await using hosts = await Hosts.create(2, wantedMs);
   await hosts.prioritizeRouter();

@@ -1,4 +1,5 @@
-// Nodes on separate hosts, each of which sends to the others at a limited rate. This process is their client, and is not limited.
+// Nodes on separate hosts, each of which sends to the others at a limited rate. This process is their client, and is
+// not limited.
 import { PaxosClient, type StatusResult } from "../../src/client/client.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
 import { until } from "../support/until.ts";

@@ -6,8 +6,8 @@ const IS_PRIVATE = "PAXOS_PRIVATE_NETWORK";
 export const DEFAULT_QUEUE_MS = 100;
 
 /**
- * Restarts this program in a network of its own, which ends with it, as do all its processes. Returns only in there. With
- * `removesTemporaryFiles`, it also gets a TMPDIR that ends with it.
+ * Restarts this program in a network of its own, which ends with it, as do all its processes. Returns only in there.
+ * With `removesTemporaryFiles`, it also gets a TMPDIR that ends with it.
  */
 export async function enterPrivateNetwork({ removesTemporaryFiles = false } = {}): Promise<void> {
   if (Deno.env.has(IS_PRIVATE)) {
@@ -46,7 +46,10 @@ export async function enterPrivateNetwork({ removesTemporaryFiles = false } = {}
   Deno.exit(code);
 }
 
-/** Returns the commands that give a device the classes 1:1 to 1:`count`, each with that rate and a finite queue. Other traffic is not limited. */
+/**
+ * Returns the commands that give a device the classes 1:1 to 1:`count`, each with that rate and a finite queue. Other
+ * traffic is not limited.
+ */
 export function shapingCommands(device: string, count: number, megabits: number, queueMs: number): string[] {
   const queueBytes = Math.ceil(megabits * 125 * queueMs);
   return [

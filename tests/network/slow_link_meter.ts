@@ -16,7 +16,10 @@ export interface Finding {
 
 const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 
-/** Runs `act` beside a writer of small values at each running node. Such a write fails if a default client would give it up. */
+/**
+ * Runs `act` beside a writer of small values at each running node. Such a write fails if a default client would give it
+ * up.
+ */
 export async function besideSmallWrites(cluster: ShapedCluster, act: () => Promise<Finding[]>): Promise<Finding[]> {
   let isOver = false;
   let total = 0;
@@ -42,7 +45,10 @@ export async function besideSmallWrites(cluster: ShapedCluster, act: () => Promi
   return [...findings, { text, isOk: failed === 0 }];
 }
 
-/** Measures `act`, which moves `bytes` to as many `receivers`. Its time on the wire is what one node needs to send all that. */
+/**
+ * Measures `act`, which moves `bytes` to as many `receivers`. Its time on the wire is what one node needs to send all
+ * that.
+ */
 export async function measureTransfer(
   cluster: ShapedCluster,
   { bytes, receivers, prepare }: { bytes: number; receivers: number; prepare?: () => Promise<void> },

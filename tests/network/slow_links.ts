@@ -1,5 +1,6 @@
 // Checks flow control on real nodes. On slow links, a large write or a refill takes at most three times its time on the
-// wire, and crosses each link less than twice. Neither those nor a value that cannot be delivered make small writes fail.
+// wire, and crosses each link less than twice. Neither those nor a value that cannot be delivered make small writes
+// fail.
 import { parseArgs } from "node:util";
 import { sleep } from "../support/until.ts";
 import { Ballast } from "../torture/ballast.ts";

@@ -30,8 +30,8 @@ const [target, count, ...pids] = Deno.args;
 
 async function paxos(): Promise<Writer> {
   const client = await PaxosClient.fromConfig(target);
-  // Like etcd's writer, this one writes at the leader, which is whichever node has proposed last. A client stays with the node that has
-  // answered it, and a follower would add two packets to each commit.
+  // Like etcd's writer, this one writes at the leader, which is whichever node has proposed last. A client stays with
+  // the node that has answered it, and a follower would add two packets to each commit.
   await client.propose(VALUE, LONG_TIMEOUT);
   const leader = (await client.status("A", LONG_TIMEOUT))!.promisedId!.node;
   await client.propose(VALUE, { ...LONG_TIMEOUT, node: leader });

@@ -117,7 +117,10 @@ export class Load {
     this.#highestFence = -1;
   }
 
-  /** Call this when a re-created cluster has moved its instance number forward. From then on, tokens must exceed the old ones. */
+  /**
+   * Call this when a re-created cluster has moved its instance number forward. From then on, tokens must exceed the old
+   * ones.
+   */
   async restored(): Promise<void> {
     // A claim that was chosen earlier may still be on its way.
     await this.site.sleep(TTL_MS);
@@ -200,7 +203,10 @@ export class Load {
   }
 }
 
-/** Returns writes that explain the values which a recovered cluster took over. Instance numbers expose one that returns later. */
+/**
+ * Returns writes that explain the values which a recovered cluster took over. Instance numbers expose one that returns
+ * later.
+ */
 function inherited(history: readonly RecordedOperation[], earlier: ReadonlySet<string>): RecordedOperation[] {
   const keys = new Map<string, string>();
   for (const { operation, outcome } of history) {

@@ -1,4 +1,5 @@
-// What an erratic operator does. Each action begins with a healthy cluster and makes only the copies that safety.md calls detectable.
+// What an erratic operator does. Each action begins with a healthy cluster and makes only the copies that safety.md
+// calls detectable.
 import { PaxosClient } from "../../src/client/client.ts";
 import { instanceAfterRecovery } from "../../src/node/protocol/instance_numbers.ts";
 import { decodeState } from "../../src/node/replica/node_state.ts";

@@ -3,8 +3,9 @@
  *
  *   deno task fault operator [--seeds FIRST..LAST] [--only ACTION] [--plant FAULT] [--secret] [--trace]
  *
- * Each run has four actions from `mistakes.ts`. It checks agreement, linearizability between recoveries, rising fencing tokens across them,
- * and that clients and watchers work after each repair. `--trace` explains a seed. `--plant` restores a known fault, which must be found.
+ * Each run has four actions from `mistakes.ts`. It checks agreement, linearizability between recoveries, rising fencing
+ * tokens across them, and that clients and watchers work after each repair. `--trace` explains a seed. `--plant`
+ * restores a known fault, which must be found.
  *
  * Odd seeds begin with a master. A seed always gives the same run.
  *

@@ -198,7 +198,10 @@ export class Site implements Disposable {
     });
   }
 
-  /** Waits until all nodes vote in one cluster. As the manual says, a node that was removed or replaced joins with an empty volume. */
+  /**
+   * Waits until all nodes vote in one cluster. As the manual says, a node that was removed or replaced joins with an
+   * empty volume.
+   */
   async healthy(): Promise<void> {
     using client = await this.client();
     let reports: (StatusResult & { readonly clusterId?: string } | null)[] = [];

@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
-// `deno task generate pictures` generates the documentation's images from real runs: a shrunk counterexample, a proposal's
-// timeline and outcomes, and screenshots of the lab and of the page at /ui.
+// `deno task generate pictures` generates the documentation's images from real runs: a shrunk counterexample, a
+// proposal's timeline and outcomes, and screenshots of the lab and of the page at /ui.
 import type { Page } from "playwright-core";
 import { BUGS } from "../../src/sim/bugs/index.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";

@@ -32,7 +32,9 @@ function conversations(): Line[][] {
   ).filter((lines) => lines.length > 0);
 }
 
-/** Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums. */
+/**
+ * Blanks the fields that vary between runs: process ID, version, durations, the host's capacity and periodic checksums.
+ */
 const comparable = (text: string): string =>
   text.replace(/"(pid|uptimeMs|heardMs|stampMs|runsForMs)":[\d.]+/g, '"$1":0')
     .replace(/"program":"[^"]*"/, '"program":""').replace(/,"saveMs":\d+/, "").replace(/,"capacity":\[.*?\]/, "")

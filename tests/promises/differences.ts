@@ -4,8 +4,8 @@ const VERBATIM = [
 ];
 
 /**
- * Describes the first incompatible difference from the recorded JSON, or returns `null`. Numbers and free text may differ.
- * Extra keys are allowed unless the reader is `strict`, like the nodes and clients of `ed101d4`.
+ * Describes the first incompatible difference from the recorded JSON, or returns `null`. Numbers and free text may
+ * differ. Extra keys are allowed unless the reader is `strict`, like the nodes and clients of `ed101d4`.
  */
 export function jsonDifference(recorded: unknown, today: unknown, strict = false, path = ""): string | null {
   // A field that was null when recorded may have a value in another run.

@@ -25,7 +25,8 @@ systemTest("every path that an export has had in a release exports the same as i
 });
 
 systemTest("the files that the manual or a running program of a release names keep their paths", () => {
-  // A running `elect` or `watch` starts its helpers with the import map that it was started with, even after an upgrade.
+  // A running `elect` or `watch` starts its helpers with the import map that it was started with, even after an
+  // upgrade.
   const importMaps = ["src/npm_import_map.json", "src/npm/global_import_map.json", "src/npm/local_import_map.json"];
   for (const path of [...importMaps, "src/containers/Dockerfile"]) assert(exists(path), path);
 });

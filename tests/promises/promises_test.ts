@@ -90,7 +90,10 @@ systemTest(
   },
 );
 
-/** Node B was down during each recording. Up to 0.4, that kept the cluster at protocol version 1, which now takes an old member. */
+/**
+ * Node B was down during each recording. Up to 0.4, that kept the cluster at protocol version 1, which now takes an old
+ * member.
+ */
 const AT_VERSION_1 = ["8854041", "ed101d4", "cc7f528", "e2bfcbf", "0.4.0"];
 const REPLAYS = [
   ...AT_VERSION_1.map((release) => ({ release, hasOldMember: true })),

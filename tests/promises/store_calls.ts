@@ -99,7 +99,10 @@ async function sendDatagram({ nodes }: Checkout, { request }: DatagramCall, requ
   return { code: 0, content: await askPastGaps(probe, sent) };
 }
 
-/** A watch's answer ends before an instance that the node missed during bootstrap. Like a client, this asks again from there. */
+/**
+ * A watch's answer ends before an instance that the node missed during bootstrap. Like a client, this asks again from
+ * there.
+ */
 export async function askPastGaps(probe: UdpProbe, sent: string): Promise<string> {
   const answer = await probe.ask(sent);
   const { updates, from, next } = JSON.parse(answer).responses?.[0] ?? {};

@@ -1,4 +1,5 @@
-// Compares replies of the store. The calls determine its content, so all but free text, IDs and positions must be equal.
+// Compares replies of the store. The calls determine its content, so all but free text, IDs and positions must be
+// equal.
 import type { RecordedCall, Reply } from "./store_calls.ts";
 
 /** JSON keys whose values vary between runs or are free text. Only their types are compared. */
@@ -17,7 +18,9 @@ const VARYING_PATHS: readonly RegExp[] = [
   /^\.Stats\.(build\.version|consul\.leader_addr|paxos\.protocol_version)$/,
 ];
 
-/** Describes the first incompatible difference from the recorded reply, or returns `null`. New JSON keys are allowed. */
+/**
+ * Describes the first incompatible difference from the recorded reply, or returns `null`. New JSON keys are allowed.
+ */
 export function replyDifference({ call, reply: was }: RecordedCall, now: Reply): string | null {
   if (now.code !== was.code) return `has code ${now.code}, not ${was.code}`;
   for (const [name, value] of Object.entries(was.headers ?? {})) {
@@ -45,7 +48,9 @@ function difference(was: unknown, now: unknown, path = ""): string | null {
   return null;
 }
 
-/** Masks random lease IDs and ports, and keeps all 64 bits of Consul's flags. Returns the text itself if it is not JSON. */
+/**
+ * Masks random lease IDs and ports, and keeps all 64 bits of Consul's flags. Returns the text itself if it is not JSON.
+ */
 function parse(text: string): unknown {
   const masked = text.replace(/"(lease|id|ID|Session)":"[\w-]{16,}"/g, '"$1":"random"').replace(
     /(?<="127\.0\.0\.1:)\d+/g,

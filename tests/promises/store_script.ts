@@ -253,7 +253,9 @@ export const MORE_STORE_CALLS: readonly Call[] = [
     .map((line) => paxos(`token ${line}`)),
 ];
 
-/** Writes what the state files and the backup must keep. Leases are timed from a node's start, so none ends in a test. */
+/**
+ * Writes what the state files and the backup must keep. Leases are timed from a node's start, so none ends in a test.
+ */
 export function lastingContents(prefix: string): Call[] {
   const everyByte = { base64: Uint8Array.from({ length: 256 }, (_, byte) => byte).toBase64() };
   const keys = ["a b?#%", 'quote"\\', "line\nbreak\0", "ü € 😀", "//../", "long".padEnd(200 - prefix.length, "g")];

@@ -1,7 +1,8 @@
 // Loads the test files given as arguments into one isolate, where they share compiled and optimized code. Their tests
 // still run one at a time. `deno test` attributes all of them to this file, so a skipped test marks where each begins.
 
-// A plain `deno test` has no permissions, so a test that does not ask for them through `systemTest` gets none here either.
+// A plain `deno test` has no permissions, so a test that does not ask for them through `systemTest` gets none here
+// either.
 Object.assign(Deno, {
   test: new Proxy(Deno.test, {
     apply: (test, _, args) =>

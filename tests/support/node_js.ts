@@ -3,7 +3,10 @@ import { delimiter } from "node:path";
 import { buildPackages, PACKAGES } from "../../src/release/packages.ts";
 import type { Requirement } from "../permissions.ts";
 
-/** Returns the first `node` on the PATH that runs TypeScript files, as 22.18 and later do. The soak appends one from conda-forge. */
+/**
+ * Returns the first `node` on the PATH that runs TypeScript files, as 22.18 and later do. The soak appends one from
+ * conda-forge.
+ */
 export function findNodeJs(): string | undefined {
   return (Deno.env.get("PATH") ?? "").split(delimiter).map((directory) => `${directory}/node`).find((path) => {
     try {

@@ -9,7 +9,9 @@ interface Command {
   readonly args: readonly string[];
 }
 
-/** The URL of a program that uses the checkout's import map, the arguments that make Deno run any other, or any command. */
+/**
+ * The URL of a program that uses the checkout's import map, the arguments that make Deno run any other, or any command.
+ */
 export type Program = string | readonly string[] | Command;
 
 /** A running `paxos` command, or a test program that takes the same arguments. */

@@ -91,7 +91,9 @@ export class Scheduler implements Disposable {
     }
   }
 
-  /** Stops virtual time until real work, such as a dynamic import, is done. Otherwise its duration would change the run. */
+  /**
+   * Stops virtual time until real work, such as a dynamic import, is done. Otherwise its duration would change the run.
+   */
   pauseFor<T>(work: Promise<T>): Promise<T> {
     this.#realWork.add(work);
     return work.finally(() => this.#realWork.delete(work));

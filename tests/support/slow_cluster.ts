@@ -26,7 +26,9 @@ export class SlowCluster extends VirtualCluster {
     return Math.max(...this.links.sent.values());
   }
 
-  /** Writes one byte at each voter in turn until the condition holds. Returns how long that took, and the slowest write. */
+  /**
+   * Writes one byte at each voter in turn until the condition holds. Returns how long that took, and the slowest write.
+   */
   writeUntil(condition: () => boolean, limitMs = 60_000) {
     const startMs = this.nowMs;
     let slowestMs = 0;

@@ -32,7 +32,10 @@ export class Ballast {
     }));
   }
 
-  /** Rewrites random keys with their values until `isOver`, so that nodes keep writing and deleting segments. Returns the outcomes. */
+  /**
+   * Rewrites random keys with their values until `isOver`, so that nodes keep writing and deleting segments. Returns
+   * the outcomes.
+   */
   async churn(client: PaxosClient, isOver: () => boolean): Promise<string[]> {
     const random = new Random(1);
     const outcomes = [] as string[];

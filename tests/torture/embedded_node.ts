@@ -4,7 +4,9 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { type NodeEvent, runNode } from "@paxos/paxos/server";
 
-/** Starts the node, and exits when it ends. Nothing handles uncaught errors, so that a test notices those of the node. */
+/**
+ * Starts the node, and exits when it ends. Nothing handles uncaught errors, so that a test notices those of the node.
+ */
 export async function serve(onEvent: (event: NodeEvent) => void = () => {}): ReturnType<typeof runNode> {
   const text = { type: "string" };
   const flag = { type: "boolean" };

@@ -8,7 +8,9 @@ export interface Version {
   readonly instanceNumber?: number;
 }
 
-/** `conflict` and `refused` both promise that the write has no effect. Only `conflict` says that its condition failed. */
+/**
+ * `conflict` and `refused` both promise that the write has no effect. Only `conflict` says that its condition failed.
+ */
 export type WriteOutcome = "chosen" | "conflict" | "refused" | "unknown";
 
 export interface HttpApi {

@@ -18,8 +18,8 @@ export function versionOf(nodeJs: string): string {
 }
 
 /**
- * Installs the package of the last commit, and copies the modules at these URLs side by side. Node.js only strips types, so they
- * must not have parameter properties.
+ * Installs the package of the last commit, and copies the modules at these URLs side by side. Node.js only strips
+ * types, so they must not have parameter properties.
  */
 export function createNodeJsProject(directory: string, modules: readonly string[]): void {
   installPackage(directory);

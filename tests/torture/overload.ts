@@ -4,8 +4,8 @@
  *
  *   deno task fault overload [--seconds N] [--times N] [--master]
  *
- * Every HTTP request must be answered, and the store must hold every acknowledged write and no refused one. The last phase opens 12,000
- * connections, so it needs an open-file limit above that.
+ * Every HTTP request must be answered, and the store must hold every acknowledged write and no refused one. The last
+ * phase opens 12,000 connections, so it needs an open-file limit above that.
  *
  * @module
  */
@@ -32,11 +32,13 @@ const WARM_UP_MS = 1500;
 /** The time for an answer that waits for no other update. */
 const ANSWER_MS = 1000;
 /**
- * Once the overload ends, a write must be chosen or refused within this time. Its deadline is the latest, so it may wait
- * until all earlier updates are chosen or have timed out. Those of the HTTP clients have the longest timeout.
+ * Once the overload ends, a write must be chosen or refused within this time. Its deadline is the latest, so it may
+ * wait until all earlier updates are chosen or have timed out. Those of the HTTP clients have the longest timeout.
  */
 const BACKLOG_MS = HTTP_TIMEOUT_MS + ANSWER_MS;
-/** A write must be chosen within this time, by which the backlog is gone and the overload's sessions have become idle. */
+/**
+ * A write must be chosen within this time, by which the backlog is gone and the overload's sessions have become idle.
+ */
 const RECOVERY_MS = Math.max(BACKLOG_MS, OVERLOADED_IDLE_TIMEOUT_MS + ANSWER_MS);
 /** Maximum growth of a node's memory from the second quarter of the overload to the last. */
 const GROWTH_MIB = 64;

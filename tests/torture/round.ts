@@ -79,7 +79,9 @@ export class Round {
     if (await this.#settle()) this.#check();
   }
 
-  /** Each client must read and write after the faults. On a slow host, all its earlier operations may have timed out. */
+  /**
+   * Each client must read and write after the faults. On a slow host, all its earlier operations may have timed out.
+   */
   async #serveEveryClient(): Promise<void> {
     let failures = 0;
     for (const [client, { kind }] of this.clients.entries()) {

@@ -1,4 +1,5 @@
-// Limits what each node of a torture run sends to its peers. They share an interface, so group IDs tell their packets apart.
+// Limits what each node of a torture run sends to its peers. They share an interface, so group IDs tell their packets
+// apart.
 import process from "node:process";
 import { runOrThrow } from "../network/hosts.ts";
 import { DEFAULT_QUEUE_MS, shapingCommands } from "../network/shaping.ts";

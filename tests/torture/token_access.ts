@@ -8,7 +8,9 @@ import type Journal from "./journal.ts";
 const FORBIDDEN_KEY = "forbidden";
 const TIMEOUT_MS = 30_000;
 
-/** HTTPS with two named tokens: "app" may write one key and append to the journal, and "reader" may only read that key. */
+/**
+ * HTTPS with two named tokens: "app" may write one key and append to the journal, and "reader" may only read that key.
+ */
 export class TokenAccess {
   readonly #authority = new Authority();
   readonly #ports: ReadonlyMap<string, number>;

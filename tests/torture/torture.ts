@@ -3,19 +3,23 @@
  * disk losses and membership changes, while clients write, read and compare-and-set through the library (over UDP and
  * over HTTP), the native HTTP API and Consul's:
  *
- *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS] [--value-bytes N]
+ *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS]
+ *   [--value-bytes N]
  *                           [--secret] [--node-js]
  *
  * Each round uses two new keys. When its faults end, every client must read and write, and a final update must reach
  * all members. Then the client history must be linearizable, the nodes' logs must agree, and client outcomes must match
  * the replayed chain. The seed selects the faults but does not reproduce their timing.
  *
- * `--preload` first stores that many megabytes, and keeps rewriting them. In the end, every member must have them intact.
+ * `--preload` first stores that many megabytes, and keeps rewriting them. In the end, every member must have them
+ * intact.
  *
- * `--rate` limits what each node sends to its peers, and needs root. With `--value-bytes`, some writes have up to that size.
+ * `--rate` limits what each node sends to its peers, and needs root. With `--value-bytes`, some writes have up to that
+ * size.
  *
- * `--secret` encrypts the messages. With `--node-js`, each start of a node is either on Deno or on Node.js, where a program
- * embeds it with the npm package of the last commit. Both must occur. Embedded nodes have no HTTP API, so no client uses HTTP.
+ * `--secret` encrypts the messages. With `--node-js`, each start of a node is either on Deno or on Node.js, where a
+ * program embeds it with the npm package of the last commit. Both must occur. Embedded nodes have no HTTP API, so no
+ * client uses HTTP.
  *
  * @module
  */

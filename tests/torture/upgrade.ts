@@ -13,13 +13,14 @@
  * With `--commands`, the nodes (0.5 or later) run the state machine in journal.ts, and the clients also send commands.
  * Each confirmed command must take effect exactly once, and no node may report that replicas or their code differ.
  *
- * With `--tokens`, one client of each version uses HTTPS and a named token that the old release (0.5 or later) has added.
- * Each node must refuse requests outside a token's rights after its restart, and again on the newest protocol version.
+ * With `--tokens`, one client of each version uses HTTPS and a named token that the old release (0.5 or later) has
+ * added. Each node must refuse requests outside a token's rights after its restart, and again on the newest protocol
+ * version.
  *
- * Fails if the client history is not linearizable, if a client or watcher is left behind, if a node does not stop cleanly,
- * or if writes stall for longer than an election takes. The cluster must then reach the newest protocol version, and the
- * store must get its quota and grow by MB megabytes (2 by default) under the same load. Finally all nodes are killed and
- * one is wiped, and each must return every old and new key.
+ * Fails if the client history is not linearizable, if a client or watcher is left behind, if a node does not stop
+ * cleanly, or if writes stall for longer than an election takes. The cluster must then reach the newest protocol
+ * version, and the store must get its quota and grow by MB megabytes (2 by default) under the same load. Finally all
+ * nodes are killed and one is wiped, and each must return every old and new key.
  *
  * @module
  */

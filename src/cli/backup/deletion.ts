@@ -65,11 +65,14 @@ export class Deletion {
     }
   }
 
-  /** Checks an import under another prefix. Refuses it if it would empty the target, or delete the keys that it copies. */
+  /**
+   * Checks an import under another prefix. Refuses it if it would empty the target, or delete the keys that it copies.
+   */
   #checkCopy(plan: Plan): void {
     const from = this.#covered;
     const to = this.prefix;
-    // An empty export may empty the target, with a warning. Without --strip-prefix, a misspelled folder is misspelled in the target too.
+    // An empty export may empty the target, with a warning. Without --strip-prefix, a misspelled folder is misspelled
+    // in the target too.
     if (this.file.count === 0 && from !== "" && this.selection.strip === "") {
       const warning = `warning: ${this.file.source} has no keys in ${from}, so --delete empties ${to}`;
       return void (plan.counts.delete > 0 && this.options.warn(warning));
@@ -91,12 +94,14 @@ export class Deletion {
     const outside = (prefix: string) => Iterator.from(file.items()).filter(({ key }) => !key.startsWith(prefix));
     const [other] = plan.counts.delete > 0 ? outside(folder) : [];
     const isEdited = other !== undefined && !outside(saved).next().done;
-    // An unedited export of `db` may contain `db.host`. That can look like a rename only if a key in `db/` would be deleted.
+    // An unedited export of `db` may contain `db.host`. That can look like a rename only if a key in `db/` would be
+    // deleted.
     if (!other || !(isEdited || plannedKeys(plan, "delete").some((key) => key.startsWith(folder)))) return;
     const problem = `${file.source} is an export of ${saved}, but has ${other.key || "the unnamed value"}`;
     function* suspects(): Generator<Item, void> {
       yield* outside(saved);
-      // An unedited export of `prod` may contain `prod-eu/a`. Such a key is a suspect only if the cluster lacks it or has another value.
+      // An unedited export of `prod` may contain `prod-eu/a`. Such a key is a suspect only if the cluster lacks it or
+      // has another value.
       for (const [, item] of plan.select("create", "replace", "shrink", "conflict")) {
         if (item.key.startsWith(saved) && !item.key.startsWith(folder)) yield item;
       }
@@ -112,7 +117,10 @@ export class Deletion {
     this.options.warn(`warning: ${problem}, and --delete removes ${describe(plannedKeys(plan, "delete"))}`);
   }
 
-  /** Checks deletions outside the file's only folder. Just a real backup shows that other folders did not exist; other files do not. */
+  /**
+   * Checks deletions outside the file's only folder. Just a real backup shows that other folders did not exist; other
+   * files do not.
+   */
   #checkNeighbours(plan: Plan): void {
     const { prefix, source, file: { source: name, origin } } = this;
     if (prefix !== "" && !lacksSeparator(prefix)) return;
@@ -135,7 +143,10 @@ export class Deletion {
     if (reached !== null) this.options.warn(`warning: ${problem}, and deletes or replaces ${reached}. ${advice}`);
   }
 
-  /** Returns the options that limit the command to `folder`. It names only those that must change, so that the user keeps the others. */
+  /**
+   * Returns the options that limit the command to `folder`. It names only those that must change, so that the user
+   * keeps the others.
+   */
   #optionsFor(folder: string): string {
     const isRenamed = this.prefix !== this.#covered;
     const inFile = quoted(isRenamed ? `${this.#covered}/` : folder);
@@ -143,7 +154,10 @@ export class Deletion {
     return `--strip-prefix ${inFile} --prefix ${quoted(folder)}`;
   }
 
-  /** Refuses the deletions only if a person runs the command, for whom a warning would come too late. Scripts rely on release 0.4, which deleted. */
+  /**
+   * Refuses the deletions only if a person runs the command, for whom a warning would come too late. Scripts rely on
+   * release 0.4, which deleted.
+   */
   #refuseIfAttended(deleted: Iterable<string>, problem: string, advice: string): void {
     if (this.options.isAttended) this.#refuseAny(deleted, problem, advice);
   }

@@ -6,8 +6,8 @@ import type { Origin } from "../../client/backup/item.ts";
 const STATUS_MS = 1000;
 
 /**
- * Returns whether the backup is of the cluster that has answered the client, or of one that a recovery has replaced with
- * it. The name counts only without an ID, because staging and production often share a default one.
+ * Returns whether the backup is of the cluster that has answered the client, or of one that a recovery has replaced
+ * with it. The name counts only without an ID, because staging and production often share a default one.
  */
 export async function isOwnBackup(origin: Origin, client: PaxosClient, clusterName: string): Promise<boolean> {
   const { cluster = clusterName, cluster_id: id } = origin;

@@ -67,7 +67,8 @@ export class LoadCommand implements ReadOptions, Disposable {
     const options = { timeoutMs: this.#timeoutMs, overwrite, ...(deletion && { deletePrefix: deletion.prefix }) };
     const report = new LoadReport(wording, isDryRun, terminal.isInteractive, this.#print, warn);
     const code = await withClient(terminal, this.given, async (client, { configuration }) => {
-      // Until the first write, a signal may end the process. After it, the command must report, and reopen a machine that it has only compared.
+      // Until the first write, a signal may end the process. After it, the command must report, and reopen a machine
+      // that it has only compared.
       using listeners = new DisposableStack();
       const stop = new AbortController();
       const catchSignals = () => listeners.defer(onStopSignal(() => stop.abort()));
@@ -90,8 +91,8 @@ export class LoadCommand implements ReadOptions, Disposable {
           for (const change of plan.select(...WRITES)) report.settled(change);
         } else {
           this.#progress.clear();
-          // An import has no instance, but a machine's items may hold IDs of its commands, so the instance number must advance for them
-          // too.
+          // An import has no instance, but a machine's items may hold IDs of its commands, so the instance number must
+          // advance for them too.
           const { instance = machine.isClosed ? 0 : undefined, cluster_id: clusterId } = origin;
           const isPast = (machine.isClosed || wording.verb === "restored") &&
             await advancePastBackup(client, { instance, clusterId }, terminal, options.timeoutMs);

@@ -17,9 +17,10 @@ const ABANDONED_MS = 600_000;
 export type OutputFiles = Pick<typeof Deno, "open" | "rename">;
 
 /**
- * Writes a file (mode 0600, or that of a private old one), and resolves with the result of `produce` once it is durable. It follows symbolic links, and writes
- * straight into a pipe or device. Rejects with the OS error, or after a stop signal, and then leaves no temporary file.
- * `beforeReplace` is called with the path of an old file once the new one is complete.
+ * Writes a file (mode 0600, or that of a private old one), and resolves with the result of `produce` once it is
+ * durable. It follows symbolic links, and writes straight into a pipe or device. Rejects with the OS error, or after a
+ * stop signal, and then leaves no temporary file. `beforeReplace` is called with the path of an old file once the new
+ * one is complete.
  */
 export async function writeFile<T>(
   path: string,
@@ -69,12 +70,14 @@ export function keepFile(path: string): string {
 }
 
 function syncName(path: string): void {
-  // A write-only directory cannot be opened, and some network file systems cannot sync one. Either file is complete after a crash.
+  // A write-only directory cannot be opened, and some network file systems cannot sync one. Either file is complete
+  // after a crash.
   ignoreErrors(() => syncDirectory(REAL_HOST, dirname(path)));
 }
 
 /**
- * Copies the old file's owner and mode, so that its readers keep access. A mode open to everybody is not copied, as it may expose secrets.
+ * Copies the old file's owner and mode, so that its readers keep access. A mode open to everybody is not copied, as it
+ * may expose secrets.
  */
 function keepAccess({ uid, gid, mode }: Deno.FileInfo, path: string): void {
   if (uid === null || mode === null) return;

@@ -24,7 +24,9 @@ import { type Given, timeoutMs } from "../shared/arguments.ts";
 /** The file names that mean standard output. Deno would open /dev/stdout only with `--allow-all`. */
 const STANDARD_OUTPUT = ["-", "/dev/stdout"];
 
-/** How many fields are read to find the header. That allows for some notes, without reading all of a large flat object. */
+/**
+ * How many fields are read to find the header. That allows for some notes, without reading all of a large flat object.
+ */
 const HEADER_FIELDS = 20;
 
 export const SAVE_OPTIONS = {
@@ -115,7 +117,8 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
     const problem = copy.origin.backup_machine && headerProblem(copy.origin, firstOfMachine(copy));
     if (problem) throw new ReportedError(`Nothing was saved: ${problem}. Wait for the restore, or repeat it.`);
     if (prefix !== "" && copy.size === 0) {
-      // A prefix that looks like a file name may be meant as one, because `backup` takes a file where `kv export` takes a prefix.
+      // A prefix that looks like a file name may be meant as one, because `backup` takes a file where `kv export` takes
+      // a prefix.
       const advice = STANDARD_OUTPUT.includes(file) && /\.\w+$/.test(prefix)
         ? "; to write a file, use --output FILE"
         : "";
@@ -153,7 +156,8 @@ export function isOfOtherCluster(path: string, origin: Origin): boolean {
     using text = decodeChunks(fileInput(path, "the backup", ""), () => {});
     const scanner = new JsonScanner(text, path);
     for (const [name] of scanner.members().take(HEADER_FIELDS)) {
-      // The values come before any header. Assume another cluster: keeping the file once is cheaper than reading through it.
+      // The values come before any header. Assume another cluster: keeping the file once is cheaper than reading
+      // through it.
       if (scanner.peek() === "{") {
         if (!header.has("instance") && !header.has("cluster_id")) return true;
         break;

@@ -6,7 +6,10 @@ import { UsageError } from "../../system/platform/errors.ts";
 import { quoted } from "../../system/platform/shell.ts";
 import { counted } from "../../system/platform/counted.ts";
 
-/** Selects and renames keys. Each loses `strip` and gains `add` at its start, so the keys keep their order and stay distinct. */
+/**
+ * Selects and renames keys. Each loses `strip` and gains `add` at its start, so the keys keep their order and stay
+ * distinct.
+ */
 export interface Selection {
   /** Selects the keys that begin with this. It begins with `strip`. */
   readonly only: string;
@@ -38,7 +41,8 @@ export function selectItems(file: Backup, selection: Selection, { warn }: ReadOp
   if (file.peer === "etcd") warnOfSlashes(file, selection, warn);
   if (only + add === "") return file;
   const isSelected = ({ key }: Item) => key !== "" && key.startsWith(only) && renamed(key, selection) !== "";
-  // Do not copy locks or job records: a copied record would make a job skip its run. --prefix alone copies them, as release 0.4 did.
+  // Do not copy locks or job records: a copied record would make a job skip its run. --prefix alone copies them, as
+  // release 0.4 did.
   const isLeftOut = (item: Item) => strip !== "" && strip !== add && isHeld(item);
   let count = 0;
   let others = 0;

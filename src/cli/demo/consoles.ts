@@ -61,8 +61,8 @@ export function isMessage({ text }: Line): boolean {
 }
 
 /**
- * Returns the messages and decisions of the node that ran a client's request. Only one node's lines are in causal order, because each
- * node has its own pipe.
+ * Returns the messages and decisions of the node that ran a client's request. Only one node's lines are in causal
+ * order, because each node has its own pipe.
  */
 export function roundOf(lines: readonly Line[]): Line[] {
   const asked = lines.filter(({ text }) => /^<- \S+ request to (set|get) /.test(text));

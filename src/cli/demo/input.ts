@@ -83,7 +83,10 @@ export function parseInput(line: string, nodes: readonly string[]): Input {
   }
 }
 
-/** Returns the command that differs from the word by one letter or in the order of its letters, if the argument count fits. */
+/**
+ * Returns the command that differs from the word by one letter or in the order of its letters, if the argument count
+ * fits.
+ */
 function misspelled(word: string, argumentCount: number): string | undefined {
   if (argumentCount > 1 || word.length < 2) return undefined;
   return (argumentCount === 0 ? BARE : [...COMMANDS.keys()]).find((name) => slipsBetween(word, name) === 1);

@@ -120,7 +120,8 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       return ["not_running", `node ${name} is not running, and ${stateDir} has no state file for it`, next];
     }
     case "damaged": {
-      // If a segment is damaged, moving the state file away is enough, because the node then starts a new segment directory.
+      // If a segment is damaged, moving the state file away is enough, because the node then starts a new segment
+      // directory.
       const what = why?.includes("segment") ? `the state file ${name}.json, not the segment,` : "the file";
       return ["damaged_state", `${file} is damaged: ${why}`, `move ${what} away, and the others readmit it: ${start}`];
     }

@@ -90,7 +90,8 @@ export const doctor: Command = command({
       ...sessions,
       ...reports.flatMap(({ name, status }) => {
         const isLocked = probes.some((probe) => probe.name === name && probe.isLocked);
-        // Skip a node that holds its lock but does not answer: its disk may be stuck, which would block this command too.
+        // Skip a node that holds its lock but does not answer: its disk may be stuck, which would block this command
+        // too.
         return isLocked ? [] : leftoversOf(name, statePath(stateDir, configuration.cluster, name), status !== null);
       }),
     ].map((notice) => ({ ...notice, next: asTyped(notice.next) }));

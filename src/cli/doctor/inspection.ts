@@ -106,7 +106,10 @@ function probeLock(path: string): boolean {
   }
 }
 
-/** Returns the process that holds the lock file, and whether it is suspended. Works only on Linux, where /proc/locks lists the holder. */
+/**
+ * Returns the process that holds the lock file, and whether it is suspended. Works only on Linux, where /proc/locks
+ * lists the holder.
+ */
 function processOf(lockPath: string): Inspection["process"] {
   if (Deno.build.os !== "linux") return null;
   const inode = Deno.statSync(lockPath).ino;

@@ -12,13 +12,16 @@ import { quoted } from "../shared/self.ts";
 /** How long one node's segments are read. `doctor` must end soon, however large the store is. */
 const READ_MS = 400;
 
-/** Looks for every segment, and verifies as many as time allows. Returns how many were not read. Throws `StateDamage`. */
+/**
+ * Looks for every segment, and verifies as many as time allows. Returns how many were not read. Throws `StateDamage`.
+ */
 export function checkSegments(statePath: string, log: LogState, readMs: number = READ_MS): number {
   const store = new SegmentStore(statePath);
   const untilMs = performance.now() + readMs;
   let unread = 0;
   for (const name of segmentNames(log)) {
-    // Once the time is up, only check that a segment exists. A missing one is still read, to throw the error that a start would.
+    // Once the time is up, only check that a segment exists. A missing one is still read, to throw the error that a
+    // start would.
     if (performance.now() >= untilMs && exists(REAL_HOST, store.pathOf(log.directory, name))) unread++;
     else store.read(log.directory, name);
   }

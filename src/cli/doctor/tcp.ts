@@ -1,4 +1,5 @@
-// Tests TCP to each member, from its peers and from this host. Small messages use UDP, so a firewall would otherwise go unnoticed.
+// Tests TCP to each member, from its peers and from this host. Small messages use UDP, so a firewall would otherwise go
+// unnoticed.
 import type { PaxosClient, StatusResult } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import { AddressBook } from "../../system/net/address_book.ts";
@@ -50,7 +51,9 @@ export async function tcpFindings(client: Client, reports: readonly NodeReport[]
   });
 }
 
-/** Returns a notice for each node that answers this host, but not its connections. The cluster itself is not affected. */
+/**
+ * Returns a notice for each node that answers this host, but not its connections. The cluster itself is not affected.
+ */
 export async function tcpNotices(
   client: PaxosClient,
   nodes: ReadonlyMap<string, NodeAddress>,

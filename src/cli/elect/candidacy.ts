@@ -99,7 +99,10 @@ export class Candidacy {
     this.#wakeup.resolve(null);
   }
 
-  /** Stops the command after the token was refused, since the lease can be neither renewed nor released. Returns the exit code. */
+  /**
+   * Stops the command after the token was refused, since the lease can be neither renewed nor released. Returns the
+   * exit code.
+   */
   async #giveUp(reason: string): Promise<number> {
     const last = this.#lastCommand;
     this.options.log(`giving up: ${reason}${last ? ". Another host may run the command again" : ""}`, true);

@@ -154,7 +154,10 @@ export const elect: Command = command({
   }, limit);
 });
 
-/** Returns advice on --key. Users may take NAME for the lock's name, because that is the first word of `etcdctl lock` and `consul lock`. */
+/**
+ * Returns advice on --key. Users may take NAME for the lock's name, because that is the first word of `etcdctl lock`
+ * and `consul lock`.
+ */
 function adviceOnKey(key: string | undefined, name: string | undefined): string {
   const advice = "Give each job or service its own --key, and use that same key on all its hosts";
   if (key !== undefined) return advice;
@@ -178,7 +181,10 @@ function hostName(): string {
   return name;
 }
 
-/** Wraps the calls to warn once if the key seems to hold ordinary data. The takeover waits for a TTL, so the user can still stop it. */
+/**
+ * Wraps the calls to warn once if the key seems to hold ordinary data. The takeover waits for a TTL, so the user can
+ * still stop it.
+ */
 function withDataWarning(calls: ValueCalls, own: string, log: Log, warning: Warning): ValueCalls {
   let hasWarned = false;
   return {
@@ -206,7 +212,10 @@ function unnamedValueWarning(value: string): string {
   return `without --key, elect replaces the unnamed value ${shown} unless another elect renews it; to keep it, add the same --key on all hosts`;
 }
 
-/** Warns of a value without a claim, which may also be a service before release 0.4. `target` has the key and the connection options. */
+/**
+ * Warns of a value without a claim, which may also be a service before release 0.4. `target` has the key and the
+ * connection options.
+ */
 function keyWarning(target: StartOptions, isJob: boolean): Warning {
   return (_value, { unclaimedRevision: revision }) => {
     if (revision === undefined) return null;

@@ -132,20 +132,27 @@ class Guard {
     if (this.#causes.size > 0 || keepsDaemons) await all.stop(hasTimedOut ? TIMEOUT_GRACE_MS : GRACE_MS);
     else await this.#cleanUp(all, origin, sparesDaemons);
     if (keepsDaemons || sparesDaemons) return result;
-    // The process scanner and the orphan killer have child processes of their own, which must end before the check for remaining children.
+    // The process scanner and the orphan killer have child processes of their own, which must end before the check for
+    // remaining children.
     await Promise.all([this.#killed, all[Symbol.asyncDispose](), killer[Symbol.asyncDispose]()]);
     await this.#awaitUnlisted(all, () => subreaper?.reap(awaited) ?? false);
     return result;
   }
 
-  /** Reports adopted daemons to the orphan killer and the parent. If the guard dies, nothing else may link those daemons to the command. */
+  /**
+   * Reports adopted daemons to the orphan killer and the parent. If the guard dies, nothing else may link those daemons
+   * to the command.
+   */
   #reportDaemons(daemons: KnownProcesses, all: Descendants): void {
     if (daemons.length === 0) return;
     all.include(daemons);
     this.parent.send(JSON.stringify(daemons));
   }
 
-  /** Waits until the kernel reports no more children. A scan can miss some, because /proc hides them or they keep forking. */
+  /**
+   * Waits until the kernel reports no more children. A scan can miss some, because /proc hides them or they keep
+   * forking.
+   */
   async #awaitUnlisted(all: Descendants, hasChildren: () => boolean): Promise<void> {
     for (let round = 0; hasChildren(); round++) {
       if (round === 2) {
@@ -183,7 +190,10 @@ class Guard {
     all.terminate();
   }
 
-  /** Warns of background processes that will be stopped. A user who keeps daemons may expect `nohup server &` to be kept too. */
+  /**
+   * Warns of background processes that will be stopped. A user who keeps daemons may expect `nohup server &` to be kept
+   * too.
+   */
   async #warnOfBackgroundProcesses(background: Descendants): Promise<void> {
     const names = describeProcesses(await background.list());
     if (names === "") return;
@@ -192,7 +202,10 @@ class Guard {
     );
   }
 
-  /** Stops what a command that exited by itself has left running. Its daemons may be intended, so their fate is reported. */
+  /**
+   * Stops what a command that exited by itself has left running. Its daemons may be intended, so their fate is
+   * reported.
+   */
   async #cleanUp(all: Descendants, origin: Origin, sparesDaemons: boolean): Promise<void> {
     const { terminal } = this;
     if ((await all.list()).length === 0) return;

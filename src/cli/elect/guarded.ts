@@ -16,11 +16,17 @@ export interface CommandLimits {
   readonly keepsDaemons: "always" | "on-success" | "never";
 }
 
-/** The last word of the guard's first line if it understands limits and `TERMINATE`. After a downgrade, the guard may be too old for them. */
+/**
+ * The last word of the guard's first line if it understands limits and `TERMINATE`. After a downgrade, the guard may be
+ * too old for them.
+ */
 export const TAKES_ORDERS = "orders";
 /** The line that tells the guard to stop the command, while the lease is still renewed. */
 export const TERMINATE = "terminate";
-/** The line that the guard sends when its deadline has passed and it will kill itself. It may notice first, as after a suspend. */
+/**
+ * The line that the guard sends when its deadline has passed and it will kill itself. It may notice first, as after a
+ * suspend.
+ */
 export const EXPIRED = "expired";
 
 /** Runs the command under a guard process. Both processes enforce the lease deadline, in case one dies or hangs. */

@@ -205,7 +205,10 @@ function decode(bytes: Uint8Array): unknown {
   return tryParse(new TextDecoder().decode(bytes));
 }
 
-/** Returns the saved state, or `null` if there is none yet. Also creates its directory and removes a leftover temporary file. */
+/**
+ * Returns the saved state, or `null` if there is none yet. Also creates its directory and removes a leftover temporary
+ * file.
+ */
 function readState(path: string): State | null {
   makeDirectory(MACHINE, dirname(path));
   step("remove", temporaryPath(path), () => absentAsNull(() => Deno.removeSync(temporaryPath(path))));

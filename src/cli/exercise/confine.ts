@@ -1,8 +1,8 @@
 import process from "node:process";
 
 /**
- * Until the result is disposed of, `capture` gets whatever an answer prints, and exiting or sleeping throws. This catches a learner's
- * mistakes. It is not a sandbox.
+ * Until the result is disposed of, `capture` gets whatever an answer prints, and exiting or sleeping throws. This
+ * catches a learner's mistakes. It is not a sandbox.
  */
 export function confine(capture: (args: unknown[]) => void): Disposable {
   const originals = new DisposableStack();

@@ -142,7 +142,10 @@ function list(directory: string | undefined, suffix: string, terminal: Terminal)
   return EXIT.done;
 }
 
-/** Returns the goals whose names begin with `name`, so that the user need not quote a whole name. Without a name, returns all. */
+/**
+ * Returns the goals whose names begin with `name`, so that the user need not quote a whole name. Without a name,
+ * returns all.
+ */
 function selectGoals(goals: readonly Goal[], name: string | undefined): readonly Goal[] {
   const selected = goals.filter((goal) => name === undefined || (name !== "" && goal.name.startsWith(name)));
   if (selected.length > 0) return selected;

@@ -31,7 +31,8 @@ export const LIBRARY: string = import.meta.url.startsWith("file:") ? "@paxos/pax
 export function answerDirectory(given: string | undefined): string {
   if (given !== undefined) return given;
   const hasAnswers = EXERCISES.some((exercise) => exists(answerPath(".", exercise)));
-  // Release 0.4 could create a second default folder inside the first. Answers in the current folder take precedence over it.
+  // Release 0.4 could create a second default folder inside the first. Answers in the current folder take precedence
+  // over it.
   if (exists(DEFAULT_DIRECTORY)) return hasAnswers && hasDefaultName(".") ? "." : DEFAULT_DIRECTORY;
   return hasDefaultName(".") || exists(TYPES_DIRECTORY) || hasAnswers ? "." : DEFAULT_DIRECTORY;
 }
@@ -40,7 +41,9 @@ function hasDefaultName(directory: string): boolean {
   return basename(resolve(directory)) === DEFAULT_DIRECTORY;
 }
 
-/** Returns whether the folder is meant for the exercises, and has no other code that a configuration file could affect. */
+/**
+ * Returns whether the folder is meant for the exercises, and has no other code that a configuration file could affect.
+ */
 export function isDedicated(directory: string): boolean {
   const ours = ["state", ...EXERCISES.map((exercise) => answerPath(".", exercise))];
   const isHarmless = ({ name }: Deno.DirEntry) => ours.includes(name) || /^\.|\.(md|txt|pdf)$/.test(name);
@@ -113,7 +116,10 @@ export async function loadAnswer(exercise: Exercise, path: string): Promise<Answ
   }
 }
 
-/** Throws if an answer uses `async` or `.then`. Such code would run after the simulation has ended, and so would its errors. */
+/**
+ * Throws if an answer uses `async` or `.then`. Such code would run after the simulation has ended, and so would its
+ * errors.
+ */
 function refuseDeferredCode(functions: readonly unknown[], path: string): void {
   const isDeferred = (source: string) => /\basync\b\s*[\w#(*]|\.then\(/.test(source.replace(NOT_CODE, ""));
   if (!functions.some((one) => typeof one === "function" && isDeferred(String(one)))) return;

@@ -5,14 +5,20 @@ import { programName, quoted, selfCommand } from "../shared/self.ts";
 import { linesOf } from "../../server/user_code/user_sources.ts";
 import { exists, isDedicated, LIBRARY, TYPES_DIRECTORY, writeFile } from "./files.ts";
 
-/** These point to copies, not into the installation: an executable has no source files, and the folder may move to another host. */
+/**
+ * These point to copies, not into the installation: an executable has no source files, and the folder may move to
+ * another host.
+ */
 const ENTRY_POINTS = [["", `./${TYPES_DIRECTORY}/mod.ts`], ["/core", `./${TYPES_DIRECTORY}/paxos/core.ts`]];
 
 const ROLE_FILE = /\/(acceptor|proposer|learner)\.ts$/;
 /** In formatted code, a method ends at the first brace with the same indentation. */
 const METHOD = /^( {2}(?!constructor)\w.*\(.*\{)$[^]*?^ {2}\}/gm;
 
-/** Writes the types and any missing configuration, without replacing or shadowing the user's own. Returns the lines to print. */
+/**
+ * Writes the types and any missing configuration, without replacing or shadowing the user's own. Returns the lines to
+ * print.
+ */
 export async function writeProject(directory: string): Promise<string[]> {
   const isNew = !exists(join(directory, TYPES_DIRECTORY));
   if (isNew && !isDedicated(directory)) {
@@ -43,7 +49,10 @@ function usesPaxos(configurationPath: string): boolean {
   return linesOf(configurationPath).some((line) => /paxos(?!-exercises)/.test(line));
 }
 
-/** A file in a parent folder counts if it belongs to a checkout or to a project that uses paxos, because ours would hide its tasks and imports. */
+/**
+ * A file in a parent folder counts if it belongs to a checkout or to a project that uses paxos, because ours would hide
+ * its tasks and imports.
+ */
 function hasDenoConfiguration(directory: string): boolean {
   for (let folder = directory;; folder = dirname(folder)) {
     const path = ["deno.json", "deno.jsonc"].map((name) => join(folder, name)).find(exists);

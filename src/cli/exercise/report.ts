@@ -75,7 +75,10 @@ export interface Submission {
   load(): Promise<Answer[]>;
 }
 
-/** Prints one object of the same shape whatever is wrong with the answers, so that a course's script needs no special case. */
+/**
+ * Prints one object of the same shape whatever is wrong with the answers, so that a course's script needs no special
+ * case.
+ */
 export async function gradeAsJson(submission: Submission, terminal: Terminal): Promise<number> {
   const { exercise, files, missing, goals, seed } = submission;
   const results: GoalResult[] = [];

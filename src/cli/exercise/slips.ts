@@ -1,4 +1,5 @@
-// Looks for mistakes in an answer that make it miss a goal without showing in the failed run, such as a misspelled hook.
+// Looks for mistakes in an answer that make it miss a goal without showing in the failed run, such as a misspelled
+// hook.
 import { BaseHooks } from "../../paxos/chain/hooks.ts";
 import { ExerciseChain } from "../../learn/exercises/exercise_chain.ts";
 import { compose, type PartName, WITH_LEASE } from "../../learn/exercises/parts.ts";

@@ -19,7 +19,10 @@ const MAX_PRINTED_LENGTH = 100;
 const SLACK = 1.25;
 /** Bounds how much longer the next attempt may take. */
 const MAX_GROWTH = 8;
-/** An attempt that gets less than this share of a core counts as suspended. After two such attempts, the code counts as blocked. */
+/**
+ * An attempt that gets less than this share of a core counts as suspended. After two such attempts, the code counts as
+ * blocked.
+ */
 const IDLE_SHARE = 0.005;
 
 export interface GoalResult {
@@ -79,8 +82,8 @@ function processCpuMs(): number {
 }
 
 /**
- * Returns the result of `run`, or `null` if it blocks or needs more CPU time than `limitMs`. Only elapsed time can interrupt a
- * loop, so on a busy host `run` is started again with a longer timeout. It must be repeatable.
+ * Returns the result of `run`, or `null` if it blocks or needs more CPU time than `limitMs`. Only elapsed time can
+ * interrupt a loop, so on a busy host `run` is started again with a longer timeout. It must be repeatable.
  */
 export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => number = processCpuMs): T | null {
   let idleAttempts = 0;

@@ -111,7 +111,8 @@ async function readTrace(path: string, number: number, terminal: Terminal): Prom
 function unexplainedReason(number: number, reached: number, otherwise: string): string {
   if (number < reached) return `instance ${number} is decided, but ${otherwise}`;
   const reason = `instance ${number} is not decided yet: the nodes are at instance ${reached}`;
-  // The number may be a revision. Only suggest its instance: a script may be waiting for this one, and must not get another's explanation.
+  // The number may be a revision. Only suggest its instance: a script may be waiting for this one, and must not get
+  // another's explanation.
   const instance = instanceOf(number);
   if (instance < 0 || instance >= reached) return reason;
   return `if ${number} is a revision, instance ${instance} chose it: try \`explain ${instance}\`. Otherwise, ${reason}`;

@@ -28,7 +28,10 @@ export async function findElected(
   }
 }
 
-/** Marks each holder as running or silent, by watching for a renewal: a key alone outlives a dead holder. Throws a `ReadError`. */
+/**
+ * Marks each holder as running or silent, by watching for a renewal: a key alone outlives a dead holder. Throws a
+ * `ReadError`.
+ */
 export async function awaitRenewals(
   client: PaxosClient,
   found: readonly Found[],

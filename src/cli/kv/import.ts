@@ -51,7 +51,8 @@ export const kvImport: Command = command({
   if (prefix !== "" && strip === "") checkNesting(contents, prefix, load);
   const selection = { only: strip, strip, add: prefix };
   const source = selectItems(contents, selection, load);
-  // An empty selection is expected only if the file is an export of exactly these keys, which shows that there were none.
+  // An empty selection is expected only if the file is an export of exactly these keys, which shows that there were
+  // none.
   const isUnexpectedlyEmpty = source.count === 0 && !contents.origin.prefix?.startsWith(strip);
   if (isUnexpectedlyEmpty && strip !== "") {
     throw new UsageError(`no key in ${contents.source} is under ${strip}: check --strip-prefix`);
@@ -87,7 +88,10 @@ async function read(
   return readAs(input, format ?? anyFormat, options, env);
 }
 
-/** Refuses or warns if `--prefix` would be added to a prefix that the keys already have. Users expect it to select or replace that. */
+/**
+ * Refuses or warns if `--prefix` would be added to a prefix that the keys already have. Users expect it to select or
+ * replace that.
+ */
 function checkNesting(contents: Backup, prefix: string, { warn }: ReadOptions): void {
   if (contents.count > 0 && Iterator.from(contents.items()).every(({ key }) => key.startsWith(prefix))) {
     const alternative = lacksSeparator(prefix) ? "use paxos restore" : `add --strip-prefix ${quoted(prefix)}`;

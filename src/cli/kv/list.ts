@@ -100,7 +100,10 @@ export const list: Command = command({
   }, { taskTimeoutMs: options.timeoutMs });
 });
 
-/** Returns the option that continues after this key. It uses JSON if the key cannot be printed and pasted as it is, as with a NUL. */
+/**
+ * Returns the option that continues after this key. It uses JSON if the key cannot be printed and pasted as it is, as
+ * with a NUL.
+ */
 function afterOption(key: string): string {
   if (escapeForTerminal(key) === key) return `--after=${quoted(key)}`;
   return `--after-json=${quoted(escapeForTerminal(JSON.stringify(key)))}`;

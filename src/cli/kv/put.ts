@@ -87,7 +87,8 @@ function expiryOf(given: Given<{ options: typeof EXPIRY }>): KvPutOptions {
 }
 
 /**
- * Returns the input as text if it is UTF-8. Refuses oversized text, which the library would store as bytes that most commands cannot read.
+ * Returns the input as text if it is UTF-8. Refuses oversized text, which the library would store as bytes that most
+ * commands cannot read.
  */
 function textIfAny(input: Uint8Array): string | Uint8Array {
   const text = textOf(input);

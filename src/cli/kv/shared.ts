@@ -10,7 +10,10 @@ import { CONNECTION, JSON_OUTPUT } from "../shared/command.ts";
 export const COMMON = { ...TIMEOUT, ...JSON_OUTPUT, ...CONNECTION } as const;
 export const LOCAL = { local: "read a node's local copy, which needs no quorum but may be stale" } as const;
 
-/** Returns the key if it is valid. An empty one is refused: it is usually an unset variable, and with --prefix would delete everything. */
+/**
+ * Returns the key if it is valid. An empty one is refused: it is usually an unset variable, and with --prefix would
+ * delete everything.
+ */
 export function checkKey(key: string): string {
   const problem = key === "" ? "KEY is empty; for the unnamed value, use propose and get" : keyError(key);
   if (problem !== null) throw new UsageError(problem);

@@ -14,7 +14,10 @@ import { PROCESS_OPTIONS } from "../watch/scope.ts";
 import { onStdoutClosed } from "../watch/reader.ts";
 import { checkKey, isNamed } from "./shared.ts";
 
-/** The exit code for a gap. It differs from other failures because a script must then start again from 0 instead of resuming. */
+/**
+ * The exit code for a gap. It differs from other failures because a script must then start again from 0 instead of
+ * resuming.
+ */
 const EXIT_GAP = 4;
 
 export const watch: Command = command({

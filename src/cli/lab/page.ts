@@ -1,5 +1,5 @@
-// The files of the page of the lab. From source, each module becomes JavaScript when the browser asks for it. A package or an executable
-// contains the built page.
+// The files of the page of the lab. From source, each module becomes JavaScript when the browser asks for it. A package
+// or an executable contains the built page.
 import { stripTypeScriptTypes } from "node:module";
 import { type Excerpts, extractExcerpts } from "../../learn/lab/excerpts.ts";
 import { PAGE_FILES } from "../../learn/lab/files.ts";
@@ -59,7 +59,10 @@ function moduleOf(name: string): Uint8Array<ArrayBuffer> | undefined {
   return source === null ? undefined : new TextEncoder().encode(toJavaScript(source));
 }
 
-/** Returns a module and all that it imports as JavaScript, by their paths from the root. Other work continues between two modules. */
+/**
+ * Returns a module and all that it imports as JavaScript, by their paths from the root. Other work continues between
+ * two modules.
+ */
 export async function loadModules(entry: string): Promise<Map<string, string>> {
   const scripts = new Map<string, string>();
   const urls = new Set([ROOT + entry]);

@@ -1,5 +1,5 @@
-// Serves the lab on loopback. The content security policy allows the page to talk only to this server. It also passes on the events of
-// attached nodes.
+// Serves the lab on loopback. The content security policy allows the page to talk only to this server. It also passes
+// on the events of attached nodes.
 import { PAGE_HEADERS as HEADERS } from "../../server/http/ui_route.ts";
 import { PAGE_FILES } from "../../learn/lab/files.ts";
 import { ConfigurationError, ignoreErrors } from "../../system/platform/errors.ts";
@@ -51,8 +51,8 @@ export function openBrowser(url: string): void {
 }
 
 /**
- * Answers a request. `host` is the expected name of this server. Requests with other names are refused, because they may come from other
- * sites.
+ * Answers a request. `host` is the expected name of this server. Requests with other names are refused, because they
+ * may come from other sites.
  */
 export function answer(
   request: Request,

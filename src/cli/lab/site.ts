@@ -22,7 +22,10 @@ export async function bundlePage(): Promise<void> {
   await buildSite(fromFileUrl(ROOT + DEFAULT_FOLDER), null);
 }
 
-/** Writes the site, and returns the absolute path of its folder. `published` is its public URL, which link previews need. */
+/**
+ * Writes the site, and returns the absolute path of its folder. `published` is its public URL, which link previews
+ * need.
+ */
 export async function buildSite(path: string, published: string | null): Promise<string> {
   try {
     const folder = realPath(resolve(path));
@@ -51,7 +54,8 @@ async function loadSite(isCheckout: boolean, published: string | null): Promise<
   const text = (name: string) => new TextDecoder().decode(page.get(name));
   if (isCheckout) site.set("lab.js", await bundleScript(new URL(ENTRY, ROOT)));
   else if (HAS_SOURCES) {
-    // Write each module separately, because Deno would have to download its bundler. Rename .ts, which web servers take for video, to .js.
+    // Write each module separately, because Deno would have to download its bundler. Rename .ts, which web servers take
+    // for video, to .js.
     for (const [name, script] of (await loadModules(ENTRY)).set("lab.js", text("lab.js"))) {
       site.set(name.replace(/\.ts$/, ".js"), script.replace(/((?:from|import) "\.[^"]+)\.ts";/g, '$1.js";'));
     }

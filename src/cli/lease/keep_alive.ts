@@ -14,8 +14,8 @@ const MAX_INTERVAL_MS = 3_600_000;
 const NO_TTL_INTERVAL_MS = 10_000;
 
 /**
- * Renews a lease until the signal aborts. Returns `false` as soon as the lease has ended. It keeps trying in an outage, which a lease
- * outlasts, and throws if waiting cannot help.
+ * Renews a lease until the signal aborts. Returns `false` as soon as the lease has ended. It keeps trying in an outage,
+ * which a lease outlasts, and throws if waiting cannot help.
  */
 export async function keepAlive(
   { kv, outages }: { readonly kv: Pick<KvClient, "renew">; readonly outages?: Pick<OutageMonitor, "currentCause"> },

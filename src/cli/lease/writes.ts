@@ -101,7 +101,10 @@ export const revoke: Command = command({
   return write(given, terminal, send, (outcome) => given.quiet ? undefined : terminal.note(deletedText(outcome)));
 });
 
-/** Ends the leases that a token has granted. They are revoked one by one, because a transaction would fail if one expired meanwhile. */
+/**
+ * Ends the leases that a token has granted. They are revoked one by one, because a transaction would fail if one
+ * expired meanwhile.
+ */
 async function revokeAll(
   { kv }: PaxosClient,
   token: string,

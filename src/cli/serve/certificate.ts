@@ -8,7 +8,10 @@ import type { CredentialFormat } from "./credential_file.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_WARNING_MS = 30 * DAY_MS;
-/** Warn only in this last share of a certificate's lifetime. A fixed period would warn of a short-lived one before renewal is due. */
+/**
+ * Warn only in this last share of a certificate's lifetime. A fixed period would warn of a short-lived one before
+ * renewal is due.
+ */
 const WARNING_SHARE = 0.1;
 
 export interface DatedCertificate extends Certificate {
@@ -50,7 +53,8 @@ export function certificateFormat(
   return {
     name: "certificate",
     paths: [certPath, keyPath],
-    // Wait until the files stop changing, because a partly copied chain that ends after its first certificate looks complete.
+    // Wait until the files stop changing, because a partly copied chain that ends after its first certificate looks
+    // complete.
     mustSettle: true,
     read: (path) => readText(path, path === certPath ? "the certificate" : "the key", "Name a readable PEM file"),
     parse([cert, key], current) {
@@ -66,14 +70,18 @@ export function certificateFormat(
   };
 }
 
-/** Returns a PEM block in its strict form. `Deno.serve` also accepts indentation, any line ending, and text around it. */
+/**
+ * Returns a PEM block in its strict form. `Deno.serve` also accepts indentation, any line ending, and text around it.
+ */
 function firstBlock(pem: string, label: string): string | undefined {
   const body = new RegExp(`^-----BEGIN ${label}-----([^-]*)-----END ${label}-----`, "m").exec(pem)?.[1];
   return body &&
     `-----BEGIN ${label}-----\n${body.replace(/\s/g, "").replace(/.{1,64}/g, "$&\n")}-----END ${label}-----\n`;
 }
 
-/** Describes a certificate that is invalid or soon will be; otherwise `null`. The text changes daily until it expires. */
+/**
+ * Describes a certificate that is invalid or soon will be; otherwise `null`. The text changes daily until it expires.
+ */
 export function expiryWarning({ fromMs, untilMs }: DatedCertificate, nowMs: number): string | null {
   const leftMs = untilMs - nowMs;
   if (nowMs < fromMs) return `has a certificate that is not valid before ${timeText(fromMs)}`;

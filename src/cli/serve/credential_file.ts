@@ -55,7 +55,10 @@ export class CredentialFile<T> {
     for (const listener of this.listeners) listener();
   }
 
-  /** Reloads, and warns of an error only if the previous poll has seen it too. One that passes sooner may be a file that is being copied. */
+  /**
+   * Reloads, and warns of an error only if the previous poll has seen it too. One that passes sooner may be a file that
+   * is being copied.
+   */
   poll(): void {
     this.reload(0);
     const error = this.#file.lastError;

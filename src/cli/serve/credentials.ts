@@ -61,7 +61,10 @@ export class Credentials {
     this.#expiry = expiry;
   }
 
-  /** Returns the credentials' part of the status. Every token may see it, so it leaves out the errors, which can quote the files. */
+  /**
+   * Returns the credentials' part of the status. Every token may see it, so it leaves out the errors, which can quote
+   * the files.
+   */
   report(name: string): NonNullable<StatusResult["credentials"]> {
     const warnings = [...this.#tokenFiles, this.#certificateFile].filter((file) => file?.problem).map((file) => ({
       text: `node ${name} keeps its previous ${file!.format.name}, because it cannot use the new file`,
@@ -82,7 +85,8 @@ export class Credentials {
       if (token !== undefined) return token;
     }
     if (!mayReload) return null;
-    // The token may be newer than the last poll, so reload. A broken file is skipped, or every guessed token would cause it to be parsed again.
+    // The token may be newer than the last poll, so reload. A broken file is skipped, or every guessed token would
+    // cause it to be parsed again.
     for (const file of this.#tokenFiles) if (file.problem === null) file.reload(MIN_RELOAD_INTERVAL_MS);
     return this.#find(hash, false);
   }

@@ -66,7 +66,8 @@ export async function prepareHttp(
         address,
         metricsAddress,
         mayWrite: configuration.secretFile === undefined || given["http-write"],
-        // --insecure alone is not enough: real clusters combine it with a public --http for monitoring, and must not serve values there.
+        // --insecure alone is not enough: real clusters combine it with a public --http for monitoring, and must not
+        // serve values there.
         trustsNetwork: given.dev && given.insecure,
         hosts: given["http-host"]?.split(",").map((host) => host.trim()) ?? [],
         tokens: credentials?.tokens,

@@ -8,8 +8,9 @@ const MAX_LOGGED = 10;
 const PERIOD_MS = 60_000;
 
 /**
- * Like `loadComposition`, but reports a state machine's uncaught errors until `cleanup` is disposed. A client sends the same command to one node
- * after another, so ending the process would end the cluster. Errors of a node class stay fatal, because it may have left the protocol half way.
+ * Like `loadComposition`, but reports a state machine's uncaught errors until `cleanup` is disposed. A client sends the
+ * same command to one node after another, so ending the process would end the cluster. Errors of a node class stay
+ * fatal, because it may have left the protocol half way.
  */
 export async function loadGuarded(
   path: string | undefined,

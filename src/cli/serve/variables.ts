@@ -15,7 +15,10 @@ import {
 type Options = Readonly<Record<string, string>>;
 type Arguments = Readonly<Record<string, string | boolean | undefined>>;
 
-/** These options get no variable here, because they select the configuration, override one of its settings, or do nothing. */
+/**
+ * These options get no variable here, because they select the configuration, override one of its settings, or do
+ * nothing.
+ */
 const WITHOUT_VARIABLE = ["config", "state-dir", "join", "node", "rejoin"];
 /** An option on the command line also overrides the variable of its opposite. */
 const OPPOSITES: Options = { quiet: "verbose", verbose: "quiet" };
@@ -46,7 +49,8 @@ export function withVariables<G extends Arguments>(
     return set.length === 0 ? [] : [`ignoring ${set.join(", ")}, because ${why}`];
   };
   const noNodes = "PAXOS_NODES lists no NAME=HOST";
-  // Ignore the variables unless PAXOS_NODES or PAXOS_DEV is set, because scripts for 0.4 may use names such as PAXOS_HTTP themselves.
+  // Ignore the variables unless PAXOS_NODES or PAXOS_DEV is set, because scripts for 0.4 may use names such as
+  // PAXOS_HTTP themselves.
   const isDev = isBuiltIn && typed.NODE === undefined && isOn(textOf(env, "PAXOS_DEV") ?? "");
   if (source !== ENVIRONMENT_SOURCE && !isDev) {
     const why = !isBuiltIn
@@ -85,7 +89,10 @@ function typosOf(known: readonly string[], env: Environment): string[] {
   );
 }
 
-/** Returns likely misspellings of a name. None may end in a suffix that Kubernetes adds to a service's name, such as _PORT. */
+/**
+ * Returns likely misspellings of a name. None may end in a suffix that Kubernetes adds to a service's name, such as
+ * _PORT.
+ */
 function misspellingsOf(name: string): string[] {
   const slips = [...name].flatMap((letter, at) => {
     const before = name.slice(0, at);

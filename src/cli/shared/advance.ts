@@ -4,7 +4,10 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { answersOf, askNodes } from "../../client/diagnosis/reports.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat and returns false. */
+/**
+ * Moves a cluster's instance number beyond that of the cluster that a backup came from, or warns that tokens may repeat
+ * and returns false.
+ */
 export async function advancePastBackup(
   client: PaxosClient,
   { instance, clusterId }: { readonly instance?: number | undefined; readonly clusterId?: string | undefined },
@@ -32,7 +35,10 @@ export async function advancePastBackup(
   return false;
 }
 
-/** Warns if the instance is ahead of the clock. Only the clock orders clusters that are rebuilt from different copies, or twice from one. */
+/**
+ * Warns if the instance is ahead of the clock. Only the clock orders clusters that are rebuilt from different copies,
+ * or twice from one.
+ */
 export function warnIfAheadOfClock(instance: number, nowMs: number, remedy: string, terminal: Terminal): void {
   if (instance <= clockInstance(nowMs)) return;
   const now = new Date(nowMs).toISOString();

@@ -3,8 +3,9 @@ import * as std from "@std/cli/parse-args";
 import { UsageError } from "../../system/platform/errors.ts";
 
 /**
- * The arguments of a command. Parameters: `NODE`; `NODE?` is optional; `NODE...` takes all that follow; `-- COMMAND...` takes a command
- * line, and `-- COMMAND...?` may be missing. Options with their help: `timeout SECONDS` takes a value, `json` takes none.
+ * The arguments of a command. Parameters: `NODE`; `NODE?` is optional; `NODE...` takes all that follow; `-- COMMAND...`
+ * takes a command line, and `-- COMMAND...?` may be missing. Options with their help: `timeout SECONDS` takes a value,
+ * `json` takes none.
  */
 export interface Syntax {
   readonly parameters?: readonly string[];
@@ -16,8 +17,9 @@ export interface Syntax {
 }
 
 /**
- * Aliases: options that stand for a parameter or for another option. Every command that has the target accepts its alias, unless it has
- * an option of that name itself. So `--key`, for example, works whether a command takes the key as an option or as a parameter.
+ * Aliases: options that stand for a parameter or for another option. Every command that has the target accepts its
+ * alias, unless it has an option of that name itself. So `--key`, for example, works whether a command takes the key as
+ * an option or as a parameter.
  */
 const SPELLINGS: Readonly<Record<string, string>> = {
   key: "KEY",
@@ -97,8 +99,8 @@ export type Given<S extends Syntax> =
   };
 
 /**
- * Parses the arguments of a command. After `--` everything is a parameter, and so are the empty text and `-`. Throws a `UsageError` if an
- * option is unknown, repeated or incomplete, or if the number of parameters is wrong.
+ * Parses the arguments of a command. After `--` everything is a parameter, and so are the empty text and `-`. Throws a
+ * `UsageError` if an option is unknown, repeated or incomplete, or if the number of parameters is wrong.
  */
 export function parseCommandLine<const S extends Syntax>(args: readonly string[], syntax: S): Given<S> {
   const options = Object.keys(syntax.options ?? {}).map((option) => option.split(" "));
@@ -140,8 +142,8 @@ interface Words {
 }
 
 /**
- * Separates the parameters and joins each option with its value. Otherwise parseArgs would take `true` after `--json` as its value, and
- * could not distinguish a missing value from an empty one.
+ * Separates the parameters and joins each option with its value. Otherwise parseArgs would take `true` after `--json`
+ * as its value, and could not distinguish a missing value from an empty one.
  */
 function separate(
   args: readonly string[],
@@ -172,7 +174,10 @@ function separate(
   return words;
 }
 
-/** Refuses a value that looks like a boolean. Elsewhere `--prefix=false` turns a switch off, so it must not delete a prefix here. */
+/**
+ * Refuses a value that looks like a boolean. Elsewhere `--prefix=false` turns a switch off, so it must not delete a
+ * prefix here.
+ */
 function checkPrefix(text: string): string {
   if (!/^(true|false|yes|no|on|off|[tfyn01])$/i.test(text)) return text;
   throw new UsageError(
@@ -259,8 +264,8 @@ function nameParameters({ values, tail, spelled }: Words, parameters: readonly s
 }
 
 /**
- * Throws if an argument that is about to be stored was not UTF-8. The runtime has already replaced the invalid bytes, so
- * it looks like U+FFFD itself. Reads and deletions take such a key, because it may exist.
+ * Throws if an argument that is about to be stored was not UTF-8. The runtime has already replaced the invalid bytes,
+ * so it looks like U+FFFD itself. Reads and deletions take such a key, because it may exist.
  */
 export function refuseGarbled(stored: Readonly<Record<string, string | undefined>>): void {
   for (const [name, text] of Object.entries(stored)) {

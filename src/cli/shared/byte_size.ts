@@ -6,7 +6,10 @@ const UNIT_BYTES: Readonly<Record<string, number>> = {
   ...{ kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
 };
 
-/** Parses a size such as `500MB`, `0.5 GB` or `64MiB`. Without a unit it is in bytes. `name` appears in the `UsageError`. */
+/**
+ * Parses a size such as `500MB`, `0.5 GB` or `64MiB`. Without a unit it is in bytes. `name` appears in the
+ * `UsageError`.
+ */
 export function parseQuota(text: string, name: string = "SIZE"): number {
   const [, number, unit = ""] = /^(\d+\.?\d*|\.\d+) ?(b|[kmg]i?b|)$/.exec(text.toLowerCase()) ?? [];
   const bytes = Math.round(Number(number) * UNIT_BYTES[unit]!);

@@ -25,7 +25,10 @@ export function startCommand(
   }
 }
 
-/** The system reports a missing interpreter as if the script itself were missing. Returns `null` if the file is no script. */
+/**
+ * The system reports a missing interpreter as if the script itself were missing. Returns `null` if the file is no
+ * script.
+ */
 function missingInterpreter(file: string): string | null {
   const interpreter = /^#![ \t]*([^ \t\n]+)/.exec(startOf(file, MAX_SHEBANG_BYTES))?.[1];
   if (interpreter === undefined) return null;
@@ -48,7 +51,10 @@ export function startOf(file: string, maxBytes: number): string {
   }
 }
 
-/** Signals a child, and returns `false` if it has exited. Deno throws then, even before the code that awaits its status has run. */
+/**
+ * Signals a child, and returns `false` if it has exited. Deno throws then, even before the code that awaits its status
+ * has run.
+ */
 export function signalChild(child: Deno.ChildProcess, signal: Deno.Signal | 0): boolean {
   try {
     child.kill(signal);

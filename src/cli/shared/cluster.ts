@@ -30,7 +30,9 @@ export const TASK_TIMEOUT = {
 
 /** Both the delay before requesting the nodes' status and the timeout of that request. */
 const NOTICE_DELAY_MS = 500;
-/** How long `checkSmallStore` waits for the quota. If there is no answer by then, the command goes on without the check. */
+/**
+ * How long `checkSmallStore` waits for the quota. If there is no answer by then, the command goes on without the check.
+ */
 const QUOTA_WAIT_MS = 2000;
 
 export interface ClientContext {
@@ -40,8 +42,8 @@ export interface ClientContext {
 }
 
 /**
- * Opens a client for the configured cluster, runs the function, and closes the client. A command that needs the cluster's secret
- * passes only the value of `--config`.
+ * Opens a client for the configured cluster, runs the function, and closes the client. A command that needs the
+ * cluster's secret passes only the value of `--config`.
  */
 export async function withClient<T>(
   terminal: Terminal,
@@ -135,8 +137,8 @@ async function explainWait<T>(
 }
 
 /**
- * Throws a `UsageError` if the key or the size needs a quota, and the cluster has none. A refusal by the nodes would exit with 1, which
- * scripts take for a missing key or a failed condition.
+ * Throws a `UsageError` if the key or the size needs a quota, and the cluster has none. A refusal by the nodes would
+ * exit with 1, which scripts take for a missing key or a failed condition.
  */
 export async function checkSmallStore(
   client: PaxosClient,

@@ -37,7 +37,10 @@ export interface Command extends Description {
 /** Imports a command. Loading modules takes most of a short command's time, so each is loaded only when it is used. */
 export type Loader = () => Promise<Command>;
 
-/** The other words for a subcommand, in every group. There are none at the top level, where `remove` takes a node and not a key. */
+/**
+ * The other words for a subcommand, in every group. There are none at the top level, where `remove` takes a node and
+ * not a key.
+ */
 export const VERBS: Readonly<Record<string, readonly string[]>> = {
   del: ["delete", "rm", "remove"],
   remove: ["del", "delete", "rm", "revoke"],

@@ -4,7 +4,10 @@ const RLIMIT_CALL = { parameters: ["i32", "buffer"], result: "i32" } as const;
 /** The default ceiling of Linux. The hard limit itself may be infinite. */
 const MAX_FILES = 1n << 20n;
 
-/** Raises the soft limit on open files to the hard one, if possible. `deno run` does that, but the compile runtime does not. */
+/**
+ * Raises the soft limit on open files to the hard one, if possible. `deno run` does that, but the compile runtime does
+ * not.
+ */
 export function raiseFileLimit(): void {
   const [name, RLIMIT_NOFILE] = Deno.build.os === "darwin" ? ["/usr/lib/libSystem.B.dylib", 8] : ["libc.so.6", 7];
   const libc = ignoreErrors(() => Deno.dlopen(name, { getrlimit: RLIMIT_CALL, setrlimit: RLIMIT_CALL }).symbols);

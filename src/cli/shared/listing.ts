@@ -1,5 +1,6 @@
-// The fields of lines such as `KEY VALUE`. Text appears as it is, with its controls escaped. On a terminal, text that could then be
-// taken for something else appears as a JSON string. A pipe gets no quotes, because a script would take them for part of the text.
+// The fields of lines such as `KEY VALUE`. Text appears as it is, with its controls escaped. On a terminal, text that
+// could then be taken for something else appears as a JSON string. A pipe gets no quotes, because a script would take
+// them for part of the text.
 import type { KvEntry } from "../../client/client.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { escapeForTerminal, escapeLine } from "../../system/platform/escape.ts";
@@ -43,7 +44,8 @@ function digestOf(bytes: Uint8Array): string {
 
 function isAmbiguous(text: string, isPlaceholder: (text: string) => boolean): boolean {
   if (isPlaceholder(text) || /\p{Zs}$/u.test(text) || hasLiteralEscape(text)) return true;
-  // Quotes are common in values, so quoted text is ambiguous only if it looks exactly like the printed form of another value.
+  // Quotes are common in values, so quoted text is ambiguous only if it looks exactly like the printed form of another
+  // value.
   const other = text.startsWith('"') ? parseJsonString(escapeForTerminal(text)) : null;
   return other !== null && isAmbiguous(other, isPlaceholder);
 }

@@ -148,7 +148,8 @@ export function freePorts(count: number): number[] {
 function claimRange(): number[] {
   const { first, ranges, perRange } = PORTS;
   for (let tried = 1;; tried++) {
-    // Start at a range that depends on the PID. A fixed start would take the one released last, whose nodes may still be shutting down.
+    // Start at a range that depends on the PID. A fixed start would take the one released last, whose nodes may still
+    // be shutting down.
     const port = first + (Deno.pid + tried) % ranges * perRange;
     try {
       openSocket({ hostname: "127.0.0.1", port });

@@ -5,9 +5,9 @@ import { Descendants, type Origin } from "../../system/processes/descendants.ts"
 import type { KnownProcesses } from "../../system/processes/lineage.ts";
 
 /**
- * Keeps the last complete origin, and the lists of processes that follow it, until its input closes. The group is paused
- * while the program starts, and is killed even if that fails. The program's name is not on the shell's command line,
- * where `pkill -f` would match it.
+ * Keeps the last complete origin, and the lists of processes that follow it, until its input closes. The group is
+ * paused while the program starts, and is killed even if that fails. The program's name is not on the shell's command
+ * line, where `pkill -f` would match it.
  */
 const SCRIPT = `trap "" HUP INT TERM
   while read -r line; do
@@ -31,7 +31,10 @@ export const killOrphans: Command = command({
   return EXIT.done;
 });
 
-/** Kills a command's descendants if this process dies. It is a shell in its own session, so it outlives even `killall -9 paxos`. */
+/**
+ * Kills a command's descendants if this process dies. It is a shell in its own session, so it outlives even
+ * `killall -9 paxos`.
+ */
 export class OrphanKiller implements AsyncDisposable {
   readonly #shell?: Deno.ChildProcess;
   readonly #input?: WritableStreamDefaultWriter<Uint8Array<ArrayBuffer>>;
@@ -57,7 +60,10 @@ export class OrphanKiller implements AsyncDisposable {
     return this.#shell?.pid;
   }
 
-  /** Replaces the description of what to kill. The first process of the first call is remembered, because it may lead the command's process group. */
+  /**
+   * Replaces the description of what to kill. The first process of the first call is remembered, because it may lead
+   * the command's process group.
+   */
   async follow(origin: Origin, included: KnownProcesses = []): Promise<void> {
     this.#group ??= origin.known[0]?.[0];
     const text = `${this.#group ?? "none"} ${JSON.stringify(origin)}\n${JSON.stringify(included)}\n`;

@@ -5,12 +5,15 @@ import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../syst
 import { ignoreErrors } from "../../system/platform/errors.ts";
 
 const REQUEST_TIMEOUT_MS = 1000;
-/** Matches a node's refusal of a request for another cluster. It has no error code, but every release uses this wording. */
+/**
+ * Matches a node's refusal of a request for another cluster. It has no error code, but every release uses this wording.
+ */
 const OTHER_CLUSTER_REFUSAL = /^node \S+ belongs to cluster /;
 
 /**
- * Returns the cause of an outage, or `null` if none is found. Call it while no quorum answers. A running client adapts to new addresses,
- * a re-created cluster and new content in its secret file, but not to a new cluster name or a new path of that file.
+ * Returns the cause of an outage, or `null` if none is found. Call it while no quorum answers. A running client adapts
+ * to new addresses, a re-created cluster and new content in its secret file, but not to a new cluster name or a new
+ * path of that file.
  */
 export async function outageCause(
   client: PaxosClient,

@@ -21,7 +21,10 @@ export async function awaitWrite<T extends ProposeOutcome>(outcome: Promise<T>):
   return await Promise.race([outcome, promise]).finally(removeListeners);
 }
 
-/** Formats a failed read or write, such as `not chosen: REASON`. `Terminal` escapes direction marks where it writes to a terminal. */
+/**
+ * Formats a failed read or write, such as `not chosen: REASON`. `Terminal` escapes direction marks where it writes to a
+ * terminal.
+ */
 export function failureText({ outcome, reason }: { readonly outcome: string; readonly reason: string }): string {
   return escapeLine(`${outcome.replace("_", " ")}: ${reason}`, false);
 }

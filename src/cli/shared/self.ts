@@ -72,7 +72,10 @@ export function selfCommand(args: readonly string[], more: readonly string[] = [
   };
 }
 
-/** Returns the flag for this process's import map, which maps "#import-map" to itself. A checkout falls back to the default; JSR needs none. */
+/**
+ * Returns the flag for this process's import map, which maps "#import-map" to itself. A checkout falls back to the
+ * default; JSR needs none.
+ */
 function importMap(): string[] {
   const fallback = ROOT.protocol === "file:" ? new URL("src/npm_import_map.json", ROOT) : null;
   const url = ignoreErrors(() => import.meta.resolve("#import-map")) ?? fallback;
@@ -85,7 +88,10 @@ export function programName(): string {
   return IS_UNDER_NPX ? `npx -y deno@${Deno.version.deno} task paxos` : "deno task paxos";
 }
 
-/** Returns whether the current directory is in the checkout. Tasks always run there, and may lack the permission to check. */
+/**
+ * Returns whether the current directory is in the checkout. Tasks always run there, and may lack the permission to
+ * check.
+ */
 function isInCheckout(): boolean {
   return ignoreErrors(() => join(Deno.cwd(), "/").startsWith(fromFileUrl(ROOT))) ?? true;
 }

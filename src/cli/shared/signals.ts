@@ -11,8 +11,9 @@ let isUnderNohup: boolean | undefined;
 const registrations = new Set<object>();
 
 /**
- * Windows has Ctrl+C and Ctrl+Break. Deno also reports a closed console there as SIGHUP, and a logoff or shutdown as SIGTERM. Those are
- * left out: Windows ends the process as soon as Deno's handler returns, which does not wait for a listener.
+ * Windows has Ctrl+C and Ctrl+Break. Deno also reports a closed console there as SIGHUP, and a logoff or shutdown as
+ * SIGTERM. Those are left out: Windows ends the process as soon as Deno's handler returns, which does not wait for a
+ * listener.
  */
 export function stopSignals(os: typeof Deno.build.os): readonly Deno.Signal[] {
   return os === "windows" ? ["SIGINT", "SIGBREAK"] : ["SIGINT", "SIGTERM"];
@@ -54,8 +55,9 @@ export function exitOnUnhandledSignals(): void {
 }
 
 /**
- * Returns whether SIGHUP is ignored, by letting a child that inherits the disposition send it to itself. /proc would need
- * `--allow-all`, and macOS has none. If that is impossible, it guesses: `nohup` moves both output streams off the terminal.
+ * Returns whether SIGHUP is ignored, by letting a child that inherits the disposition send it to itself. /proc would
+ * need `--allow-all`, and macOS has none. If that is impossible, it guesses: `nohup` moves both output streams off the
+ * terminal.
  */
 function inheritsIgnoredHangUp(): boolean {
   try {

@@ -4,8 +4,9 @@ import { platform } from "../../system/platform/platform.ts";
 import { renderForTerminal } from "../../system/platform/escape.ts";
 
 /**
- * Standard streams and environment variables, replaceable in tests. Pipes and files get the exact bytes. A stream that is a terminal
- * gets no control characters but newlines and tabs, so only text that must stay on one line needs `escapeForTerminal`.
+ * Standard streams and environment variables, replaceable in tests. Pipes and files get the exact bytes. A stream that
+ * is a terminal gets no control characters but newlines and tabs, so only text that must stay on one line needs
+ * `escapeForTerminal`.
  */
 export interface Terminal {
   /** Whether standard output is a terminal. */
@@ -15,7 +16,10 @@ export interface Terminal {
   /** Whether standard input and standard error are terminals, so that a person can react to a refusal. */
   isAttended?(): boolean;
   env(name: string): string | undefined;
-  /** Writes to standard output synchronously. Bytes get no `end`. `isRaw` lets controls reach a terminal. Returns `false` on failure. */
+  /**
+   * Writes to standard output synchronously. Bytes get no `end`. `isRaw` lets controls reach a terminal. Returns
+   * `false` on failure.
+   */
   print(line: string | Uint8Array, end?: string, isRaw?: boolean): boolean;
   /** Writes to standard output asynchronously. Resolves with `false` on failure. */
   write(text: string): Promise<boolean>;

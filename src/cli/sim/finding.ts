@@ -24,7 +24,10 @@ export interface Finding extends SeedOutcome {
 /** How long to shrink before signals get their turn. */
 const SLICE_MS = 50;
 
-/** Runs the storm again and shrinks it, as long as `goesOn` returns true. That function receives the number of remaining events. */
+/**
+ * Runs the storm again and shrinks it, as long as `goesOn` returns true. That function receives the number of remaining
+ * events.
+ */
 export async function shrinkFailure(
   outcome: SeedOutcome,
   subject: Subject,

@@ -79,7 +79,10 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
   };
 }
 
-/** Starts one node to detect a clash of names, and returns its message. A storm would report the clash as a violation instead. */
+/**
+ * Starts one node to detect a clash of names, and returns its message. A storm would report the clash as a violation
+ * instead.
+ */
 function clashInSample({ nodeClass, createMachine }: Composition): string | null {
   const founders = new Map(["A", "B", "C"].map((name) => [name, name]));
   const options = { name: "A", founders, env: { now: () => 0, random: Math.random }, settings: DEFAULT_SETTINGS };

@@ -66,11 +66,14 @@ export function lostChangeWarning({ command, collection, key, origin }: LostChan
 }
 
 /**
- * Takes a shallow snapshot of every object and array that enters or leaves the collection. Returns a function that finds one that has
- * changed since. Proxies would reveal the line of the change, but `structuredClone` refuses them.
+ * Takes a shallow snapshot of every object and array that enters or leaves the collection. Returns a function that
+ * finds one that has changed since. Proxies would reveal the line of the change, but `structuredClone` refuses them.
  */
 function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<LostChange, "key" | "origin"> | null {
-  /** The objects and arrays within each key's value. Each belongs to the first key that it was seen under, even if stored elsewhere too. */
+  /**
+   * The objects and arrays within each key's value. Each belongs to the first key that it was seen under, even if
+   * stored elsewhere too.
+   */
   const partsByKey = new Map<string, Map<object, Error>>();
   const partsOf = (key: Key) => partsByKey.getOrInsertComputed(JSON.stringify(key), () => new Map());
   const remember = (key: Key, part: unknown, origin: Error): void => {

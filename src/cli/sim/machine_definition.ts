@@ -11,7 +11,10 @@ export interface TestedDefinition {
   readonly hasSample: boolean;
   /** Generates a random command, as JSON. */
   sample(random: () => number, state: unknown, version?: number): string;
-  /** Throws if the state violates the user's invariant. Earlier versions are exempt, because the newest may fix their bugs. */
+  /**
+   * Throws if the state violates the user's invariant. Earlier versions are exempt, because the newest may fix their
+   * bugs.
+   */
   check(state: unknown, version?: number): void;
 }
 
@@ -38,15 +41,16 @@ export function definitionOf(machine: StateMachine): TestedDefinition | null {
     queries,
     hasSample: definition.sample !== undefined,
     sample: (random, state, version = newest) => {
-      // Do not guess commands for an older version, because the upgrade need not accept the resulting state. Send "0" instead, which only a
-      // machine written as a class takes as a command.
+      // Do not guess commands for an older version, because the upgrade need not accept the resulting state. Send "0"
+      // instead, which only a machine written as a class takes as a command.
       if (version < newest) return older?.hasSample ? older.sample(random, state, version) : "0";
       const guess = [pick(random, names), pick(random, GUESSES)];
       return JSON.stringify(definition.sample?.(random, state) ?? guess.filter((part) => part !== undefined));
     },
     check: (state, version = newest) => {
       const result = version < newest ? undefined : definition.check?.(state);
-      // Only a keyed machine's result is checked. Existing machines with `initial` may return anything, as in `isBroken && fail()`.
+      // Only a keyed machine's result is checked. Existing machines with `initial` may return anything, as in
+      // `isBroken && fail()`.
       if (!("collections" in definition)) return;
       if (synchronous("check", result, "check") === false) throw new Error("check returned false");
     },

@@ -46,7 +46,8 @@ export function runWarnings(genes: Genes, subject: Subject, path: string): strin
     warnings.add(`${formatPlace(place, path)}: ${isMachine ? machineHint(what) : realTimeHint(what)}`);
   };
   if (isMachine) {
-    // For a machine, watch only the timers. The dry run already finds out whether a clock or a random number changes a result.
+    // For a machine, watch only the timers. The dry run already finds out whether a clock or a random number changes a
+    // result.
     withStubbedTimers(() => runStorm(genes, subject), onUse);
     return [...warnings];
   }

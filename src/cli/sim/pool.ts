@@ -48,7 +48,8 @@ export async function* sweep(
       const runner = runners[count++ % runners.length]!;
       for (const batch of batchesOf(block)) {
         const outcomes = runner.run(batch);
-        // Avoid an unhandled rejection. The error is thrown when this batch is awaited, unless the caller stops before that.
+        // Avoid an unhandled rejection. The error is thrown when this batch is awaited, unless the caller stops before
+        // that.
         outcomes.catch(() => {});
         pending.push(outcomes);
       }
@@ -100,7 +101,9 @@ function inProcess(subject: Subject): Runner {
   };
 }
 
-/** After an error in the worker, `fallback` repeats its work. That throws the same error in this thread, with its stack. */
+/**
+ * After an error in the worker, `fallback` repeats its work. That throws the same error in this thread, with its stack.
+ */
 async function startWorker(job: SimJob, fallback: Runner): Promise<Runner> {
   const worker = new Worker(WORKER, { type: "module" });
   const waiting: { resolve: (answer: never) => void; reject: (error: Error) => void }[] = [];

@@ -124,7 +124,8 @@ export class ReplicaPair {
     const restarted = this.#second = this.#restarted(before, version);
     const wasOld = this.isOld;
     const policy = restarted.policyOf(command === UPGRADE && wasOld ? version + 1 : version);
-    // A command that runs only on the proposer may use any clock or random source, so both replicas get the same readings from them.
+    // A command that runs only on the proposer may use any clock or random source, so both replicas get the same
+    // readings from them.
     const limitMs = policy?.everyNode === false ? policy.timeLimitMs : null;
     let one = this.#apply(this.#first, call, 1, limitMs);
     const other = one && this.#apply(restarted, call, limitMs === null ? 2 : 1, limitMs);
@@ -136,7 +137,8 @@ export class ReplicaPair {
     if (limitMs !== null) this.#nondeterministicCalls.clear();
     for (let again = 0; limitMs !== null && differs(one) && again < REPETITIONS; again++) {
       if (!differs(this.#apply(this.#restarted(before, version), call, 1, limitMs))) continue;
-      // The output varies even without a restore, as with node:crypto. That is no bug, because replicas apply whatever the proposer's output is.
+      // The output varies even without a restore, as with node:crypto. That is no bug, because replicas apply whatever
+      // the proposer's output is.
       this.#first.restore(fromJson(other.state), restarted.version);
       one = other;
       Object.assign(tallyOf(tallies, command) ?? {}, { varies: true });

@@ -106,7 +106,8 @@ async function runJob(job: SimJob, range: Range, given: Options, terminal: Termi
     lines.forEach((line) => terminal.note(escapeForTerminal(`${label}: ${line}`)));
   const ownClass = subject.createMachine === undefined ? subject.nodeClass : undefined;
   if (nodeFile !== null && ownClass) note("warning", asyncWarnings(ownClass, nodeFile));
-  // Dry-run a keyed machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at once.
+  // Dry-run a keyed machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at
+  // once.
   if (nodeFile !== null && createMachine !== undefined && (given.seed === undefined || isKeyed(subject))) {
     const failure = reportDryRun(createMachine, nodeFile, terminal, given);
     if (failure !== null) return EXIT.no;

@@ -27,7 +27,10 @@ function write(path: string, entries: readonly TokenEntry[]): void {
   replaceFile(path, "the token file", bytes, 0o644);
 }
 
-/** Locks the file's directory, because a lock on the file would be lost when it is replaced. Windows cannot, and uses a lock file instead. */
+/**
+ * Locks the file's directory, because a lock on the file would be lost when it is replaced. Windows cannot, and uses a
+ * lock file instead.
+ */
 function lockForEditing(path: string): Disposable {
   try {
     const target = absentAsNull(() => Deno.realPathSync(path)) ?? path;

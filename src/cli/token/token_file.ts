@@ -36,7 +36,8 @@ export function readTokensText(path: string): string {
 /** Throws a `ConfigurationError` unless the whole text is valid. */
 export function parseTokens(text: string, path: string): TokenEntry[] {
   try {
-    // Check with `JSON.parse` first: `parseJson` would quote the text, which may be a token, and accept comments, which an edit would drop.
+    // Check with `JSON.parse` first: `parseJson` would quote the text, which may be a token, and accept comments, which
+    // an edit would drop.
     if (typeof JSON.parse(text) !== "object") throw new TypeError();
   } catch {
     throw new ConfigurationError(

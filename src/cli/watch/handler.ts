@@ -35,8 +35,9 @@ export function handlerOf(
 }
 
 /**
- * Returns the handler's exit code. After a stop, it returns only when no descendant can apply an old value any more: all get SIGTERM, and
- * those that outlive the handler by the grace period get SIGKILL. A handler that ends by itself may leave a daemon running.
+ * Returns the handler's exit code. After a stop, it returns only when no descendant can apply an old value any more:
+ * all get SIGTERM, and those that outlive the handler by the grace period get SIGKILL. A handler that ends by itself
+ * may leave a daemon running.
  */
 export async function runHandler(options: HandlerOptions): Promise<number> {
   const { command, input, signal, terminal, graceMs, keepsDaemons = false, scope = scopeFor(command) } = options;

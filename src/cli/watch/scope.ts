@@ -6,10 +6,15 @@ export const PROCESS_OPTIONS = {
   "no-process-group": "do not give COMMAND its own process group, so that it can call setsid or setpgrp",
 } as const;
 
-/** `group`: the handler leads a new process group. `tree`: it shares this process's group. `child`: a stop reaches only the handler. */
+/**
+ * `group`: the handler leads a new process group. `tree`: it shares this process's group. `child`: a stop reaches only
+ * the handler.
+ */
 export type Scope = "group" | "tree" | "child";
 
-/** Deno gives a child its own group only in a new session, where it could neither prompt on the terminal nor get Ctrl+Z. */
+/**
+ * Deno gives a child its own group only in a new session, where it could neither prompt on the terminal nor get Ctrl+Z.
+ */
 export function scopeFor(command: readonly string[], sharesGroup = false): Scope {
   // Signalling other processes than a child takes the permission to run anything.
   if (Deno.build.os === "windows" || Deno.permissions.querySync({ name: "run" }).state !== "granted") return "child";

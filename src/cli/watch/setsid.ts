@@ -1,4 +1,5 @@
-// The leader of a process group cannot start a session: the system call fails, and the program `setsid` forks and returns at once.
+// The leader of a process group cannot start a session: the system call fails, and the program `setsid` forks and
+// returns at once.
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { startOf } from "../shared/child.ts";
 
@@ -7,12 +8,18 @@ const MAX_WORDS = 64;
 
 /** Matches a call of the program `setsid` without `--fork`. The group captures an `&` that ends the shell statement. */
 const STATEMENT = /(?<![\w.-])setsid["']?(?!\S| +(?:-f|--fork)\b)(?:'[^']*'|"[^"]*"|[<>&]&|&>|[^;&\n])*(&)?/;
-/** A shell runs a command in its own process only after `exec`, or at the end of a `-c` line. Child processes lead no group. */
+/**
+ * A shell runs a command in its own process only after `exec`, or at the end of a `-c` line. Child processes lead no
+ * group.
+ */
 const AFTER_EXEC = new RegExp(String.raw`\bexec\s(?:[<>]&|[^;&\n])*?${STATEMENT.source}`, "g");
 const ANYWHERE = new RegExp(STATEMENT, "g");
 const SYSTEM_CALL = /\b(?:setsid|setpgrp)\(/;
 
-/** Guesses from a command line, and from the scripts that it names, whether the command's own process will start a session. */
+/**
+ * Guesses from a command line, and from the scripts that it names, whether the command's own process will start a
+ * session.
+ */
 export function mayCallSetsid(command: readonly string[]): boolean {
   const isInLine = (code: string) =>
     SYSTEM_CALL.test(code) || runsSetsidInForeground(code, ANYWHERE, true) || runsSetsidInForeground(code, AFTER_EXEC);

@@ -88,7 +88,10 @@ function printEvent(event: WatchEvent, json: boolean, terminal: Terminal): boole
   return true;
 }
 
-/** Watches a key, and adds its current value after the gap of a replaced cluster: the last value before that gap may be lost. */
+/**
+ * Watches a key, and adds its current value after the gap of a replaced cluster: the last value before that gap may be
+ * lost.
+ */
 export async function* watchAcrossRecovery(
   client: Pick<PaxosClient, "get" | "watch">,
   options: WatchOptions & { readonly signal: AbortSignal },
@@ -99,7 +102,8 @@ export async function* watchAcrossRecovery(
   let isReplayStart = from === 0;
   for await (const event of client.watch(options)) {
     yield event;
-    // Before protocol version 3, only the size of a gap shows a recovery. A lower threshold would print values again after ordinary gaps.
+    // Before protocol version 3, only the size of a gap shows a recovery. A lower threshold would print values again
+    // after ordinary gaps.
     if (event.kind === "gap" && !isReplayStart && (event.from === 0 || event.to - event.from > FALLBACK_GAP / 2)) {
       const found = await Promise.race([client.get({ ...target, timeoutMs: READ_MS }), aborted]);
       if (found === null) return;

@@ -63,7 +63,10 @@ export abstract class DeprecatedCalls {
   }
 }
 
-/** Returns an error if the value is too large to send without an answer, otherwise `null`. A store without a quota would refuse it unnoticed. */
+/**
+ * Returns an error if the value is too large to send without an answer, otherwise `null`. A store without a quota would
+ * refuse it unnoticed.
+ */
 export function unansweredSizeError(value: string): string | null {
   const bytes = jsonBytes({ value });
   if (bytes <= MAX_COMMAND_BYTES) return null;

@@ -7,7 +7,10 @@ import type { ClientRequest, ClientResponse } from "../../node/protocol/requests
  */
 export interface LocalNode {
   readonly name: string;
-  /** The IP address of the node's socket. If it is given, the client needs no DNS, socket or permission until it asks another node. */
+  /**
+   * The IP address of the node's socket. If it is given, the client needs no DNS, socket or permission until it asks
+   * another node.
+   */
   readonly hostname?: string;
   /** Returns whether the node has recently heard from a quorum. */
   isInTouch(): boolean;

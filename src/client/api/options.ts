@@ -45,13 +45,16 @@ export type UrlOptions = HttpAccess & Pick<ClientOptions, "maxOutageMs" | "taskT
 export interface CallOptions {
   /** Contact only this node, and follow its redirects. By default any node may answer. */
   readonly node?: string;
-  /** How long to wait for the outcome, in milliseconds, up to 86,400,000 (a day). The default is 5000, plus 1000 per 100 kB written. */
+  /**
+   * How long to wait for the outcome, in milliseconds, up to 86,400,000 (a day). The default is 5000, plus 1000 per 100
+   * kB written.
+   */
   readonly timeoutMs?: number;
 }
 
 /**
- * Options for setting a value. `expect: null` makes it a lock: the first client to set its name holds the lock until it deletes the name.
- * The instance number grows from holder to holder, so it can serve as a fencing token.
+ * Options for setting a value. `expect: null` makes it a lock: the first client to set its name holds the lock until it
+ * deletes the name. The instance number grows from holder to holder, so it can serve as a fencing token.
  */
 export interface ProposeOptions extends CallOptions {
   /** The key to set. Defaults to the empty key. */
@@ -111,15 +114,24 @@ export function readOptions({ node, key, local }: GetOptions, timeoutMs: number)
   return { timeoutMs, ...(node !== undefined && { node }), ...(key !== undefined && { key }), ...(local && { local }) };
 }
 
-/** Matches the option names for conditions in this API and in similar ones. Even the values `null` and `false` make a condition. */
+/**
+ * Matches the option names for conditions in this API and in similar ones. Even the values `null` and `false` make a
+ * condition.
+ */
 const CONDITION =
   /^(if(Revision|Instance|Version|Value|Lease|(Not)?Exists|Absent|(None)?Match)|expect(ed)?(Value|Instance|Revision|Version)?)$/;
 const EXPIRY = /^(ttl(Ms|Sec|Seconds)?|TTL|expir(e|es|y|ation)(At|In|Ms|Ttl)?)$/;
-/** Matches whole names only, because `cacheTtl` or `throttle` is the program's own setting. `lease` alone belongs to other calls. */
+/**
+ * Matches whole names only, because `cacheTtl` or `throttle` is the program's own setting. `lease` alone belongs to
+ * other calls.
+ */
 const LOCK_EXPIRY =
   /^(?!leases?$)(lease|(lease|lock)?(ttl|expir(e|es|y|ation)))(at|in|after|ttl|time|duration)?(m?s|millis|(milli)?sec(ond)?s?|min(ute)?s?)?$/i;
 
-/** Returns whether the options select a prefix. If there is a `key` too, a string in `prefix` is taken to be the calling program's own setting. */
+/**
+ * Returns whether the options select a prefix. If there is a `key` too, a string in `prefix` is taken to be the calling
+ * program's own setting.
+ */
 export function asksForPrefix({ key, prefix }: { readonly key?: unknown; readonly prefix?: unknown }): boolean {
   return Boolean(prefix) && (typeof prefix !== "string" || key === undefined);
 }
@@ -157,7 +169,10 @@ export function refuseIgnored(
   }
 }
 
-/** Throws if an option of `acquire` or `terms` looks like a misspelt `ttlMs`. Beside `ttlMs`, it is assumed to be for another call. */
+/**
+ * Throws if an option of `acquire` or `terms` looks like a misspelt `ttlMs`. Beside `ttlMs`, it is assumed to be for
+ * another call.
+ */
 export function refuseMisspeltTtl(method: string, options: { readonly ttlMs?: number }): void {
   if (options.ttlMs !== undefined) return;
   for (const [name, value] of Object.entries(options)) {

@@ -3,8 +3,9 @@ import type { StepFailure } from "../../node/state/store/steps.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 
 /**
- * Why a value was not chosen. `condition`: its condition did not hold. `too_large`: the value is too long. `no_room`: all values together
- * would be too long. `refused`: the state machine has refused it. `busy`: it was not tried, so try again later.
+ * Why a value was not chosen. `condition`: its condition did not hold. `too_large`: the value is too long. `no_room`:
+ * all values together would be too long. `refused`: the state machine has refused it. `busy`: it was not tried, so try
+ * again later.
  */
 export type RefusalCause = "condition" | "too_large" | "no_room" | "refused" | "busy";
 
@@ -15,11 +16,17 @@ export type ProposeOutcome =
     readonly outcome: "chosen";
     /** The instance that chose it. */
     readonly instanceNumber: number;
-    /** Identifies this write, as a condition for `kv` calls. Absent before protocol version 3 and for custom state machines. */
+    /**
+     * Identifies this write, as a condition for `kv` calls. Absent before protocol version 3 and for custom state
+     * machines.
+     */
     readonly revision?: number;
     /** Whether a later write in the same instance replaced the value. Only `revision` is a safe condition then. */
     readonly replaced?: boolean;
-    /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node runs 0.3, or has no history of the write. */
+    /**
+     * How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node runs 0.3, or has no
+     * history of the write.
+     */
     readonly deletedCount?: number;
     /** The state machine's result; `null` if there is none, as with the built-in key-value store. */
     readonly result: string | null;
@@ -42,7 +49,9 @@ export type ProposeOutcome =
     readonly failedStep?: number;
     /** Why that step failed. */
     readonly failure?: StepFailure;
-    /** With the option `current`: the value and its instance, read after the refusal. It is missing if that read fails. */
+    /**
+     * With the option `current`: the value and its instance, read after the refusal. It is missing if that read fails.
+     */
     readonly current?: { readonly value: string | null; readonly instanceNumber: number | null };
     /** The node that answered; `null` if no node was asked. */
     readonly node: string | null;

@@ -1,5 +1,5 @@
-// The checksum of a backup covers what the reader returns, so it survives another layout, encoding or order of the keys.
-// Files keep it for years: what is hashed must not change.
+// The checksum of a backup covers what the reader returns, so it survives another layout, encoding or order of the
+// keys. Files keep it for years: what is hashed must not change.
 import { createHash } from "node:crypto";
 import { pickContent } from "../../node/state/store/row.ts";
 import type { Item, Origin } from "./item.ts";

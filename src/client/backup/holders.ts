@@ -24,7 +24,10 @@ export function isFinishedJob({ value }: Item): boolean {
   return state === "over" || state === "failed";
 }
 
-/** Whether the key only names an election's holder, which would delay the next election if restored. A job's record does not count. */
+/**
+ * Whether the key only names an election's holder, which would delay the next election if restored. A job's record does
+ * not count.
+ */
 export function namesHolder({ value, flags }: Item): boolean {
   return flags === ELECTION_FLAGS && parseRecord(value) === null;
 }

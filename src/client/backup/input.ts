@@ -50,7 +50,8 @@ export function* decodeChunks(
     try {
       return decoder.decode(bytes, { stream });
     } catch {
-      // Find the line of the first invalid byte. Skip those at the start, where the chunk may merely begin within a character.
+      // Find the line of the first invalid byte. Skip those at the start, where the chunk may merely begin within a
+      // character.
       const text = new TextDecoder(decoder.encoding).decode(bytes).replace(/^\ufffd+/, "");
       throw new UndecodableText(lineOf(text, Math.max(text.indexOf("\ufffd"), 0)) - 1);
     }

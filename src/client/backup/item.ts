@@ -21,9 +21,14 @@ export interface Origin {
   readonly quota?: number;
   /** The items are only the keys that begin with this. */
   readonly prefix?: string;
-  /** The name of the keyed machine whose keys are among the items. In other clusters, the same keys are ordinary ones. */
+  /**
+   * The name of the keyed machine whose keys are among the items. In other clusters, the same keys are ordinary ones.
+   */
   readonly backup_machine?: string;
-  /** A checksum of the other fields and the items. It is not named `checksum`, which other JSON that is imported may contain too. */
+  /**
+   * A checksum of the other fields and the items. It is not named `checksum`, which other JSON that is imported may
+   * contain too.
+   */
   readonly backup_checksum?: string;
 }
 
@@ -59,7 +64,10 @@ export function stepBytes(item: Item): number {
   return valueBytes(item.key) + valueBytes(item.value) + STEP_BYTES + attributeBytes(item);
 }
 
-/** An upper bound on a step's field names. It also covers the revisions stored with a key, which count towards `MAX_CHANGE_BYTES`. */
+/**
+ * An upper bound on a step's field names. It also covers the revisions stored with a key, which count towards
+ * `MAX_CHANGE_BYTES`.
+ */
 const STEP_BYTES = 50;
 
 /** Returns the preferred quota if the data fits, and otherwise whole megabytes with a quarter to spare. */

@@ -15,8 +15,8 @@ export const INTERRUPTED = { outcome: "unknown", reason: "it was interrupted" } 
 /** How often to send a transaction again because another client has just created or acquired one of its keys. */
 const MAX_ATTEMPTS = 5;
 /**
- * These first attempts also require that no key has changed since it was read. Later ones follow their read at once, and do without
- * that, because a busy key, a subclass or the size of the conditions must not defeat --overwrite.
+ * These first attempts also require that no key has changed since it was read. Later ones follow their read at once,
+ * and do without that, because a busy key, a subclass or the size of the conditions must not defeat --overwrite.
  */
 const GUARDED_ATTEMPTS = 2;
 

@@ -1,7 +1,8 @@
 // Keeps a keyed machine closed while its items are compared and written.
 //
-// While it is closed, its header is `comparing ID` until the first write, and `restoring ID` after that. Only in the first phase may it be
-// reopened without finishing. Each transaction requires the header to have its ID, so a later restore stops an earlier one.
+// While it is closed, its header is `comparing ID` until the first write, and `restoring ID` after that. Only in the
+// first phase may it be reopened without finishing. Each transaction requires the header to have its ID, so a later
+// restore stops an earlier one.
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client.ts";
 import { RESTORES } from "../calls/writes.ts";
 import { headerOf, MACHINE_PREFIX as key } from "../../node/state/keyed/program.ts";
@@ -38,11 +39,15 @@ export class MachineRestore implements AsyncDisposable {
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
-  /** Stops the machine's commands and upgrades. Call `check` first. Throws a `ReadError` on failure, or if `added` conflicts with stored items. */
+  /**
+   * Stops the machine's commands and upgrades. Call `check` first. Throws a `ReadError` on failure, or if `added`
+   * conflicts with stored items.
+   */
   async close(added?: Items): Promise<void> {
     this.#stored = orThrow(await this.client.kv.get(key, this.call)).entry?.text ?? null;
     this.isPartial = this.#stored?.startsWith("restoring") ?? false;
-    // Check a running machine before closing it, so that a refusal does not stop it. One that a killed restore left in `comparing` is checked later.
+    // Check a running machine before closing it, so that a refusal does not stop it. One that a killed restore left in
+    // `comparing` is checked later.
     if (added && (this.isDryRun || this.#stored === this.#header)) await this.#refuseMerge(added);
     if (this.isDryRun) return;
     this.beforeClosing?.();
@@ -69,7 +74,10 @@ export class MachineRestore implements AsyncDisposable {
     if (this.isClosed) this.warn("the state machine refuses commands and queries until a restore of it has finished");
   }
 
-  /** Throws unless the machine's stored items are absent, equal to these, or the part of them that an unfinished restore has written. */
+  /**
+   * Throws unless the machine's stored items are absent, equal to these, or the part of them that an unfinished restore
+   * has written.
+   */
   async #refuseMerge(source: Items): Promise<void> {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
@@ -81,7 +89,10 @@ export class MachineRestore implements AsyncDisposable {
     if (stored > 1 && !this.isPartial && missing.some(() => true)) throw refusal;
   }
 
-  /** Returns the header of a closed machine. It is padded to the size of the real header, so that a full store can be closed and opened. */
+  /**
+   * Returns the header of a closed machine. It is padded to the size of the real header, so that a full store can be
+   * closed and opened.
+   */
   #closedHeader(phase: "comparing" | "restoring"): string {
     return `${phase} ${this.#id}`.padEnd(valueBytes(this.#header) - valueBytes(""));
   }

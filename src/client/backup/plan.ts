@@ -30,16 +30,17 @@ import { CONTENT_NAMES, isSameContent, pickAttributes, storedBytes } from "../..
 import { REFUSALS } from "../../node/state/refusals.ts";
 
 /**
- * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the value already,
- * `conflict` has another, `held` belongs to an election or a lock, and `expiring` is of a kind that backups omit.
+ * What to do with a key. `shrink` replaces a value with a smaller one. These keys stay as they are: `same` has the
+ * value already, `conflict` has another, `held` belongs to an election or a lock, and `expiring` is of a kind that
+ * backups omit.
  */
 export type Action = "create" | "replace" | "shrink" | "delete" | "same" | "conflict" | "held" | "expiring";
 
 export const WRITES: readonly Action[] = ["delete", "shrink", "replace", "create"];
 
 /**
- * What to do with one key. The item's value is empty if the input lacks the key. The revision is that of the stored key, and serves as the
- * write's condition, because the key may become a lock before the write.
+ * What to do with one key. The item's value is empty if the input lacks the key. The revision is that of the stored
+ * key, and serves as the write's condition, because the key may become a lock before the write.
  */
 export type Change = readonly [action: Action, item: Item, revision?: number | undefined];
 

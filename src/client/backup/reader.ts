@@ -10,7 +10,10 @@ import { checksumOf } from "./checksum.ts";
 import { Spool } from "./spool.ts";
 import { type ContentAttributes, pickContent } from "../../node/state/store/row.ts";
 
-/** A JSON member. `object` numbers the object that contains it, where 0 is the document. For a value that is not a string, only `excerpt` is kept. */
+/**
+ * A JSON member. `object` numbers the object that contains it, where 0 is the document. For a value that is not a
+ * string, only `excerpt` is kept.
+ */
 type Member = readonly [name: string, object: number, line: number, value: string | null, excerpt?: string];
 
 /** A member of the document that has a meaning in a backup. */
@@ -118,7 +121,8 @@ class BackupDocument {
       } else if (name === "value") {
         if (value !== null && typeof value !== "string") this.#refuse(name, line, excerpt(value), USE_STRING);
       } else if (object === undefined) {
-        // A section that is not an object is ignored in old files, which have no cluster ID and only `values`. Otherwise it is damage.
+        // A section that is not an object is ignored in old files, which have no cluster ID and only `values`.
+        // Otherwise it is damage.
         if (name !== "values" && !this.#fields.has("cluster_id")) ignore(NOTE);
         else this.#refuse(name, line, excerpt(value), "use a JSON object");
       }

@@ -59,7 +59,8 @@ export async function readPage(
   const pages = client.kv.pages(prefix, { ...options, ...(after !== undefined && { after }) });
   const found = (await pages.next()).value!;
   await pages.return();
-  // Fall back to text reads only if lists are unsupported. After any other failure, they would silently miss binary values.
+  // Fall back to text reads only if lists are unsupported. After any other failure, they would silently miss binary
+  // values.
   if (after === undefined && found.outcome === "refused" && found.unsupported) {
     return await readTexts(client, prefix, options);
   }
@@ -81,7 +82,10 @@ async function readTexts(client: PaxosClient, prefix: string, options: PageOptio
   return { items, more: false, instance, node: named.node, hasTransactions: false };
 }
 
-/** Returns the size and limits of the store from which a page came, and its keyed machine; nothing if it has no transactions. */
+/**
+ * Returns the size and limits of the store from which a page came, and its keyed machine; nothing if it has no
+ * transactions.
+ */
 export async function describeStore(
   client: PaxosClient,
   { node, hasTransactions }: StorePage,
@@ -97,7 +101,10 @@ export async function describeStore(
   return status;
 }
 
-/** Reads the first page and returns a lookup for these items. With a limited token, only their common prefix with `prefix` is listed. */
+/**
+ * Reads the first page and returns a lookup for these items. With a limited token, only their common prefix with
+ * `prefix` is listed.
+ */
 export async function lookUp(
   client: PaxosClient,
   items: Iterable<Item>,

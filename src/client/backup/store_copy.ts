@@ -1,6 +1,7 @@
 // Copies the store as it is at one instance, while writes go on.
 //
-// Each page is followed by the changes up to its instance. The latest record of each key is then the store at the instance of the last page.
+// Each page is followed by the changes up to its instance. The latest record of each key is then the store at the
+// instance of the last page.
 import type { PaxosClient } from "../client.ts";
 import { ChangeCursor } from "../kv/change_cursor.ts";
 import { entryOf } from "../kv/encoding.ts";
@@ -95,7 +96,8 @@ class Copier {
     const cursor = new ChangeCursor(client, { key: prefix, prefix: true }, revisionAt(page.instance) - 1);
     const { usage, machine } = await describeStore(client, page, options);
     const hasMachine = machine !== undefined && MACHINE_PREFIX.startsWith(prefix);
-    // Add the machine's header, because a machine that has written nothing has not stored one yet. A stored header replaces this one.
+    // Add the machine's header, because a machine that has written nothing has not stored one yet. A stored header
+    // replaces this one.
     if (hasMachine) this.#add(MACHINE_PREFIX, { key: MACHINE_PREFIX, value: headerOf(machine) });
     const { quota = DEFAULT_QUOTA_BYTES, bytes = 0 } = usage ?? {};
     const maxBytes = 2 * (Math.max(quota, bytes) + PENDING_BYTES);
@@ -155,7 +157,10 @@ class Copier {
     this.#pendingBytes = 0;
   }
 
-  /** Records the changes made between two page reads, for the keys up to the end of the earlier page. Later keys are yet to be read. */
+  /**
+   * Records the changes made between two page reads, for the keys up to the end of the earlier page. Later keys are yet
+   * to be read.
+   */
   async #follow(cursor: ChangeCursor, { instance: from, items }: StorePage, page: StorePage): Promise<void> {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = this.#options;
     const call = { timeoutMs, retryMs: timeoutMs, ...(node !== undefined && { node }) };
@@ -178,7 +183,10 @@ class Copier {
     }
   }
 
-  /** Returns a test for whether a leased key outlives its lease, because the end of the lease releases the key instead of deleting it. */
+  /**
+   * Returns a test for whether a leased key outlives its lease, because the end of the lease releases the key instead
+   * of deleting it.
+   */
   async #findLasting(): Promise<(key: string, lease: string) => boolean> {
     const { kv } = this.client;
     const options = this.#options;

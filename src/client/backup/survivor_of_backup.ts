@@ -20,7 +20,10 @@ import { firstOfMachine, headerProblem, machineOf } from "./machine_header.ts";
 import { createRow, pickContent, rowBytes, rowHash } from "../../node/state/store/row.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
 
-/** Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster never reached. */
+/**
+ * Turns a backup into a state. For the ETags, its keys are written at `writtenAt`, an instance that the old cluster
+ * never reached.
+ */
 export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onProgress }: ReadOptions): Survivor {
   const { instance: instanceNumber = 0, quota: oldQuota, prefix, cluster_id: id = "" } = backup.origin;
   if (prefix) warn(`warning: ${backup.source} has only the keys that begin with ${prefix}`);
@@ -36,8 +39,8 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
       `warning: the new cluster runs no state machine, unless you add "backup_machine": "${runs.name}" to the backup`,
     );
   }
-  // Check the ID, because the file can be edited and peers would drop heartbeats with a malformed one. A backup of a prefix gets instance
-  // 0, because it is not a complete copy of any instance.
+  // Check the ID, because the file can be edited and peers would drop heartbeats with a malformed one. A backup of a
+  // prefix gets instance 0, because it is not a complete copy of any instance.
   const predecessors = /^\w{1,32}$/.test(id) ? [[id, prefix ? 0 : instanceNumber] as const] : [];
   const origin = { instanceNumber, predecessors };
   const segments = () => segmentsOf(backup.items(), writtenAt);
@@ -60,7 +63,8 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
   if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
 
   const state = new ChainState(new Members([]));
-  // Leave the quota unset if the data allows, so that members that cannot hold one can use the state. The chain sets it if all can.
+  // Leave the quota unset if the data allows, so that members that cannot hold one can use the state. The chain sets it
+  // if all can.
   if (oldQuota === undefined && bytes <= MAX_STATE_BYTES && longestKey <= MAX_SHORT_KEY_UNITS) {
     state.apply({ version: NEWEST_VERSION }, 0);
     const steps = Array.from(backup.items(), (item) => ({ op: "set", ...item } as const));

@@ -53,7 +53,8 @@ function damageOf(found: Found, search: Search): string | null {
   const { path, log } = found;
   const damage = unlessDamaged(path, () => segmentsOf(found, "checking", search).forEach(() => {}));
   if (typeof damage !== "string") return null;
-  // A running node deletes old segments. If the log has moved on, report no damage: `recover` will refuse for a better reason.
+  // A running node deletes old segments. If the log has moved on, report no damage: `recover` will refuse for a better
+  // reason.
   const now = unlessDamaged(path, () => readState(path)?.state.log);
   return typeof now === "object" && (now.first !== log?.first || now.generation !== log.generation) ? null : damage;
 }
@@ -68,7 +69,10 @@ export function* segmentsOf(found: Found, task: string, { onProgress }: Search):
   }
 }
 
-/** Reads and checks a state file or a backup. `writtenAt` maps a backup's instance to the one at which its keys are written. */
+/**
+ * Reads and checks a state file or a backup. `writtenAt` maps a backup's instance to the one at which its keys are
+ * written.
+ */
 export function readSurvivor(
   path: string,
   writtenAt: (instanceNumber: number) => number,
@@ -122,7 +126,10 @@ function stateAt(path: string, { stateDir }: Search): Found | string {
   });
 }
 
-/** Returns the survivor for a state. Its segments are read from beside the first of `statePaths` that has a segment directory. */
+/**
+ * Returns the survivor for a state. Its segments are read from beside the first of `statePaths` that has a segment
+ * directory.
+ */
 function survivorOf(path: string, state: NodeState, statePaths: readonly string[]): Found {
   const { log } = state;
   if (log === undefined) return { path, ...state };

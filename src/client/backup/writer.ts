@@ -12,8 +12,8 @@ import { type ContentAttributes, pickContent } from "../../node/state/store/row.
 const CHUNK_UNITS = 100_000;
 
 /**
- * Passes the text of a backup to `write` in chunks of whole lines, without the last line break. Calls `items` once for each
- * section that has any. Returns their number.
+ * Passes the text of a backup to `write` in chunks of whole lines, without the last line break. Calls `items` once for
+ * each section that has any. Returns their number.
  */
 export async function writeBackup(
   origin: Origin,
@@ -53,8 +53,8 @@ export async function writeBackup(
 }
 
 /**
- * Returns the same JSON in ASCII, for standard output. Before version 7.4, PowerShell garbles all other characters in `>`
- * and pipes. It may be at the other end of ssh or docker, so our own platform does not tell.
+ * Returns the same JSON in ASCII, for standard output. Before version 7.4, PowerShell garbles all other characters in
+ * `>` and pipes. It may be at the other end of ssh or docker, so our own platform does not tell.
  */
 export function asciiJson(json: string): string {
   if (!/[\x80-\uffff]/.test(json)) return json;

@@ -55,7 +55,10 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
   #isClosed = false;
 
-  /** `limitOutage` starts monitoring, and calls `giveUp` if an outage lasts too long. It returns a function that stops the monitoring. */
+  /**
+   * `limitOutage` starts monitoring, and calls `giveUp` if an outage lasts too long. It returns a function that stops
+   * the monitoring.
+   */
   constructor(limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {}) {
     super();
     this.#limitOutage = limitOutage;
@@ -75,9 +78,11 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   }
 
   /**
-   * Acquires the lease on a key, using the same protocol as `paxos elect`. `await using` releases it at the end of the block.
+   * Acquires the lease on a key, using the same protocol as `paxos elect`. `await using` releases it at the end of the
+   * block.
    *
-   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` after `timeoutMs` or if waiting cannot help.
+   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` after `timeoutMs` or if waiting
+   * cannot help.
    */
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
     refuseMisspeltTtl("acquire", options);
@@ -86,10 +91,12 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   }
 
   /**
-   * Returns the lease of this name each time that this program gets it. When the body of the loop ends, it releases the lease and contends
-   * again. Leaving the loop releases it, too. It ignores `timeoutMs`, because a standby must go on waiting.
+   * Returns the lease of this name each time that this program gets it. When the body of the loop ends, it releases the
+   * lease and contends again. Leaving the loop releases it, too. It ignores `timeoutMs`, because a standby must go on
+   * waiting.
    *
-   * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until the body has ended.
+   * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until
+   * the body has ended.
    */
   async *terms(key: string, options: LeaseOptions = {}): AsyncGenerator<HeldLease, void, void> {
     refuseMisspeltTtl("terms", options);

@@ -1,4 +1,5 @@
-// Measures how long no quorum has answered. A watch cannot tell by itself, because an idle key and a lost cluster are equally silent.
+// Measures how long no quorum has answered. A watch cannot tell by itself, because an idle key and a lost cluster are
+// equally silent.
 import { platform } from "../../system/platform/platform.ts";
 import type { WatchOptions } from "../api/options.ts";
 import { WatchRefusedError } from "../api/outcomes.ts";
@@ -32,20 +33,28 @@ export function outageText(outageMs: number, node: string | undefined, cause: Ou
  * @internal
  */
 export class OutageMonitor {
-  /** Called after a failed check to find its cause. A final cause ends the wait as `maxOutageMs` does. Only the CLI sets this. */
+  /**
+   * Called after a failed check to find its cause. A final cause ends the wait as `maxOutageMs` does. Only the CLI sets
+   * this.
+   */
   findCause: (() => Promise<OutageCause | null>) | undefined;
   readonly #survey: (node: string | undefined) => Promise<boolean>;
   readonly #maxOutageMs: number;
   /** The last check of each node. Observers share it, so many watches cost no more requests than a few. */
   readonly #checks = new Map<string | undefined, { readonly atMs: number; readonly result: Promise<Check> }>();
 
-  /** `survey` checks whether the given node reaches a quorum. Called with `undefined`, it checks whether any node does. */
+  /**
+   * `survey` checks whether the given node reaches a quorum. Called with `undefined`, it checks whether any node does.
+   */
   constructor(survey: (node: string | undefined) => Promise<boolean>, maxOutageMs: number) {
     this.#survey = survey;
     this.#maxOutageMs = maxOutageMs;
   }
 
-  /** After each check, reports the time since the first of consecutive failed checks, or `null`. Returns a function that stops it. */
+  /**
+   * After each check, reports the time since the first of consecutive failed checks, or `null`. Returns a function that
+   * stops it.
+   */
   observe(node: string | undefined, report: (outageMs: number | null, cause: OutageCause | null) => void): () => void {
     let sinceMs: number | null = null;
     let isStopped = false;
@@ -69,7 +78,9 @@ export class OutageMonitor {
     return (await this.#check(undefined)).cause;
   }
 
-  /** Calls `giveUp` after each check that finds the limit exceeded, or a final cause. Returns a function that stops it. */
+  /**
+   * Calls `giveUp` after each check that finds the limit exceeded, or a final cause. Returns a function that stops it.
+   */
   limit(node: string | undefined, giveUp: (reason: string) => void): () => void {
     if (this.#isUnlimited) return () => {};
     return this.observe(node, (outageMs, cause) => {

@@ -19,7 +19,10 @@ export const OTHER_CLUSTER: ProposeOutcome = {
   node: null,
 };
 
-/** Fails writes that follow a read from an earlier cluster. A re-created cluster reuses instance numbers, so their condition could hold by chance. */
+/**
+ * Fails writes that follow a read from an earlier cluster. A re-created cluster reuses instance numbers, so their
+ * condition could hold by chance.
+ */
 export function withinOneCluster(client: ValueCalls): ValueCalls {
   let readFrom: string | undefined;
   return {

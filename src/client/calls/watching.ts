@@ -6,12 +6,18 @@ import { asksForPrefix, type WatchOptions } from "../api/options.ts";
 import { type WatchEvent, WatchRefusedError } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 
-/** Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has silently died. */
+/**
+ * Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has
+ * silently died.
+ */
 export const WATCH_MS = 30_000;
 /** How long the other nodes have to disprove a gap. */
 const RECHECK_MS = 1000;
 
-/** `epoch` is evaluated by the call, not by the first `next`, because `from` belongs to the cluster that the caller has read. */
+/**
+ * `epoch` is evaluated by the call, not by the first `next`, because `from` belongs to the cluster that the caller has
+ * read.
+ */
 export async function* watchEvents(
   router: Router,
   { node, key, prefix, signal, from: start }: WatchOptions,
@@ -36,14 +42,16 @@ export async function* watchEvents(
     const ask = (request: Question, forMs: number) =>
       router.ask(nodes.candidates(node), request, performance.now() + forMs, judge, signal);
     let found = await ask(request, WATCH_MS);
-    // One node has reported a gap, as after a refill. Ask again without waiting: the others may be silent only because nothing changed.
+    // One node has reported a gap, as after a refill. Ask again without waiting: the others may be silent only because
+    // nothing changed.
     if (found?.kind === "inconclusive" && epoch === tracker.epoch) {
       const other = await ask({ ...request, timeoutMs: 0 }, RECHECK_MS);
       if (other?.kind === "final") found = other;
     }
     if (found === null || epoch !== tracker.epoch) continue;
     const batch = found.value;
-    // One node was too busy for the watch, and the others were silent because nothing has changed. That is no refusal, so ask again.
+    // One node was too busy for the watch, and the others were silent because nothing has changed. That is no refusal,
+    // so ask again.
     if (typeof batch === "string" && isBusy && !found.allRefused) continue;
     if (typeof batch === "string") throw new WatchRefusedError(`The value cannot be watched: ${batch}.`);
     if (isReplaced) yield { kind: "gap", from: 0, to: Math.max(batch.from - 1, 0) };

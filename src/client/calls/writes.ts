@@ -15,7 +15,9 @@ import { MAX_OUTSTANDING } from "../routing/sessions.ts";
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
 
-/** The option that lets a transaction write a keyed machine's items. It is a symbol, because it is not part of the API. */
+/**
+ * The option that lets a transaction write a keyed machine's items. It is a symbol, because it is not part of the API.
+ */
 export const RESTORES: unique symbol = Symbol("restores");
 
 /** Proposes one update in a session, so that it is applied only once however often it is sent. */
@@ -59,7 +61,8 @@ export async function proposeUpdate(
       if ("outcome" in tag) return allRefused || tag.denied ? tag : { ...tag, cause: "busy" };
       session = [...tag, 1];
     }
-    // Check the node's version first if the request is large: a node of 0.1 cannot receive it, and so could not even refuse it.
+    // Check the node's version first if the request is large: a node of 0.1 cannot receive it, and so could not even
+    // refuse it.
     const mayBeTooLarge = largeBytes > MAX_COMMAND_BYTES && router.tracker.id === undefined;
     // Find the master before sending a large update, because after a redirect it would cross the link a second time.
     const mayBeRedirected = largeBytes >= LARGE_BYTES &&

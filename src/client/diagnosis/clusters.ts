@@ -79,7 +79,10 @@ function clustersOf(answers: readonly Cluster[0][]): Cluster[] {
   return clusters;
 }
 
-/** Returns whether two nodes are in the same cluster. Without cluster IDs, a storage ID that both member lists have shows that. */
+/**
+ * Returns whether two nodes are in the same cluster. Without cluster IDs, a storage ID that both member lists have
+ * shows that.
+ */
 function areTogether(a: Cluster[0], b: Cluster[0]): boolean {
   if (a.clusterId !== undefined && b.clusterId !== undefined) return a.clusterId === b.clusterId;
   return a.members.some(({ memory }) => memory !== null && b.members.some((member) => member.memory === memory));

@@ -1,4 +1,5 @@
-// Collects the nodes' diagnostics, and infers the fields that older releases omit from their wording, which can no longer change.
+// Collects the nodes' diagnostics, and infers the fields that older releases omit from their wording, which can no
+// longer change.
 import type { Diagnostic } from "../../node/protocol/diagnostic.ts";
 import { answersOf, membersOf, type NodeReport, protocolOf } from "./reports.ts";
 

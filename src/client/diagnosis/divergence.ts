@@ -1,4 +1,5 @@
-// When replicas differ and no state has a majority, merges the nodes' findings about that into one, with one piece of advice.
+// When replicas differ and no state has a majority, merges the nodes' findings about that into one, with one piece of
+// advice.
 import { isDivergence } from "../../node/protocol/diagnostic.ts";
 import { diagnosticsOf } from "./diagnostics.ts";
 import type { NodeReport } from "./reports.ts";

@@ -99,7 +99,8 @@ export function findingsOf(
     )
       // Waiting is a symptom, so list the causes first.
       .sort((a, b) => Number(a.kind === "waiting") - Number(b.kind === "waiting")),
-    // Skip nodes in a transfer: peers ignore an empty node's probes until it has the store and the cluster ID, which is no broken link.
+    // Skip nodes in a transfer: peers ignore an empty node's probes until it has the store and the cluster ID, which is
+    // no broken link.
     ...linkFindings(reports.filter(({ name, status }) => !incompatible.has(name) && status?.transfer === undefined)),
     ...shortageFindingsOf(answersOf(reports), "warning"),
   ]);
@@ -158,7 +159,8 @@ function disagreements(answers: readonly Answer[]): Finding[] {
 /** Reports the nodes that do not support the cluster's protocol version. Their peers ignore them. */
 function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): Finding[] {
   const names = outdatedNames(reports);
-  // Take the cluster's protocol version from the nodes that are not outdated. It is still 1 if they have only voted for a later one.
+  // Take the cluster's protocol version from the nodes that are not outdated. It is still 1 if they have only voted for
+  // a later one.
   const version = protocolOf(reports.filter(({ name }) => !names.has(name)))?.version ?? 1;
   const used = version === 1 ? "a later protocol version" : `protocol version ${version}`;
   return [...names].map((name) => ({
@@ -190,7 +192,10 @@ function lostMajority(reports: readonly NodeReport[], options: StartOptions): Fi
   return [{ kind: "majority_lost", node: null, text, next }];
 }
 
-/** Returns how to rebuild the cluster from the node that is furthest ahead, preferring one that is not outvoted. At least one must have answered. */
+/**
+ * Returns how to rebuild the cluster from the node that is furthest ahead, preferring one that is not outvoted. At
+ * least one must have answered.
+ */
 export function recoverySteps(reports: readonly NodeReport[], options: StartOptions): string {
   const { name } = answersOf(reports).sort((a, b) =>
     +!b.outvoted - +!a.outvoted || b.nodeInstanceNumber - a.nodeInstanceNumber || +b.votes - +a.votes
@@ -222,7 +227,8 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions,
     const { about, text, by } = problem;
     const kind = isStall(problem) ? "stalled" : problem.kind;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
-    // A node that receives the store may wait for several reasons, which only it reports, so keep one finding for each text.
+    // A node that receives the store may wait for several reasons, which only it reports, so keep one finding for each
+    // text.
     const subject = kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text;
     const key = `${kind} ${subject} ${kind === "other" && problem.code}`;
     if (!found.has(key)) {

@@ -51,7 +51,10 @@ export function votersOf({ name: self, votes, voters, peers }: Answer, answers: 
   return votes ? [self, ...others] : others;
 }
 
-/** Returns the report with the highest protocol version, preferring a node that knows the next; `null` if all nodes are too old to send one. */
+/**
+ * Returns the report with the highest protocol version, preferring a node that knows the next; `null` if all nodes are
+ * too old to send one.
+ */
 export function protocolOf(reports: readonly NodeReport[]): VersionReport | null {
   const known = answersOf(reports).flatMap(({ rules }) => rules ?? []);
   return known.sort((a, b) => b.version - a.version || (b.next ?? 0) - (a.next ?? 0))[0] ?? null;

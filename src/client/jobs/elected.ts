@@ -14,7 +14,10 @@ export interface Elected<Item extends Key = Key> {
   readonly state: JobSummary["state"];
 }
 
-/** Returns the job or service that a key represents; `null` if it holds ordinary data. `held` is the state to report if it names a holder. */
+/**
+ * Returns the job or service that a key represents; `null` if it holds ordinary data. `held` is the state to report if
+ * it names a holder.
+ */
 export function decode<Item extends Key>(item: Item, held: Elected["state"]): Elected<Item> | null {
   const parsed = parseRecord(item.value);
   const claim = claimOf(item.value, item);

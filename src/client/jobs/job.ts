@@ -164,7 +164,10 @@ export class Job implements Contender {
     if (this.lease !== null) this.#recordResult(true, nowMs, RELEASE_MS);
   }
 
-  /** Whether to send a probe write before a takeover. A cluster may serve reads while all writes are stalled, including the holder's. */
+  /**
+   * Whether to send a probe write before a takeover. A cluster may serve reads while all writes are stalled, including
+   * the holder's.
+   */
   #needsProbe(nowMs: number): boolean {
     const isSuspect = this.#instance === null && this.lease === null && this.#lastRead?.status.kind === "busy" &&
       nowMs >= this.#election.takeAtMs - this.options.ttlMs / 2;
@@ -247,7 +250,8 @@ export class Job implements Contender {
     const { isSuspect, isOverdue, holderTtlMs } = this.#election;
     if (status?.kind === "busy" && record !== null) {
       if (isOtherJob) log(otherJobNotice("was skipped", record.name, this.options), true);
-      // A short wait may end before the holder has missed a renewal. The age of its record can still show that it has stopped renewing.
+      // A short wait may end before the holder has missed a renewal. The age of its record can still show that it has
+      // stopped renewing.
       if (!isOverdue && (isSuspect || this.#classifier.isOlderThan(record, holderTtlMs, nowMs))) {
         log(`giving up: ${silenceNotice(record.name, instanceNumber, this.#election, this.options)}`, true);
       }
@@ -293,7 +297,8 @@ export class Job implements Contender {
   }
 
   #noteFailure(reason: string): void {
-    // The last request before the lease expires has no time left and times out. That must not replace an earlier refusal as the reason.
+    // The last request before the lease expires has no time left and times out. That must not replace an earlier
+    // refusal as the reason.
     if (!this.#wasRefused || !this.#isRunning) this.#reason = reason;
     this.options.log(reason, false);
   }

@@ -3,7 +3,10 @@ import type { Election } from "../leases/election.ts";
 import type { JobOptions } from "./job_options.ts";
 import { formatTime, type JobRecord } from "./record.ts";
 
-/** Returns the command that deletes the key. It is conditional, because the user may run it much later, when the key has a new holder. */
+/**
+ * Returns the command that deletes the key. It is conditional, because the user may run it much later, when the key has
+ * a new holder.
+ */
 function deletionCommand({ deleteCommand }: Pick<JobOptions, "deleteCommand">, instanceNumber: number | null): string {
   return `${deleteCommand} --expect-instance ${instanceNumber}`;
 }

@@ -58,12 +58,18 @@ export class RunClassifier {
     return wallMs > this.dueMs + this.options.onceMs ? Math.ceil(wallMs / 1000) * 1000 : this.dueMs;
   }
 
-  /** Whether a run due at `runMs` is the one that this invocation was started for. Rounding alone can put it outside a window of seconds. */
+  /**
+   * Whether a run due at `runMs` is the one that this invocation was started for. Rounding alone can put it outside a
+   * window of seconds.
+   */
   isOnTime(runMs: number): boolean {
     return runMs < this.dueMs + this.options.onceMs || runMs < this.options.wallMs + ROUNDING_MS;
   }
 
-  /** Whether the record was written over `ms` ago, if clocks are right. Its host started within `onceMs` of the due time. */
+  /**
+   * Whether the record was written over `ms` ago, if clocks are right. Its host started within `onceMs` of the due
+   * time.
+   */
   isOlderThan({ run, ageMs }: JobRecord, ms: number, nowMs: number): boolean {
     return run !== null && this.options.wallMs + nowMs > run.dueMs + this.options.onceMs + ageMs + ms + CLOCK_SKEW_MS;
   }

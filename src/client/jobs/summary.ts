@@ -7,7 +7,9 @@ export type JobSummary = {
   readonly key: string;
   readonly kind: "job" | "service";
   readonly holder: string;
-  /** A held key is `claimed` at first. It becomes `running` once a renewal is seen, or `silent` if none is seen in time. */
+  /**
+   * A held key is `claimed` at first. It becomes `running` once a renewal is seen, or `silent` if none is seen in time.
+   */
   readonly state: "idle" | "claimed" | "running" | "silent";
   readonly ttl_ms: number | null;
   readonly run: string | null;

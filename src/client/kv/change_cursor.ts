@@ -51,7 +51,10 @@ export class ChangeCursor {
     this.#clusterId = source.clusterId;
   }
 
-  /** Returns whether the cluster has been replaced. The position is then meaningless, because the new one may reuse revisions. */
+  /**
+   * Returns whether the cluster has been replaced. The position is then meaningless, because the new one may reuse
+   * revisions.
+   */
   isReplaced(): boolean {
     return (this.#clusterId ??= this.source.clusterId) !== this.source.clusterId;
   }
@@ -62,7 +65,8 @@ export class ChangeCursor {
     const waits = waitMs > 0;
     const first = await this.#ask(waits ? { ...call, waits, timeoutMs: waitMs } : call);
     const isRefused = first.kind === "refused" || (first.kind === "stalled" && !isTimeout(first));
-    // After a refusal or a gap, ask again without waiting. Other nodes may have been silent only because nothing has changed.
+    // After a refusal or a gap, ask again without waiting. Other nodes may have been silent only because nothing has
+    // changed.
     const found = waits && (isRefused || first.kind === "gap") ? await this.#ask(call) : first;
     if (found.kind !== "changes" && found.kind !== "stalled") return found;
     const changes = found.kind === "changes" ? found.changes : [];

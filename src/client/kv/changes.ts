@@ -19,7 +19,9 @@ export interface ChangesOptions extends CallOptions {
   readonly prefix: boolean;
   /** Only changes with a higher revision are of interest. */
   readonly after: number;
-  /** Whether to wait for a change until the timeout. By default the first node that has reached `after` answers at once. */
+  /**
+   * Whether to wait for a change until the timeout. By default the first node that has reached `after` answers at once.
+   */
   readonly waits?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -30,7 +32,10 @@ export type ChangesOutcome =
   | Omit<GapResult, "result"> & { readonly outcome: "gap" }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
-/** Returns a judge for one call. A gap is inconclusive, as another node's history may be longer; it keeps the lowest `oldest` seen. */
+/**
+ * Returns a judge for one call. A gap is inconclusive, as another node's history may be longer; it keeps the lowest
+ * `oldest` seen.
+ */
 export function changesJudge(): (response: ClientResponse) => Verdict<ChangesOutcome> {
   const gap = { outcome: "gap" as const, oldest: Infinity };
   return (response) => {

@@ -31,7 +31,10 @@ export interface KeyHistory {
   readonly current: KvEntry | null;
   /** Newest first. */
   readonly versions: readonly Version[];
-  /** The log has every requested change above this revision. Older versions may be known too, but others may be missing between them. */
+  /**
+   * The log has every requested change above this revision. Older versions may be known too, but others may be missing
+   * between them.
+   */
   readonly since: number;
   /** Whether older versions were left out for lack of room. */
   readonly more: boolean;
@@ -68,7 +71,8 @@ export async function readHistory(
     if (stop === null) break;
     if (stop.kind === "replaced") return { outcome: "unknown", reason: `${REPLACED}: try again` };
     if (stop.kind === "gap") {
-      // Writes keep trimming a full log, so each retry starts further past its oldest revision. A gap left by a restore does not move.
+      // Writes keep trimming a full log, so each retry starts further past its oldest revision. A gap left by a restore
+      // does not move.
       const isTrimmed = (await startOf(node) ?? Infinity) > cursor.position;
       since = cursor.position = stop.oldest + (isTrimmed ? lead : 0);
       if (isTrimmed) lead = 2 * lead + POSITIONS;

@@ -26,8 +26,8 @@ const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
 /**
  * The methods of `client.kv`. They are refused as `unsupported` until all members run protocol version 3.
  *
- * `put`, `delete` and `grant` return `not_chosen` for an option that they do not know. An `undefined` option counts as absent, but is
- * refused if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
+ * `put`, `delete` and `grant` return `not_chosen` for an option that they do not know. An `undefined` option counts as
+ * absent, but is refused if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
  */
 export interface KvClient {
   /** Writes a key. Without `ttlMs`, `lease` or `keepLease`, it no longer expires. */
@@ -38,28 +38,33 @@ export interface KvClient {
     options?: Kv.KvReadOptions,
   ): Promise<Kv.KvReadOutcome<Kv.KvListing & { readonly entry: Kv.KvEntry | null }>>;
   /**
-   * Reads the keys that begin with the prefix. Up to 2 MB, or 500 kB with `limit`, that is one linearizable read. More are read as by
-   * `pages`, and then reflect at least the instances before `nodeInstanceNumber`. The default timeout counts for each page.
+   * Reads the keys that begin with the prefix. Up to 2 MB, or 500 kB with `limit`, that is one linearizable read. More
+   * are read as by `pages`, and then reflect at least the instances before `nodeInstanceNumber`. The default timeout
+   * counts for each page.
    */
   list(prefix?: string, options?: Kv.KvListOptions): Promise<Kv.KvReadOutcome<Kv.KvPage>>;
   /**
-   * Reads the keys that begin with the prefix in pages of about 500 kB, each a linearizable read with its own timeout. A key that exists
-   * throughout appears exactly once, but two pages may show different sides of a transaction. A failure is yielded last.
+   * Reads the keys that begin with the prefix in pages of about 500 kB, each a linearizable read with its own timeout.
+   * A key that exists throughout appears exactly once, but two pages may show different sides of a transaction. A
+   * failure is yielded last.
    */
   pages(prefix?: string, options?: Kv.KvListOptions): AsyncGenerator<Kv.KvReadOutcome<Kv.KvPage>, void, void>;
-  /** Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. The empty prefix deletes every key. */
+  /**
+   * Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. The empty
+   * prefix deletes every key.
+   */
   delete(key: string, options?: Kv.KvDeleteOptions): Promise<Kv.KvWriteOutcome>;
   /** Runs the steps in order: all of them or none, at most once. */
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /**
-   * Yields every transaction above the revision `from`, in order; for 0, first the keys that exist. To resume, pass the last `revision`.
-   * Throws a `WatchGapError` if the history does not reach back that far. Needs protocol version 4, and a store whose
-   * subclass does not override `read`.
+   * Yields every transaction above the revision `from`, in order; for 0, first the keys that exist. To resume, pass the
+   * last `revision`. Throws a `WatchGapError` if the history does not reach back that far. Needs protocol version 4,
+   * and a store whose subclass does not override `read`.
    */
   watch(key: string, options: Kv.KvWatchOptions & { readonly from: number }): AsyncGenerator<Kv.KvUpdate, void, void>;
   /**
-   * Yields the current state, and then the state after each transaction. After a gap, or if the loop falls a second behind, it skips to the
-   * latest state. Throws a `WatchRefusedError` if no node allows it, or after `maxOutageMs`.
+   * Yields the current state, and then the state after each transaction. After a gap, or if the loop falls a second
+   * behind, it skips to the latest state. Throws a `WatchRefusedError` if no node allows it, or after `maxOutageMs`.
    */
   watch(key: string, options?: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void>;
   /** Creates a lease for keys to share. The outcome has its ID as `lease`. */
@@ -85,7 +90,10 @@ export function createKvClient(transport: Transport): KvClient {
   );
   const leases = new LeaseLists(lists);
 
-  /** Runs `call` once the cluster is known to support the store. Nodes of 0.1 and 0.2 would ignore it, and it would end as "unknown". */
+  /**
+   * Runs `call` once the cluster is known to support the store. Nodes of 0.1 and 0.2 would ignore it, and it would end
+   * as "unknown".
+   */
   async function ifSupported<T>(
     options: Kv.KvReadOptions,
     call: (timeoutMs: number) => Promise<T>,
@@ -93,7 +101,8 @@ export function createKvClient(transport: Transport): KvClient {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
-    // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes get their turn.
+    // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes
+    // get their turn.
     for (let graceMs = FIRST_GRACE_MS; !isSupported; graceMs = Math.min(2 * graceMs, leftMs / 2)) {
       const failure = await transport.ask(
         { operation: "status", reach: false },
@@ -176,7 +185,8 @@ export function createKvClient(transport: Transport): KvClient {
     async delete(key, options = {}) {
       refuseIgnored("write", "kv.delete", options, USE_CONDITIONS, "prefix", ...CONDITIONS);
       const [call, { atomic = true, ...fields }] = split(options);
-      // Delete in batches only for a plain prefix deletion. Any further option goes into the step, where validation refuses it.
+      // Delete in batches only for a plain prefix deletion. Any further option goes into the step, where validation
+      // refuses it.
       if (!atomic && fields.prefix === true && Object.keys(fields).length === 1) {
         return await deleteInBatches(kv, key, call);
       }
@@ -195,7 +205,9 @@ export function createKvClient(transport: Transport): KvClient {
   return kv;
 }
 
-/** Separates the options of the call. The rest go into the step, so that a misspelled condition is refused, not ignored. */
+/**
+ * Separates the options of the call. The rest go into the step, so that a misspelled condition is refused, not ignored.
+ */
 function split<Options extends CallOptions>(
   { node, timeoutMs, ...fields }: Options,
 ): [CallOptions, Omit<Options, keyof CallOptions>] {
@@ -206,8 +218,8 @@ function split<Options extends CallOptions>(
 }
 
 /**
- * An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write. So does the TTL
- * of a grant, or a missing setting would create a lease that never expires.
+ * An undefined condition stays, and is refused: `ifRevision: entry?.revision` must not become an unconditional write.
+ * So does the TTL of a grant, or a missing setting would create a lease that never expires.
  */
 function withoutUndefined<Fields extends object>(fields: Fields): Fields {
   if (!Object.values(fields).includes(undefined)) return fields;

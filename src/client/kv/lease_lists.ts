@@ -100,7 +100,10 @@ export class LeaseLists {
     });
   }
 
-  /** For protocol version 3: nodes of 0.3 tell only the lease of each key, but their whole store is small. They cannot tell the remaining time. */
+  /**
+   * For protocol version 3: nodes of 0.3 tell only the lease of each key, but their whole store is small. They cannot
+   * tell the remaining time.
+   */
   async #withScannedKeys(found: Answer<LeasesResult>, maxKeys: number, options: Kv.KvLeaseOptions): Promise<Found> {
     if (found.leases.length === 0) return found;
     const keysById = new Map<string | undefined, string[]>(found.leases.map(({ id }) => [id, []]));

@@ -43,8 +43,9 @@ export const REPLACED: ReadFailure = {
 
 export class Lists {
   /**
-   * Whether the store has a quota, which means that all members take requests for pages. A node of 0.3 discards such a request together
-   * with the others in its datagram. A store without a quota fits in one answer, from which the client cuts the page.
+   * Whether the store has a quota, which means that all members take requests for pages. A node of 0.3 discards such a
+   * request together with the others in its datagram. A store without a quota fits in one answer, from which the client
+   * cuts the page.
    */
   hasQuota = false;
 
@@ -136,7 +137,8 @@ export class Lists {
         return isPartial && !isPaged ? { ...found, ...cut(found) } : found;
       }
       if (found.outcome === "unknown") return found;
-      // Switch between paged and whole reads once: the store has got a quota since the last answer, or a cluster of 0.3 has replaced it.
+      // Switch between paged and whole reads once: the store has got a quota since the last answer, or a cluster of 0.3
+      // has replaced it.
       if (isPartial && !hasSwitched && (isPaged ? /\.\w+ is unknown/.test(found.reason) : isTooLarge(found))) {
         [this.hasQuota, hasSwitched] = [!isPaged, true];
       } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {
@@ -147,8 +149,8 @@ export class Lists {
 }
 
 /**
- * Returns the position of a listing that continues with another page. A key may have changed after its page was read, so the revision stays
- * below every change since the first page. Waiting for a higher one then misses nothing.
+ * Returns the position of a listing that continues with another page. A key may have changed after its page was read,
+ * so the revision stays below every change since the first page. Waiting for a higher one then misses nothing.
  */
 export function spanOf(earlier: Span | undefined, page: Span): Span {
   if (earlier === undefined) return { revision: page.revision, nodeInstanceNumber: page.nodeInstanceNumber };
@@ -180,7 +182,10 @@ function selectionOf(key: string, { limit, after, separator, within }: Kv.KvList
   return { key, prefix: true, ...page };
 }
 
-/** Makes an explicit `timeoutMs` cover all requests of a call together. The default timeout applies to each request separately. */
+/**
+ * Makes an explicit `timeoutMs` cover all requests of a call together. The default timeout applies to each request
+ * separately.
+ */
 export function withDeadline<Given extends CallOptions>(options: Given): Given {
   if (options.timeoutMs === undefined) return options;
   const untilMs = performance.now() + options.timeoutMs;

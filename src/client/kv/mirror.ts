@@ -7,10 +7,16 @@ export type Difference = Pick<KvUpdate, "written" | "deleted">;
 /** Changes are merged at the latest when there are this many, plus a quarter of the number of keys. */
 const MIN_PENDING = 1000;
 
-/** Merges changes into the sorted keys only when somebody reads those, so that a change costs nothing for the other keys. */
+/**
+ * Merges changes into the sorted keys only when somebody reads those, so that a change costs nothing for the other
+ * keys.
+ */
 export class Mirror {
   #entries: readonly KvEntry[];
-  /** The written entries and deleted keys that are not merged into `#entries` yet. Views share this array, so it is only appended to. */
+  /**
+   * The written entries and deleted keys that are not merged into `#entries` yet. Views share this array, so it is only
+   * appended to.
+   */
   #pending: (KvEntry | string)[] = [];
 
   constructor(entries: readonly KvEntry[]) {

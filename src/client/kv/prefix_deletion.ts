@@ -8,14 +8,18 @@ interface Keys {
   txn(steps: readonly KvStep[], options: CallOptions): Promise<KvWriteOutcome>;
 }
 
-/** Keeps each batch small, so that applying it blocks the nodes only briefly. With long keys, the size of a page is the limit. */
+/**
+ * Keeps each batch small, so that applying it blocks the nodes only briefly. With long keys, the size of a page is the
+ * limit.
+ */
 const BATCH_KEYS = 1000;
 /** Clients that keep writing could otherwise keep the deletion going forever. */
 const MAX_PASSES = 3;
 
 /**
- * Deletes a prefix: atomically if possible, and otherwise in batches. The last update deletes the prefix as a whole, so it is empty at the
- * returned revision, and `deletedCount` covers all updates. `onBatch` receives the number of keys in the batches so far.
+ * Deletes a prefix: atomically if possible, and otherwise in batches. The last update deletes the prefix as a whole, so
+ * it is empty at the returned revision, and `deletedCount` covers all updates. `onBatch` receives the number of keys in
+ * the batches so far.
  */
 export async function deleteInBatches(
   kv: Keys,
@@ -24,7 +28,8 @@ export async function deleteInBatches(
   onBatch: (deleted: number) => void = () => {},
 ): Promise<KvWriteOutcome> {
   let deleted = 0;
-  // The sum of the nodes' counts, which is below `deleted` if another client deleted some keys first. It is NaN if a count is missing.
+  // The sum of the nodes' counts, which is below `deleted` if another client deleted some keys first. It is NaN if a
+  // count is missing.
   let exactCount = 0;
   // A failure partway is reported as `unknown`, because `not_chosen` would promise that nothing has changed.
   const interrupted = ({ reason }: { readonly reason: string }): KvWriteOutcome => ({

@@ -41,7 +41,10 @@ export interface KvListing {
 
 /** The result of `list`, or a page of `pages`. */
 export interface KvPage extends KvListing {
-  /** Pass this to `watch` as `from` to get every later change; of several pages, use the first. `revision` may have left the history. */
+  /**
+   * Pass this to `watch` as `from` to get every later change; of several pages, use the first. `revision` may have left
+   * the history.
+   */
   readonly resumeRevision: number;
   /** Whether keys remain. To continue, pass the last key as `after`. */
   readonly more: boolean;
@@ -87,7 +90,9 @@ export interface KvChange extends KvListing {
   readonly written: readonly KvEntry[];
   /** The keys that no longer exist. */
   readonly deleted: readonly string[];
-  /** Set after skipped states, whose combined effect this is. Before protocol version 4, they are skipped without it. */
+  /**
+   * Set after skipped states, whose combined effect this is. Before protocol version 4, they are skipped without it.
+   */
   readonly gap?: true;
 }
 
@@ -105,7 +110,10 @@ export interface KvListOptions extends KvReadOptions {
   readonly limit?: number;
   /** Return only the keys after this one, which need not exist. */
   readonly after?: string;
-  /** Return only the first key of each folder, which ends at the first separator after the prefix. The folder of `after` is skipped. */
+  /**
+   * Return only the first key of each folder, which ends at the first separator after the prefix. The folder of `after`
+   * is skipped.
+   */
   readonly separator?: string;
   /**
    * Return only these keys and prefixes, for Consul's read transactions.
@@ -113,7 +121,10 @@ export interface KvListOptions extends KvReadOptions {
    * @internal
    */
   readonly within?: readonly (readonly [key: string, prefix: boolean])[];
-  /** Make `list` one linearizable read. It then returns one page if it has a `limit`, and is otherwise refused as `too_large` above 2 MB. */
+  /**
+   * Make `list` one linearizable read. It then returns one page if it has a `limit`, and is otherwise refused as
+   * `too_large` above 2 MB.
+   */
   readonly atomic?: boolean;
 }
 
@@ -123,17 +134,23 @@ export interface KvPutOptions extends CallOptions, KeyConditions {
   readonly ttlMs?: number;
   /** Attach the key to an existing lease instead. */
   readonly lease?: string;
-  /** Keep the key's present lease instead. If the key has expired, the new one is permanent, so add `ifExists: true`. */
+  /**
+   * Keep the key's present lease instead. If the key has expired, the new one is permanent, so add `ifExists: true`.
+   */
   readonly keepLease?: boolean;
 }
 
 /** Options for deleting keys. */
 export interface KvDeleteOptions extends CallOptions, KeyConditions {
-  /** Delete all keys that begin with the given one, which for the empty one is every key. Conditions are not allowed then. */
+  /**
+   * Delete all keys that begin with the given one, which for the empty one is every key. Conditions are not allowed
+   * then.
+   */
   readonly prefix?: boolean;
   /**
-   * With `false`, a prefix that is too large for one update is deleted in batches instead of being refused as `too_large`. Each has its
-   * own timeout, and readers see the keys disappear gradually. If a batch fails, the outcome is `unknown`.
+   * With `false`, a prefix that is too large for one update is deleted in batches instead of being refused as
+   * `too_large`. Each has its own timeout, and readers see the keys disappear gradually. If a batch fails, the outcome
+   * is `unknown`.
    */
   readonly atomic?: boolean;
 }

@@ -117,7 +117,8 @@ export class KvWatch {
   /** Merges these updates and all that have been chosen since. */
   async #skipToLatest(mirror: Mirror, received: Kv.KvUpdate[]): Promise<Kv.KvChange | null> {
     const before = mirror.view()();
-    // Receive all updates before applying any. If a gap interrupts this, the mirror must still be what the caller has seen.
+    // Receive all updates before applying any. If a gap interrupts this, the mirror must still be what the caller has
+    // seen.
     const updates = received.concat(await this.#receiveUpTo(await this.#lastRevision()));
     if (updates.length === 1) return changeOf(mirror, updates[0]!, this.#cursor.position + 1);
     for (const update of updates) mirror.apply(update);
@@ -139,7 +140,8 @@ export class KvWatch {
     while (true) {
       try {
         const mirror = await this.#retry(() => this.#readPages());
-        // Make sure that the cluster is surveyed, because the first node to answer may be left over from an earlier cluster.
+        // Make sure that the cluster is surveyed, because the first node to answer may be left over from an earlier
+        // cluster.
         if (!this.transport.tracker.hasSurveyed) this.transport.tracker.doubt();
         return mirror;
       } catch (error) {
@@ -148,7 +150,10 @@ export class KvWatch {
     }
   }
 
-  /** Reads all pages, and applies the changes made meanwhile. Those are fetched after each page, before they leave the history. */
+  /**
+   * Reads all pages, and applies the changes made meanwhile. Those are fetched after each page, before they leave the
+   * history.
+   */
   async #readPages(): Promise<Mirror | ReadFailure> {
     const { key, lists } = this;
     this.#cursor = this.#newCursor();
@@ -179,7 +184,10 @@ export class KvWatch {
     });
   }
 
-  /** Returns whether the cluster's protocol version can serve changes. A lagging node may not know it yet, so others are asked too. */
+  /**
+   * Returns whether the cluster's protocol version can serve changes. A lagging node may not know it yet, so others are
+   * asked too.
+   */
   #hasChanges(): Promise<boolean> {
     const judge = (response: ClientResponse): Verdict<boolean | ReadFailure> => {
       if (response.result !== "status") return refusedRead(response);
@@ -218,7 +226,9 @@ export class KvWatch {
     if (this.#call.signal?.aborted || this.transport.isClosed()) throw new WatchEnded();
   }
 
-  /** Call this before the read that gives the position, so that the cursor notices a cluster that is replaced meanwhile. */
+  /**
+   * Call this before the read that gives the position, so that the cursor notices a cluster that is replaced meanwhile.
+   */
   #newCursor(): ChangeCursor {
     const { transport, key } = this;
     const source: ChangeSource = {

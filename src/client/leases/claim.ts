@@ -1,7 +1,8 @@
-// What a holder publishes in the attributes of its key. The value cannot carry it, because users and older releases read that.
+// What a holder publishes in the attributes of its key. The value cannot carry it, because users and older releases
+// read that.
 //
-// A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are exactly
-// `ELECTION_FLAGS`. So it attaches the key to a key lease whose ID states the ttl.
+// A job uses the flags. A service cannot: `restore --delete` of release 0.4 would delete its key unless the flags are
+// exactly `ELECTION_FLAGS`. So it attaches the key to a key lease whose ID states the ttl.
 import { addText, finish } from "../../node/state/store/digest.ts";
 import { ELECTION_FLAGS, JOB_FLAGS } from "../../node/state/store/row.ts";
 import type { GrantStep, KeyAttributes } from "../../node/state/store/steps.ts";
@@ -31,8 +32,8 @@ const RUNNING_JOB = /^running \d+ .*Z [0-9a-f]{8}$/s;
 const LEASE_MARGIN_MS = 3_600_000;
 
 /**
- * Hashes what identifies a job, usually its command line. That may hold secrets, so few digits are kept. The token of the run is the
- * salt, so two jobs that collide in one run are told apart in the next.
+ * Hashes what identifies a job, usually its command line. That may hold secrets, so few digits are kept. The token of
+ * the run is the salt, so two jobs that collide in one run are told apart in the next.
  */
 export function fingerprintOf(identity: string, token: string): number {
   return (finish(addText(1, `${token} ${identity}`)) >>> 0) % FINGERPRINTS;
@@ -55,7 +56,10 @@ export function grantFor(claim: Claim | undefined): GrantStep | null {
   return { op: "grant", lease, name, ttlMs: ttlMs + LEASE_MARGIN_MS, behavior: "release", endsWhenEmpty: true };
 }
 
-/** Returns a key's claim; `undefined` for ordinary data. A service before release 0.4 has no flags, and so looks like ordinary data. */
+/**
+ * Returns a key's claim; `undefined` for ordinary data. A service before release 0.4 has no flags, and so looks like
+ * ordinary data.
+ */
 export function claimOf(value: string, { flags = "", lease = "" }: KeyAttributes): Claim | undefined {
   const [, seconds, fingerprint, exitCode] = JOB_FLAGS.exec(flags)?.map(Number) ?? [];
   if (seconds !== undefined) {

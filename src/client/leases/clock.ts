@@ -1,7 +1,7 @@
 /**
  * Detects host suspension. The monotonic clock may stop during a suspend. System uptime keeps counting and cannot be
- * set, but has a resolution of one second. Reading it needs a permission, so the default is the wall clock, whose forward
- * jumps only end a lease early.
+ * set, but has a resolution of one second. Reading it needs a permission, so the default is the wall clock, whose
+ * forward jumps only end a lease early.
  */
 export class SleepClock {
   #monotonicMs: number;

@@ -2,9 +2,10 @@
 import type { ProposeOptions } from "../api/options.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 
-// The holder measures all times from before it sent its last successful write. A contender measures the holder's ttl from when it has read that
-// write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after at least 0.975 ttl, and the command was
-// killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow host.
+// The holder measures all times from before it sent its last successful write. A contender measures the holder's ttl
+// from when it has read that write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over
+// after at least 0.975 ttl, and the command was killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow
+// host.
 
 /** Fraction of the ttl after which the holder renews. The time until `STOP_FRACTION` is left for retries. */
 const RENEW_FRACTION = 1 / 3;
@@ -23,12 +24,15 @@ const KILL_FRACTION = 0.8;
 /** A contender's polling interval as a fraction of the ttl. It bounds the extra takeover delay. */
 const POLL_FRACTION = 0.1;
 const MAX_POLL_MS = 1000;
-/** Minimum timeout of a claim, which may first have to open a session. If it is too slow for a lease, the next is faster. */
+/**
+ * Minimum timeout of a claim, which may first have to open a session. If it is too slow for a lease, the next is
+ * faster.
+ */
 const MIN_CLAIM_MS = 5000;
 
 /**
- * Minimum, default and maximum ttl. Below the minimum, starting the work would use most of the lease. Jobs have their own default: they
- * tolerate a slow failover, and should survive a cluster outage of 30 seconds.
+ * Minimum, default and maximum ttl. Below the minimum, starting the work would use most of the lease. Jobs have their
+ * own default: they tolerate a slow failover, and should survive a cluster outage of 30 seconds.
  */
 export const TTL_MS = { least: 1000, usual: 10_000, job: 60_000, most: 86_400_000 } as const;
 /** Timeout for releasing a lease. If the release fails, contenders wait out the ttl. */
@@ -136,7 +140,10 @@ export class Election {
     return { kind: "look" };
   }
 
-  /** Call this with the instance that set the current value; `null` if there is none. `isFree` means that nobody holds the lease. */
+  /**
+   * Call this with the instance that set the current value; `null` if there is none. `isFree` means that nobody holds
+   * the lease.
+   */
   observed(
     instanceNumber: number | null,
     nowMs: number,
@@ -185,8 +192,8 @@ export class Election {
   }
 
   /**
-   * Whether to stay beyond a deadline, because only the holder's longer ttl has prevented a takeover by then. If every contender
-   * left, a dead holder would keep the key forever.
+   * Whether to stay beyond a deadline, because only the holder's longer ttl has prevented a takeover by then. If every
+   * contender left, a dead holder would keep the key forever.
    */
   mustOutstay(untilMs: number, nowMs: number): boolean {
     // Stay for a lock of the library only if it has missed a renewal, because a healthy one may be silent for hours.
@@ -195,7 +202,9 @@ export class Election {
     return holderTtlMs > ttlMs && this.#seen!.sinceMs + ttlMs < untilMs && nowMs < untilMs + 2 * holderTtlMs;
   }
 
-  /** Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that. */
+  /**
+   * Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that.
+   */
   notObserved(nowMs: number): void {
     this.#silentMs = 0;
     this.#nextAtMs = nowMs + this.#pollMs;
@@ -240,7 +249,8 @@ export class Election {
       case "chosen": {
         const { instanceNumber } = outcome;
         if (hasExpired || nowMs >= sentAtMs + stopMs) {
-          // The write succeeded too late to give a lease. Nobody else has written since, so this host may claim again at once.
+          // The write succeeded too late to give a lease. Nobody else has written since, so this host may claim again
+          // at once.
           this.lose();
           return this.observed(instanceNumber, nowMs, true);
         }
@@ -259,7 +269,10 @@ export class Election {
     }
   }
 
-  /** Adopts a write whose outcome was unknown but was chosen. It does not extend the lease, so renewal is due immediately. */
+  /**
+   * Adopts a write whose outcome was unknown but was chosen. It does not extend the lease, so renewal is due
+   * immediately.
+   */
   follow(instanceNumber: number): void {
     if (this.#lease === null || this.#lease.instanceNumber === instanceNumber) return;
     this.#lease = { ...this.#lease, instanceNumber };

@@ -1,4 +1,5 @@
-// Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from data.
+// Writes and reads the key of an election with its `Claim`, whose flags also let `paxos restore` tell a holder from
+// data.
 import { ELECTION_FLAGS } from "../../node/state/store/row.ts";
 import type { KvClient } from "../kv/kv.ts";
 import { DEFAULT_TIMEOUT_MS, type GetOptions, type ProposeOptions } from "../api/options.ts";
@@ -8,14 +9,20 @@ import { type Claim, claimOf, type ClaimRead, flagsFor, grantFor } from "./claim
 
 export { ELECTION_FLAGS };
 
-/** After this many fallbacks to plain writes in a row, transactions are no longer tried. A subclass of `Values` may refuse them all. */
+/**
+ * After this many fallbacks to plain writes in a row, transactions are no longer tried. A subclass of `Values` may
+ * refuse them all.
+ */
 const MAX_FALLBACKS = 3;
 const MAX_LAST_READS = 1000;
 
 const UNPUBLISHED_TTL_WARNING =
   "cannot publish this holder's TTL, because the cluster has no transactions or no room: a contender with a shorter one could overlap with it. Use the same TTL on all hosts, and check `paxos status` and `paxos lease list`";
 
-/** Why a write falls back from a transaction to a plain write. `rejected` may be a real conflict, or a subclass that treats transactions differently. */
+/**
+ * Why a write falls back from a transaction to a plain write. `rejected` may be a real conflict, or a subclass that
+ * treats transactions differently.
+ */
 type Fallback = "unsupported" | "no_room" | "rejected";
 
 type WriteOptions = Parameters<ValueCalls["propose"]>[1];
@@ -37,14 +44,19 @@ export interface LastRead extends Version {
   readonly sinceMs: number;
 }
 
-/** Sends the conditional writes of one election as transactions with the flags, and as plain writes where those fail. */
+/**
+ * Sends the conditional writes of one election as transactions with the flags, and as plain writes where those fail.
+ */
 export class HolderWrites implements ValueCalls {
   #hasTransactions = true;
   #fallbacks = 0;
   #last: Version & { readonly revision?: number; readonly lease?: string } | null = null;
   #isPublished = true;
 
-  /** Calls of `acquire` share `lastReads`. Otherwise, calls that each wait less than a ttl could never replace a dead holder. */
+  /**
+   * Calls of `acquire` share `lastReads`. Otherwise, calls that each wait less than a ttl could never replace a dead
+   * holder.
+   */
   constructor(
     private readonly client: ValueCalls & { readonly kv?: Pick<KvClient, "get" | "txn"> },
     private readonly warn?: (text: string) => void,
@@ -55,7 +67,10 @@ export class HolderWrites implements ValueCalls {
     return this.client.clusterId;
   }
 
-  /** Reads the key, and for each new write also its claim. That takes a second read, because only the plain one works in every cluster. */
+  /**
+   * Reads the key, and for each new write also its claim. That takes a second read, because only the plain one works in
+   * every cluster.
+   */
   async get(options: GetOptions): Promise<ClaimRead> {
     const left = countDown(options);
     const found = await this.client.get(options);
@@ -66,13 +81,16 @@ export class HolderWrites implements ValueCalls {
     const last = lastReads.get(key) ?? null;
     if (this.#isVersionAt(last, instanceNumber)) return { ...found, claim: last!.claim, sinceMs: last!.sinceMs };
     const row = await kv?.get(key, { keysOnly: true, ...left() });
-    // Fail the whole read if the second one fails. Without the claim, this contender might wait less than the holder's ttl.
+    // Fail the whole read if the second one fails. Without the claim, this contender might wait less than the holder's
+    // ttl.
     if (row?.outcome === "unknown" || (row?.outcome === "refused" && (row.cause === "busy" || row.denied))) return row;
-    // The row may be from a later write than `found`. That is safe: a takeover conditional on the earlier write then fails anyway.
+    // The row may be from a later write than `found`. That is safe: a takeover conditional on the earlier write then
+    // fails anyway.
     const entry = row?.outcome === "value" ? row.entry : null;
     const holder = `${entry?.createRevision} ${value}`;
     let claim = claimOf(value, entry ?? {});
-    // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still rely on it.
+    // Keep the ttl that was read earlier for this holder. Revoking the key lease erases it, but the holder may still
+    // rely on it.
     const isErased = last?.holder === holder && (claim === undefined || claim.isAssumed);
     if (isErased && (last.claim?.ttlMs ?? 0) > (claim?.ttlMs ?? 0)) claim = last.claim;
     lastReads.set(key, { instanceNumber, clusterId, holder, claim, sinceMs: performance.now() });
@@ -133,7 +151,8 @@ export class HolderWrites implements ValueCalls {
     const step = kept === undefined ? grantFor(claim) : { op: "renew", lease: kept } as const;
     let attached = step && { lease: step.lease };
     let outcome = await kv.txn([...step ? [step] : [], { ...set, ...attached }], left());
-    // A full table of key leases may refuse even a renewal, so retry without that step. The flags still protect the key from `restore --delete`.
+    // A full table of key leases may refuse even a renewal, so retry without that step. The flags still protect the key
+    // from `restore --delete`.
     if (step && outcome.outcome === "not_chosen" && outcome.cause === "no_room") {
       if (kept === undefined) attached = null;
       outcome = await kv.txn([{ ...set, ...attached }], left());

@@ -30,8 +30,8 @@ function warnOnce(text: string, topic: "ttl" | "timeout" = "ttl"): void {
 }
 
 /**
- * Warns if `acquire` outlasts an option such as `timeout`. It does not throw, as the option may be for another call. Returns a function
- * that cancels this.
+ * Warns if `acquire` outlasts an option such as `timeout`. It does not throw, as the option may be for another call.
+ * Returns a function that cancels this.
  */
 export function warnOfMisspeltTimeout(options: LeaseOptions): () => void {
   const [name, ms] =
@@ -247,7 +247,8 @@ export class Term {
       if (expectInstance !== null) await this.#calls.propose(null, { key: this.key, expectInstance, timeoutMs });
     };
     await deleteLast();
-    // If the write is confirmed only after that wait, delete the key then. It would otherwise block other contenders for a ttl.
+    // If the write is confirmed only after that wait, delete the key then. It would otherwise block other contenders
+    // for a ttl.
     written.then(deleteLast).catch(() => {});
   }
 }

@@ -1,4 +1,5 @@
-// Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or re-created.
+// Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or
+// re-created.
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
@@ -8,8 +9,8 @@ import type { NodeList } from "./node_list.ts";
 import { hasQuorum } from "../transport/quorum.ts";
 
 /**
- * A survey asks the nodes which cluster has a quorum. This is its timeout, and the minimum pause between two. The first survey waits for
- * that pause too, so short-lived commands send none.
+ * A survey asks the nodes which cluster has a quorum. This is its timeout, and the minimum pause between two. The first
+ * survey waits for that pause too, so short-lived commands send none.
  */
 export const SURVEY_MS = 2000;
 /** How often a client in use refreshes the members' addresses without a reason for doubt. */
@@ -48,7 +49,8 @@ export class ClusterTracker {
   /** Returns whether a response may come from the tracked cluster. */
   accepts(response: ClientResponse): boolean {
     const { result, clusterId } = response;
-    // Do not take the cluster ID from these responses, because a node left over from an earlier cluster can send them too.
+    // Do not take the cluster ID from these responses, because a node left over from an earlier cluster can send them
+    // too.
     const provesNothing = result === "status" || result === "refused" || (result === "opened" && response.stale);
     if (!provesNothing) this.id ??= clusterId;
     if (result === "refused") {
@@ -75,7 +77,10 @@ export class ClusterTracker {
     if (!this.#isBusy && performance.now() - this.#surveyedAtMs > REFRESH_MS) this.doubt();
   }
 
-  /** Returns whether a node (by default, any) reaches a quorum of the tracked cluster, and learns the members' addresses from it. */
+  /**
+   * Returns whether a node (by default, any) reaches a quorum of the tracked cluster, and learns the members' addresses
+   * from it.
+   */
   async survey(node?: string): Promise<boolean> {
     const { nodes, ask, replaced } = this.options;
     const found = await ask(nodes.candidates(node), (response): Verdict<(ClientResponse & StatusResult) | null> => {

@@ -22,7 +22,9 @@ import type { Link, Pending } from "../transport/link.ts";
 
 /** How long to look for a node that is not in the configuration, in milliseconds. */
 const DISCOVERY_MS = 1000;
-/** How long another node that has answered is preferred to the local one. Each return to a slow node delays some calls. */
+/**
+ * How long another node that has answered is preferred to the local one. Each return to a slow node delays some calls.
+ */
 const AWAY_MS = 2000;
 /** A node renews its budget for large answers this often. */
 const BUDGET_MS = 50;
@@ -146,7 +148,10 @@ export class Router {
     return found;
   }
 
-  /** Repeats a read that the nodes have throttled, while time remains. A few values of 1 MB are enough to use up a node's budget. */
+  /**
+   * Repeats a read that the nodes have throttled, while time remains. A few values of 1 MB are enough to use up a
+   * node's budget.
+   */
   async askWithinBudget<T>(
     nodes: readonly string[],
     request: Question,
@@ -186,7 +191,10 @@ export class Router {
     return timeoutMs + 100 * Math.round(overtimeMs / 100);
   }
 
-  /** Returns the node to ask first from now on: the one that has answered, unless it is time to return to the local node. */
+  /**
+   * Returns the node to ask first from now on: the one that has answered, unless it is time to return to the local
+   * node.
+   */
   #nextChoice(answered: string, askedFirst: string | undefined): string {
     const { local } = this.exchange.options;
     if (local === undefined || answered === local.name) return answered;

@@ -10,7 +10,10 @@ import type { BestResponse, Verdict } from "./failover.ts";
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
 const MAX_ANSWER_MARGIN_MS = 100;
 
-/** How long to wait for other nodes after a query has thrown. It would throw there too, so a dead node must not delay the refusal. */
+/**
+ * How long to wait for other nodes after a query has thrown. It would throw there too, so a dead node must not delay
+ * the refusal.
+ */
 const THROWN_GRACE_MS = 200;
 
 /** Nodes before 0.4 refuse a long key as a malformed request. */
@@ -41,7 +44,9 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
 
 type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
 
-/** Converts a refusal to `not_chosen`. An invalid request gets the cause `refused`, because `busy` would invite retries. */
+/**
+ * Converts a refusal to `not_chosen`. An invalid request gets the cause `refused`, because `busy` would invite retries.
+ */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (codeOf(response) === undefined ? "busy" : "refused");
   return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...permanentCause(response) };
@@ -86,7 +91,10 @@ export function isRefusedByMachine(found: GetOutcome): boolean {
   return found.outcome === "refused" && found.cause === "refused";
 }
 
-/** Returns the session, or the reason why none was opened. A stale node's session is the last resort, because it may have expired. */
+/**
+ * Returns the session, or the reason why none was opened. A stale node's session is the last resort, because it may
+ * have expired.
+ */
 export function judgeOpened(response: ClientResponse): Verdict<OpenedResult["session"] | NotChosen> {
   return response.result === "opened"
     ? { kind: response.stale ? "inconclusive" : "final", value: response.session }

@@ -13,7 +13,10 @@ interface Timer {
   stop: (() => void) | null;
 }
 
-/** The timers of a client's calls. Nearly all are stopped early, so they get a costly system timer only when they may fire soon. */
+/**
+ * The timers of a client's calls. Nearly all are stopped early, so they get a costly system timer only when they may
+ * fire soon.
+ */
 export class CallTimers {
   #deferred: Timer[] = [];
   #stopSharedTimer: (() => void) | null = null;

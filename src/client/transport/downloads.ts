@@ -16,8 +16,8 @@ interface Download {
 }
 
 /**
- * Tracks the large answers that are on their way, so that only one node sends each. An incomplete line does not show which request it
- * answers, so it counts for all reads on its connection.
+ * Tracks the large answers that are on their way, so that only one node sends each. An incomplete line does not show
+ * which request it answers, so it counts for all reads on its connection.
  */
 export class Downloads {
   readonly #active = new Map<Connection, Download>();
@@ -29,7 +29,8 @@ export class Downloads {
     const beganMs = this.#active.get(connection)?.beganMs ?? nowMs;
     this.#active.set(connection, { beganMs, untilMs: Math.min(nowMs, beganMs + bytes / MIN_BYTES_PER_MS) + STALL_MS });
     if (this.#active.size === 1 || nowMs - beganMs < SHORT_MS) return;
-    // Close this connection if all its requests are being answered elsewhere. All nodes answer a watch, and only closing stops one.
+    // Close this connection if all its requests are being answered elsewhere. All nodes answer a watch, and only
+    // closing stops one.
     for (const pending of this.pending.values()) {
       if (pending.connection === connection && !this.isAnsweredElsewhere(pending, beganMs)) return;
     }

@@ -16,7 +16,10 @@ export type Question = ClientRequest extends infer R ? R extends ClientRequest ?
 
 export interface AskOptions {
   readonly timeoutMs: number;
-  /** Holds the open requests of one call, so that it can end them. An `AbortSignal` would cost more than a local node's answer. */
+  /**
+   * Holds the open requests of one call, so that it can end them. An `AbortSignal` would cost more than a local node's
+   * answer.
+   */
   readonly copies?: Pending[];
   /** Whether the request is so large that only one of its copies may be on its way. */
   readonly isUpload?: boolean;
@@ -97,7 +100,8 @@ export class Exchange {
           };
           return;
         }
-        // A late answer triggers a survey, except for long polls, which are silent by design, and status requests, which surveys use.
+        // A late answer triggers a survey, except for long polls, which are silent by design, and status requests,
+        // which surveys use.
         const isLate = nowMs - beganMs >= LATE_MS && !isLongPoll(request) &&
           request.operation !== "status";
         if (isLate) this.options.tracker.doubt();
@@ -139,7 +143,9 @@ export class Exchange {
     for (const { finish } of [...this.pending.values()]) finish(null);
   }
 
-  /** Returns whether the response is from the tracked cluster. The status of another cluster ends its request anyway. */
+  /**
+   * Returns whether the response is from the tracked cluster. The status of another cluster ends its request anyway.
+   */
   accepts(pending: Pending, response: ClientResponse): boolean {
     if (pending.isRelayed) return true;
     const isAccepted = this.options.tracker.accepts(response);

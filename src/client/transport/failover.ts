@@ -39,7 +39,9 @@ export interface FailoverOptions {
 /** How far a node that was asked has got. One that has redirected may be asked again. */
 type NodeState = "in_flight" | "redirected" | "refused" | "answered";
 
-/** Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time. */
+/**
+ * Prefers a final response to an inconclusive one, and that to a refusal. Returns `null` if no node responds in time.
+ */
 export function askWithFailover<T>(
   exchange: Exchange,
   request: Question,

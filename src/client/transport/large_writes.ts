@@ -2,20 +2,32 @@
 import { jsonBytes } from "../../node/state/limits.ts";
 import { DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 
-/** The size from which a write counts as large. A smaller one crosses a link of 5 Mbit/s before it would be retransmitted. */
+/**
+ * The size from which a write counts as large. A smaller one crosses a link of 5 Mbit/s before it would be
+ * retransmitted.
+ */
 export const LARGE_BYTES = 30_000;
-/** At 5 Mbit/s, 1 MB takes up to 3 s to reach a node, if it is binary and encrypted, and twice that to reach the node's peers. */
+/**
+ * At 5 Mbit/s, 1 MB takes up to 3 s to reach a node, if it is binary and encrypted, and twice that to reach the node's
+ * peers.
+ */
 const SLOWEST_BYTES_PER_MS = 100;
 /** JSON needs up to this many bytes for a UTF-16 code unit. */
 const MAX_UNIT_BYTES = 6;
 
-/** Returns the size of a large update, or of its value or steps, as JSON. For a small one it returns 0 without encoding it. */
+/**
+ * Returns the size of a large update, or of its value or steps, as JSON. For a small one it returns 0 without encoding
+ * it.
+ */
 export function largeBytesOf(written: unknown): number {
   const bytes = MAX_UNIT_BYTES * unitsOf(written) < LARGE_BYTES ? 0 : jsonBytes(written);
   return bytes < LARGE_BYTES ? 0 : bytes;
 }
 
-/** Counts the UTF-16 units in a value, down to the fields of an update's steps. The depth is limited because a caller may pass a cycle. */
+/**
+ * Counts the UTF-16 units in a value, down to the fields of an update's steps. The depth is limited because a caller
+ * may pass a cycle.
+ */
 function unitsOf(value: unknown, depth = 3): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null || depth === 0) return 1;

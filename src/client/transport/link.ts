@@ -50,9 +50,15 @@ export interface Pending {
   isStalled?: boolean;
   /** When it was handed to its connection. */
   queuedAtMs?: number;
-  /** Whether it was resent by datagram because its connection was stuck. Its latency then includes the retry delay, and must not raise that delay. */
+  /**
+   * Whether it was resent by datagram because its connection was stuck. Its latency then includes the retry delay, and
+   * must not raise that delay.
+   */
   hasBypassed?: boolean;
-  /** Set once the node has said that the response does not fit into a datagram. Called if no connection can be established. */
+  /**
+   * Set once the node has said that the response does not fit into a datagram. Called if no connection can be
+   * established.
+   */
   onNoTcp?: () => void;
   /** The last connection that carried it. */
   connection: Connection | null;

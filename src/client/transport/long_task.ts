@@ -15,11 +15,15 @@ const CHECK_INTERVAL = 1 / 5;
 type Ask<T> = (request: Question, untilMs: number, signal?: AbortSignal) => Promise<BestResponse<T> | null>;
 
 /**
- * Keeps a task of many requests, such as a restore, from ending at one slow answer. Once the task is under way, a request outlasts its
- * timeout while the cluster has a quorum. It remains the same request, so nothing is sent or applied twice.
+ * Keeps a task of many requests, such as a restore, from ending at one slow answer. Once the task is under way, a
+ * request outlasts its timeout while the cluster has a quorum. It remains the same request, so nothing is sent or
+ * applied twice.
  */
 export class LongTask {
-  /** Whether the task has begun. Before that, there is no work to lose, so a request times out as usual and reports the node's own reason. */
+  /**
+   * Whether the task has begun. Before that, there is no work to lose, so a request times out as usual and reports the
+   * node's own reason.
+   */
   isUnderWay = false;
 
   constructor(private readonly timeoutMs: number, private readonly hasQuorum: () => Promise<boolean>) {}

@@ -8,7 +8,9 @@ const LATE_ANSWERS = 4;
 /** Cap on a first sample that needed retransmission, since it may include the node's startup time. */
 const MAX_GUESS_MS = 1000;
 
-/** The replication speed that is assumed for a write, 1 MB a second. Failover waits that much longer for a large one. */
+/**
+ * The replication speed that is assumed for a write, 1 MB a second. Failover waits that much longer for a large one.
+ */
 const SIZE_PER_MS = 1000;
 
 /** The quorum operation that a node performs before it responds. */
@@ -108,8 +110,8 @@ export class RetryTiming {
 
   /**
    * Returns the delay before the next node is tried. Two nodes proposing the same update would duel, so this node gets
-   * time for two transmissions, but at most half of the remaining time. Latency is measured mostly on small requests, so a
-   * write of `size` bytes gets time to replicate them too.
+   * time for two transmissions, but at most half of the remaining time. Latency is measured mostly on small requests,
+   * so a write of `size` bytes gets time to replicate them too.
    */
   failoverDelayMs(node: string, work: Work, leftMs: number, size = 0): number {
     const usualMs = 2 * this.retryDelayMs(node, work) + (work === "write" ? Math.floor(size / SIZE_PER_MS) : 0);

@@ -49,7 +49,8 @@ export class SocketLink implements Link {
   }
 
   parks({ connection, isRelayed, node, sent }: Pending): boolean {
-    // Long polls relayed to the local node are not retransmitted: there may be thousands, and their own clients repeat them.
+    // Long polls relayed to the local node are not retransmitted: there may be thousands, and their own clients repeat
+    // them.
     if (isRelayed && node === this.options.local?.name) return sent > 0;
     if (connection?.isClosed !== false) return false;
     this.#watchSecrets();
@@ -131,7 +132,8 @@ export class SocketLink implements Link {
       if (pending === undefined || (sender !== null && sender !== pending.node)) continue;
       this.#authFailures.delete(pending.node);
       if (!this.exchange.accepts(pending, response)) {
-        // The response is from another cluster. Forget its connection too, because the right cluster's node may be at another address.
+        // The response is from another cluster. Forget its connection too, because the right cluster's node may be at
+        // another address.
         pending.connection = null;
         if (isConnected && response.result !== "status") pending.resume?.();
         continue;
@@ -144,7 +146,8 @@ export class SocketLink implements Link {
         this.#transmitter.switchToTcp(pending, () => pending.finish({ ...response, ...why }));
         continue;
       }
-      // Do not prefer TCP because of an update's large result. Later updates would go over both transports, and fetch their results twice.
+      // Do not prefer TCP because of an update's large result. Later updates would go over both transports, and fetch
+      // their results twice.
       if (response.result !== "proposed" || !pending.onNoTcp) {
         this.#transmitter.answered(pending.node, bytes, from, isConnected);
       }

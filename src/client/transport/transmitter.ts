@@ -15,7 +15,10 @@ import { isLongPoll } from "./retry_timing.ts";
 
 /** Number of unanswered datagrams before TCP is tried. */
 const MAX_UNANSWERED = 2;
-/** The node may have dropped the TCP copy of an update as a duplicate, so every nth retry repeats it over TCP to fetch the result. */
+/**
+ * The node may have dropped the TCP copy of an update as a duplicate, so every nth retry repeats it over TCP to fetch
+ * the result.
+ */
 const TCP_RESEND_EVERY = 5;
 /** Every nth retry of a request that is stuck on its connection goes by datagram, even if IP must fragment it. */
 const BYPASS_EVERY = 4;
@@ -24,7 +27,10 @@ const UDP_WATCH_MS = 2000;
 /** How long to assume that a node only signs (protocol version 1) before checking for an upgrade. */
 const SIGNED_MS = 10_000;
 
-/** A request for a page with at least this `limit` goes over TCP from the start, if the last large response came that way. */
+/**
+ * A request for a page with at least this `limit` goes over TCP from the start, if the last large response came that
+ * way.
+ */
 const LONG_PAGE = 500;
 
 export interface SocketOptions extends ExchangeOptions {
@@ -50,12 +56,18 @@ function asDatagram(request: ClientRequest): ClientRequest {
     : request;
 }
 
-/** Whether the request is already on a connection, or waiting for one. A large request must not be queued again on a slow link. */
+/**
+ * Whether the request is already on a connection, or waiting for one. A large request must not be queued again on a
+ * slow link.
+ */
 export function isInFlightOverTcp({ isConnecting = false, isPosted = false, connection }: Pending): boolean {
   return isConnecting || isPosted || (connection !== null && !connection.isClosed);
 }
 
-/** Whether to use TCP alone. A node would build a large response for the datagram too, only to refuse to send it. A long page is probably large. */
+/**
+ * Whether to use TCP alone. A node would build a large response for the datagram too, only to refuse to send it. A long
+ * page is probably large.
+ */
 function skipsDatagram(pending: Pending, prefersTcp: boolean): boolean {
   const { request, onNoTcp, sent } = pending;
   if (isLongPoll(request)) return false;
@@ -103,7 +115,10 @@ export class Transmitter {
     this.#outbox.set(pending.node, [pending]);
   }
 
-  /** Repeats a request whose response does not fit into a datagram. Calls `fallback` if no connection can be established. */
+  /**
+   * Repeats a request whose response does not fit into a datagram. Calls `fallback` if no connection can be
+   * established.
+   */
   switchToTcp(pending: Pending, fallback: () => void): void {
     if (mayBeDuplicate(pending)) pending.connection = null;
     pending.onNoTcp = fallback;
@@ -159,7 +174,10 @@ export class Transmitter {
     this.#outbox.clear();
   }
 
-  /** Whether to resend by datagram, because the connection has been silent since the request was queued. A large write or a firewall can cause that. */
+  /**
+   * Whether to resend by datagram, because the connection has been silent since the request was queued. A large write
+   * or a firewall can cause that.
+   */
   #isStuck({ node, connection, queuedAtMs = 0, sent }: Pending): boolean {
     const heardAtMs = this.#tcpHeardAtMs.get(node) ?? 0;
     // If an earlier request on this connection was stuck too, bypass it already at the first retry.

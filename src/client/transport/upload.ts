@@ -12,8 +12,8 @@ const PROBE_MS = 1500;
 const RESERVE = 1 / 4;
 
 /**
- * The copies of one large write. A second one would compete with the first, on the client's link and between the nodes, so status
- * requests decide whether it is needed, and where.
+ * The copies of one large write. A second one would compete with the first, on the client's link and between the nodes,
+ * so status requests decide whether it is needed, and where.
  */
 export class Upload {
   readonly #beganMs = performance.now();
@@ -36,7 +36,10 @@ export class Upload {
     this.#queuedBytes = exchange.writingBytes += bytes;
   }
 
-  /** Like `Exchange.ask`, but takes a redirect from the node's status. `later` means that the node cannot use the write yet. */
+  /**
+   * Like `Exchange.ask`, but takes a redirect from the node's status. `later` means that the node cannot use the write
+   * yet.
+   */
   async ask(node: string, request: Question): Promise<ClientResponse | "later" | null> {
     if (this.#asked.size > 0) {
       const status = await this.#status(node, this.#leftMs);
@@ -44,10 +47,12 @@ export class Upload {
         const { master, members, mode, requestId } = status;
         const address = members.find(({ name }) => name === master)?.address ?? "";
         if (master !== null) return { result: "redirected", master, address, node, requestId };
-        // Postpone the write if the node would only redirect it: to the winner of a pending election, or again to a peer with a quorum.
+        // Postpone the write if the node would only redirect it: to the winner of a pending election, or again to a
+        // peer with a quorum.
         if (hasQuorum(status) ? mode === "master" : this.#asked.has(node)) return "later";
       }
-      // Probe the stalled copies again before sending another, because their silence may have been an outage of the client's own link.
+      // Probe the stalled copies again before sending another, because their silence may have been an outage of the
+      // client's own link.
       const probeMs = 2 * this.exchange.timing.retryDelayMs(node, "nothing");
       await Promise.all(
         this.copies.filter(({ isStalled }) => isStalled).map((copy) => this.#checkProgress(copy, probeMs)),
@@ -100,7 +105,10 @@ export class Upload {
     return this.#beganMs + this.timeoutMs - performance.now();
   }
 
-  /** Probes the copy's node, and returns whether the copy is still making progress. The other copies go on waiting for it if so. */
+  /**
+   * Probes the copy's node, and returns whether the copy is still making progress. The other copies go on waiting for
+   * it if so.
+   */
   async #checkProgress(copy: Pending, probeMs: number): Promise<boolean> {
     const dueMs = this.#dueMs.get(copy) ?? performance.now() + slowWriteMs(this.#queuedBytes);
     if (!copy.isConnecting) this.#dueMs.set(copy, dueMs);

@@ -8,7 +8,9 @@ import type { PartName, Strategy } from "./parts.ts";
 
 /** An answer that does not have the shape that its starter file has. */
 export class MalformedAnswer extends Error {
-  /** `culprit` names the function at fault if it has already returned, because the stack trace then does not show it. */
+  /**
+   * `culprit` names the function at fault if it has already returned, because the stack trace then does not show it.
+   */
   constructor(message: string, readonly culprit?: string) {
     super(message);
   }
@@ -109,7 +111,10 @@ const REPLIES: Readonly<Record<string, Readonly<Record<string, readonly string[]
   receiveAccept: { accepted: ["proposalId"], nack: ["proposalId", "promisedId"] },
 };
 
-/** Checks the fields of a reply. Answers are not type-checked, so a missing field would otherwise fail far from its cause. */
+/**
+ * Checks the fields of a reply. Answers are not type-checked, so a missing field would otherwise fail far from its
+ * cause.
+ */
 function checkReply(rule: string, given: unknown): unknown {
   const reply = (given ?? {}) as ProposalMessage<string> & Record<string, unknown>;
   const fields = REPLIES[rule]![reply.type];

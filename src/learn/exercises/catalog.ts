@@ -25,7 +25,10 @@ export const EXERCISES: readonly Exercise[] = [
   { number: 6, name: "counting", summary: "count promises and votes to a quorum", goals: COUNTING_GOALS },
 ];
 
-/** The goals for all answers together. Answers that each pass alone can disturb each other, such as by sharing a timer's name. */
+/**
+ * The goals for all answers together. Answers that each pass alone can disturb each other, such as by sharing a timer's
+ * name.
+ */
 export const COMBINED_GOALS: readonly Goal[] = [
   // Three nodes, because the answers to exercises 2, 3 and 5 may rely on their names.
   { ...safe(1500, ""), parts: WITH_SKIPPING },

@@ -13,14 +13,20 @@ export interface Counter {
 
 type Reply = PromiseMessage<unknown> | AcceptedMessage;
 
-/** A counter has claimed a quorum that its replies do not prove. That is unsafe even if the missing replies happen to be on their way. */
+/**
+ * A counter has claimed a quorum that its replies do not prove. That is unsafe even if the missing replies happen to be
+ * on their way.
+ */
 export class Miscount extends Error {
   constructor(message: string, readonly type: Reply["type"]) {
     super(message);
   }
 }
 
-/** Makes the proposer and the learner act only when the counter reports a quorum. They still record replies, for the other parts. */
+/**
+ * Makes the proposer and the learner act only when the counter reports a quorum. They still record replies, for the
+ * other parts.
+ */
 export function installCounter(
   { name, quorumSize, proposer, learner }: PaxosInstance<unknown>,
   counter: Counter,
@@ -39,7 +45,10 @@ export function installCounter(
     throw new Miscount(`${claim}. That takes ${quorumSize} nodes, but ${truth} had answered it under that ID`, type);
   };
 
-  /** The counter's verdict on the promises. It is `null` before the first prepare, so that promises carried over by exercise 4 count. */
+  /**
+   * The counter's verdict on the promises. It is `null` before the first prepare, so that promises carried over by
+   * exercise 4 count.
+   */
   let hasQuorum: boolean | null = null;
   const shippedProposer: typeof proposer = Object.getPrototypeOf(proposer);
   const shippedLearner: typeof learner = Object.getPrototypeOf(learner);

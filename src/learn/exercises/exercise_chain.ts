@@ -49,7 +49,10 @@ export interface ExerciseOptions extends BaseOptions {
   readonly voters?: readonly string[];
 }
 
-/** The passive node that the exercises extend. It proposes its clients' values in order, and answers when each is chosen. */
+/**
+ * The passive node that the exercises extend. It proposes its clients' values in order, and answers when each is
+ * chosen.
+ */
 export class ExerciseChain extends BaseChain<Entry, readonly Entry[]> {
   /** Only a lease strategy defines this. Without one, every node takes requests. */
   declare readonly isMaster?: boolean;
@@ -60,7 +63,8 @@ export class ExerciseChain extends BaseChain<Entry, readonly Entry[]> {
   }
 
   override get voters(): readonly string[] {
-    // Read the options directly, because the base constructor calls this getter before the fields of this class are set.
+    // Read the options directly, because the base constructor calls this getter before the fields of this class are
+    // set.
     return (this.options as ExerciseOptions).voters ?? NODES;
   }
 

@@ -12,11 +12,17 @@ export interface Goal {
   readonly hint: string;
   /** The parts of the nodes under test. */
   readonly parts: readonly PartName[];
-  /** Fixed runs, the same for every seed. Tight limits belong here, because with enough seeds any random backoff is unlucky once. */
+  /**
+   * Fixed runs, the same for every seed. Tight limits belong here, because with enough seeds any random backoff is
+   * unlucky once.
+   */
   plans?(): Iterable<Plan>;
   /** Random runs, which a correct answer passes whatever the seed. */
   storms?(seed: number): Iterable<Plan>;
-  /** Tests a part without a network. It is called only if all runs have passed, because a failed run also shows how a fault arises. */
+  /**
+   * Tests a part without a network. It is called only if all runs have passed, because a failed run also shows how a
+   * fault arises.
+   */
   search?(candidate: Candidate): Failure | null;
   /** Lets a run end early. */
   isOver?(run: Run): boolean;
@@ -26,7 +32,10 @@ export interface Goal {
   compare?(runs: readonly Run[]): Problem | null;
   /** Adds what the goal knows about a violation of safety. */
   explain?(run: Run, violation: Problem): Problem;
-  /** Measures a run, such as its duration, and formats the result. The verdict shows the highest cost. Goals with storms show none. */
+  /**
+   * Measures a run, such as its duration, and formats the result. The verdict shows the highest cost. Goals with storms
+   * show none.
+   */
   readonly cost?: { of(run: Run): number; describe(cost: number): string };
 }
 
@@ -52,15 +61,18 @@ export interface Grade {
 
 /** How many failing storms are shrunk, to tell the shortest story. */
 const STORIES_COMPARED = 5;
-/** Limits on the work for all storms of a goal, and for shrinking one storm. The shipped parts need less than half of the first. */
+/**
+ * Limits on the work for all storms of a goal, and for shrinking one storm. The shipped parts need less than half of
+ * the first.
+ */
 const MAX_STORM_WORK = 4_000_000;
 const MAX_SHRINK_WORK = 300_000;
 
 export const MAX_SEED: number = 2 ** 32 - 1;
 
 /**
- * Grades these answers, with shipped parts for the rest. A `seed` from 1 to `MAX_SEED` draws additional storms. The default storms still
- * run after them, so no seed makes a goal easier.
+ * Grades these answers, with shipped parts for the rest. A `seed` from 1 to `MAX_SEED` draws additional storms. The
+ * default storms still run after them, so no seed makes a goal easier.
  */
 export function grade(
   goal: Goal,
@@ -114,7 +126,10 @@ function gradePlans(goal: Goal, plans: Iterable<Plan>, candidate: Candidate): Gr
   return { runs, cost: Number.isFinite(cost) ? cost : null, failure };
 }
 
-/** Returns why a run fails, or `null`. Errors and safety violations fail every goal, so no answer can trade safety for speed. */
+/**
+ * Returns why a run fails, or `null`. Errors and safety violations fail every goal, so no answer can trade safety for
+ * speed.
+ */
 function problemOf(goal: Goal, run: Run): Problem | null {
   const { thrown, violation, wrongStep, events } = run;
   if (thrown !== null) return { text: `${events.at(-1)!.node} stopped with an error.`, causes: [events.length - 1] };
@@ -122,7 +137,10 @@ function problemOf(goal: Goal, run: Run): Problem | null {
   return wrongStep ?? goal.problem?.(run) ?? null;
 }
 
-/** Scores how hard a failed run is to follow. Unusual settings, such as an empty value, count heavily because a reader suspects each one. */
+/**
+ * Scores how hard a failed run is to follow. Unusual settings, such as an empty value, count heavily because a reader
+ * suspects each one.
+ */
 function difficultyOf(
   { run: { events, plan, requests }, problem: { untilMs = Infinity, hasTwoValues } }: Failure,
 ): number {

@@ -71,7 +71,10 @@ export class Host {
     this.push({ kind: "start" });
   }
 
-  /** Stops the node. With `hasSavedAll`, the disk gets its whole state, because a node is allowed to save more than it must. */
+  /**
+   * Stops the node. With `hasSavedAll`, the disk gets its whole state, because a node is allowed to save more than it
+   * must.
+   */
   crash(hasSavedAll: boolean): void {
     if (hasSavedAll) this.#disk = this.node!.save();
     this.#loop?.stop();

@@ -69,7 +69,10 @@ function relevant(events: readonly RunEvent[], causes: ReadonlySet<number>): Run
   }).reverse();
 }
 
-/** Whether a story can omit this message because it had no effect. Delivered promises and faulty prepares or accepts always stay. */
+/**
+ * Whether a story can omit this message because it had no effect. Delivered promises and faulty prepares or accepts
+ * always stay.
+ */
 function isIdle(event: RunEvent): boolean {
   if (event.kind !== "message" || event.sent.length + event.notes.length > 0) return false;
   const { type } = event.message;

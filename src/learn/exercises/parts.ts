@@ -15,7 +15,10 @@ export type Answers = Readonly<Partial<Record<PartName, Strategy>>>;
 
 export type NodeClass = new (options: ExerciseOptions) => ExerciseChain;
 
-/** The shipped parts, innermost first. `acceptor` and `counting` are last, because they change the instances that the others create. */
+/**
+ * The shipped parts, innermost first. `acceptor` and `counting` are last, because they change the instances that the
+ * others create.
+ */
 const SHIPPED: Readonly<Record<PartName, Strategy>> = {
   synchronization: Synchronization,
   resolution: Resolution,

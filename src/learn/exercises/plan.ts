@@ -1,11 +1,17 @@
-// What happens to a simulated cluster. A plan and the nodes' code determine a run, so leaving out steps shrinks a failure.
+// What happens to a simulated cluster. A plan and the nodes' code determine a run, so leaving out steps shrinks a
+// failure.
 import { Random } from "../../machine/random.ts";
 import { NODES } from "./exercise_chain.ts";
 
-/** Stands for whichever node is master when a step begins. If there is no master, a client waits and a fault is skipped. */
+/**
+ * Stands for whichever node is master when a step begins. If there is no master, a client waits and a fault is skipped.
+ */
 export const MASTER = "master";
 
-/** A larger cluster. With three nodes, a node and any one peer are a quorum, which hides mistakes in counting and comparing replies. */
+/**
+ * A larger cluster. With three nodes, a node and any one peer are a quorum, which hides mistakes in counting and
+ * comparing replies.
+ */
 export const FIVE_NODES: readonly string[] = [...NODES, "D", "E"];
 
 /** Something that begins at one node. */
@@ -33,7 +39,10 @@ export interface OutageStep extends TimedStep {
   readonly forMs: number;
 }
 
-/** A fault of the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after the original. */
+/**
+ * A fault of the `nth` message, counted from 0, of one type from one node to another. A duplicate arrives `byMs` after
+ * the original.
+ */
 export interface MessageStep {
   readonly kind: "lose" | "delay" | "duplicate";
   readonly from: string;
@@ -47,7 +56,10 @@ export type Step = RequestStep | OutageStep | MessageStep;
 
 export interface Plan {
   readonly nodes: readonly string[];
-  /** Seeds the random numbers of the nodes. If it is odd, a crashing node has saved all its state, and otherwise only what it had to. */
+  /**
+   * Seeds the random numbers of the nodes. If it is odd, a crashing node has saved all its state, and otherwise only
+   * what it had to.
+   */
   readonly seed: number;
   readonly latencyMs: number;
   /** The speed of each node's clock; 1 by default. */
@@ -56,7 +68,10 @@ export interface Plan {
   readonly lastNumber?: number;
   readonly steps: readonly Step[];
   readonly untilMs: number;
-  /** Whether it was drawn at random. Only such a plan is shrunk after a failure, because it is still a fair test with fewer steps. */
+  /**
+   * Whether it was drawn at random. Only such a plan is shrunk after a failure, because it is still a fair test with
+   * fewer steps.
+   */
   readonly isStorm?: boolean;
 }
 

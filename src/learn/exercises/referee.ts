@@ -16,8 +16,8 @@ interface Proposal {
 }
 
 /**
- * Checks safety from the messages that the nodes send, so it does not trust what they remember. A wrong step does not end the run, because
- * the two chosen values that it may lead to explain why the rule exists.
+ * Checks safety from the messages that the nodes send, so it does not trust what they remember. A wrong step does not
+ * end the run, because the two chosen values that it may lead to explain why the rule exists.
  */
 export class Referee {
   violation: Problem | null = null;
@@ -32,7 +32,9 @@ export class Referee {
   readonly #highest = new Map<string, ProposalId>();
   /** The acceptors that have ever promised each ID. */
   readonly #promisers = new Map<string, Set<string>>();
-  /** The node object that prepared each ID. A restart creates a new object, so this reveals an ID from before a restart. */
+  /**
+   * The node object that prepared each ID. A restart creates a new object, so this reveals an ID from before a restart.
+   */
   readonly #preparers = new Map<string, ExerciseChain>();
 
   /** Call this for each message that a node sends, also to itself. */
@@ -104,7 +106,8 @@ export class Referee {
     this.#proposals.set(`${instanceNumber} ${id}`, { id: proposalId, value, voters: new Set() });
     if (earlier !== undefined) return `${said}, which already stood for ${describeEntry(earlier.value)}.`;
     if ((this.#promisers.get(id)?.size ?? 0) < quorumSize) return `${said}, an ID that no quorum had promised.`;
-    // Report an ID from before a restart directly. The simulated disk saves at once, so no run could show the harm of reusing it.
+    // Report an ID from before a restart directly. The simulated disk saves at once, so no run could show the harm of
+    // reusing it.
     if (proposalId.node === name && this.#preparers.get(id) !== node) {
       return `${said}, an ID from before its restart. An accept leaves before its sender has saved it, ` +
         `so ${name} cannot know whether that ID already stands for another value.`;
@@ -116,7 +119,8 @@ export class Referee {
     if (!isSame(highest.acceptedValue, value)) {
       return `${said}, although a promise had reported ${describeVote(highest)}.`;
     }
-    // End the run with a violation. Otherwise the same value would be chosen in one instance after another, up to the event limit.
+    // End the run with a violation. Otherwise the same value would be chosen in one instance after another, up to the
+    // event limit.
     if (this.wrongStep === null && !this.#proposals.has(`${instanceNumber} ${formatProposalId(highest.acceptedId)}`)) {
       const text = `${said} in instance ${instanceNumber}, because a promise reported ${describeVote(highest)}. ` +
         "Nobody cast that vote in this instance.";

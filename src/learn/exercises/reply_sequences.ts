@@ -1,4 +1,5 @@
-// Tries every short sequence of replies on a counter, without a network. Storms rarely bring votes for three IDs to one node.
+// Tries every short sequence of replies on a counter, without a network. Storms rarely bring votes for three IDs to one
+// node.
 import type { PaxosInstance } from "../../paxos/instance/instance.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
 import { Miscount } from "./counter.ts";
@@ -44,7 +45,9 @@ export function findMiscount(candidate: Candidate): Failure | null {
   return null;
 }
 
-/** Returns what can arrive next: the promise for a new prepare, a peer's promise for an earlier one, or a peer's vote. */
+/**
+ * Returns what can arrive next: the promise for a new prepare, a peer's promise for an earlier one, or a peer's vote.
+ */
 function repliesAfter(replies: readonly Reply[], peers: readonly string[]): Reply[] {
   const number = 1 + Math.max(1, ...replies.map(({ message }) => message.proposalId.number));
   const promise = { type: "promise", instanceNumber: 0, acceptedId: null, acceptedValue: null } as const;

@@ -6,7 +6,9 @@ import type { StoryMark, StoryMessage } from "./story.ts";
 
 export type Message = BaseMessage<Entry, readonly Entry[]>;
 
-/** An event before the node has handled it. `fault` is what the plan did to this very message, as opposed to an outage. */
+/**
+ * An event before the node has handled it. `fault` is what the plan did to this very message, as opposed to an outage.
+ */
 export type Occurrence =
   | (StoryMessage & { readonly message: Message; readonly fault: "lost" | "late" | "duplicate" | null })
   | (StoryMark & { readonly label: string });
@@ -59,7 +61,10 @@ export interface Problem {
 export interface Run {
   readonly plan: Plan;
   readonly nowMs: number;
-  /** The number of events plus the nodes' calls to their hosts. Limits use this instead of real time, which depends on the load. */
+  /**
+   * The number of events plus the nodes' calls to their hosts. Limits use this instead of real time, which depends on
+   * the load.
+   */
   readonly work: number;
   readonly events: readonly RunEvent[];
   readonly sendings: readonly Sending[];

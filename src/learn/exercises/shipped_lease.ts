@@ -7,7 +7,10 @@ import { type Entry, LEASE_MS } from "./exercise_chain.ts";
 /** Candidates wait up to this long at random, to avoid duels. */
 const ELECTION_SPREAD_MS = 100;
 
-/** Runs the server's `Lease` on the standalone chain. `MasterLease` itself needs the members and sessions of the server's chain. */
+/**
+ * Runs the server's `Lease` on the standalone chain. `MasterLease` itself needs the members and sessions of the
+ * server's chain.
+ */
 export function ShippedLease(Base: Constructor<BaseChain>): Constructor<BaseChain> {
   return class ShippedLease extends Base {
     readonly #lease = new Lease(LEASE_MS);

@@ -197,7 +197,10 @@ export class Simulation implements Run {
   // What the nodes do.
 
   #hostEnvironment(name: string, clockRate: number): HostEnvironment {
-    /** The latest callback of each timer. The event loop would ignore an outdated timer too, but it would still be recorded as an event. */
+    /**
+     * The latest callback of each timer. The event loop would ignore an outdated timer too, but it would still be
+     * recorded as an event.
+     */
     const timers = new Map<string, () => void>();
     return {
       observe: (node, message) => {
@@ -258,8 +261,8 @@ export class Simulation implements Run {
   }
 
   /**
-   * A lease can end between events, but it begins only in one. So checking before and after each event misses no overlap.
-   * A paused node is asked too: it could resume at any moment, and serve a read before its timers fire.
+   * A lease can end between events, but it begins only in one. So checking before and after each event misses no
+   * overlap. A paused node is asked too: it could resume at any moment, and serve a read before its timers fire.
    */
   #checkMasters(): void {
     const event = this.#currentEvent;

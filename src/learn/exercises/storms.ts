@@ -40,7 +40,10 @@ export function storm(random: Random, { spanMs, nodes = NODES, targets = nodes, 
   return planOf(untilMs, steps, { nodes, isStorm: true });
 }
 
-/** Draws proposals that begin together and lose most of their first messages, so that the acceptors hold different votes. */
+/**
+ * Draws proposals that begin together and lose most of their first messages, so that the acceptors hold different
+ * votes.
+ */
 export function splitVote(random: Random, untilMs: number): Plan {
   const steps: Step[] = random.shuffled(NODES).slice(random.below(2)).map((node, i) =>
     request(i, node, random.below(12))
@@ -56,8 +59,8 @@ export function splitVote(random: Random, untilMs: number): Plan {
 }
 
 /**
- * Draws proposers that take turns. Each reaches a bare quorum with its prepare and some nodes with its accept, and few votes arrive. So the
- * later ones find many combinations of votes in their promises.
+ * Draws proposers that take turns. Each reaches a bare quorum with its prepare and some nodes with its accept, and few
+ * votes arrive. So the later ones find many combinations of votes in their promises.
  */
 export function succession(random: Random, nodes: readonly string[]): Plan {
   const turnMs = 40;
@@ -75,7 +78,10 @@ export function succession(random: Random, nodes: readonly string[]): Plan {
   return planOf((nodes.length + 1) * turnMs, steps, { nodes, isStorm: true, lastNumber: random.pick([0, 8]) });
 }
 
-/** A, B and C each vote for a value of their own, and C's is chosen. Then one of them gets all three votes in its promises, in any order. */
+/**
+ * A, B and C each vote for a value of their own, and C's is chosen. Then one of them gets all three votes in its
+ * promises, in any order.
+ */
 export function threeVotes(random: Random): Plan {
   const [proposer, slowest] = random.shuffled(NODES) as [string, string];
   const steps: Step[] = [
@@ -93,7 +99,10 @@ export function threeVotes(random: Random): Plan {
   return planOf(150, steps, { nodes: FIVE_NODES, isStorm: true });
 }
 
-/** A proposer restarts after its accept. The votes reach it late, before or after it has prepared again without an answer. */
+/**
+ * A proposer restarts after its accept. The votes reach it late, before or after it has prepared again without an
+ * answer.
+ */
 export function lateVotes(random: Random): Plan {
   const [proposer, ...peers] = random.shuffled(NODES) as [string, ...string[]];
   const steps: Step[] = [

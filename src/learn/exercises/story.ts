@@ -1,5 +1,5 @@
-// A failed run of an exercise, as plain data. The terminal prints it, and the lab draws it without running the answer's code.
-// Links to the lab contain these keys, so they must keep their names.
+// A failed run of an exercise, as plain data. The terminal prints it, and the lab draws it without running the answer's
+// code. Links to the lab contain these keys, so they must keep their names.
 
 /** A message that has arrived or got lost. */
 export interface StoryMessage {

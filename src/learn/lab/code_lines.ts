@@ -1,11 +1,15 @@
-// Which line of the excerpts an event has run. The lab does not trace the code, so this is derived from what the event did.
+// Which line of the excerpts an event has run. The lab does not trace the code, so this is derived from what the event
+// did.
 import type { Excerpt } from "./excerpts.ts";
 import type { Flight, Moment, NodeView } from "./model/moment.ts";
 import type { Strategy } from "./model/start.ts";
 
 /** What one node did in one event. */
 interface Step {
-  /** The type of the message that it has handled for its current instance, or else the kind of the event, such as "timer backoff". */
+  /**
+   * The type of the message that it has handled for its current instance, or else the kind of the event, such as "timer
+   * backoff".
+   */
   readonly input: string;
   readonly then: NodeView;
   readonly now: NodeView;
@@ -143,7 +147,10 @@ export function lineRunAt(
   return null;
 }
 
-/** Returns the message's type, or "ahead" or "behind" if it is about another instance, because the roles never see such a message. */
+/**
+ * Returns the message's type, or "ahead" or "behind" if it is about another instance, because the roles never see such
+ * a message.
+ */
 function inputOf({ type, message }: Flight, { instanceNumber }: NodeView): string {
   if (message === null || !("proposalId" in message) || message.instanceNumber === instanceNumber) return type;
   return message.instanceNumber > instanceNumber ? "ahead" : "behind";

@@ -38,7 +38,8 @@ const SOURCES: Readonly<Record<string, readonly Source[]>> = {
   skipping: [["paxos/chain/chain.ts", "offer"], ["paxos/strategies/single_round_trip.ts", "continueFrom"]],
   leases: [["node/strategies/lease/lease.ts", "holder", "isMaster", "isRenewalDue"]],
   starter: [["learn/lab/page/my_strategy.ts"]],
-  // The command line reads its starter files here too: JSR refuses text imports, and rewrites the imports of source files.
+  // The command line reads its starter files here too: JSR refuses text imports, and rewrites the imports of source
+  // files.
   exercises: ["1_acceptor", "2_resolution", "3_synchronization", "4_skipping", "5_lease", "6_counting"]
     .map((name) => [`learn/exercises/starters/${name}.ts`]),
   // What the starter files import, for the learner's editor.

@@ -4,7 +4,10 @@ import type { Collection, Key, Range } from "./definition.ts";
 import { decodeKey, encodeKey, encodeSuccessor } from "./key_encoding.ts";
 import { fromJson } from "../../node/state/json.ts";
 
-/** Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another object. */
+/**
+ * Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another
+ * object.
+ */
 const MAX_DEPTH = 128;
 
 /** Stores JSON under the keys with a prefix. */
@@ -56,7 +59,9 @@ export class StoredCollection implements Collection<Key, unknown> {
   }
 }
 
-/** Refuses what JSON would silently alter, such as `NaN` or a `Map`. A property that is `undefined` counts as absent. */
+/**
+ * Refuses what JSON would silently alter, such as `NaN` or a `Map`. A property that is `undefined` counts as absent.
+ */
 export function checkJson(value: unknown, depth: number): void {
   if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
   if (depth >= MAX_DEPTH) throw new Error(`the value is nested more than ${MAX_DEPTH} levels deep: flatten it`);

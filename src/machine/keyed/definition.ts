@@ -18,7 +18,9 @@ export interface Range<K extends Key> {
   readonly after?: KeyStart<K> | undefined;
   /** Only the keys before this one. */
   readonly before?: KeyStart<K> | undefined;
-  /** The maximum number of items. A call that touches more than 10 MB is refused, so give one unless the range is small. */
+  /**
+   * The maximum number of items. A call that touches more than 10 MB is refused, so give one unless the range is small.
+   */
   readonly limit?: number | undefined;
 }
 
@@ -37,7 +39,10 @@ export interface Collection<K extends Key, Value> {
   delete(key: K): boolean;
 }
 
-/** Commands that the cluster runs later. They are part of the state, so a command that throws schedules and cancels nothing. */
+/**
+ * Commands that the cluster runs later. They are part of the state, so a command that throws schedules and cancels
+ * nothing.
+ */
 export interface Timers {
   /** Runs a command once, when `now` has reached `at`, in Unix milliseconds. Returns the ID of the timer. */
   schedule(at: number, name: string, argument?: unknown): string;
@@ -64,7 +69,9 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edi
   readonly commands: Calls;
   /** The functions that read the collections. */
   readonly queries?: Asks;
-  /** Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`. */
+  /**
+   * Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`.
+   */
   upgrade?(collections: Collections<NoInfer<S>>, old: never, moment: Moment, timers: Timers): void;
   /** Throws or returns `false` if the state violates an invariant. `paxos sim` calls it after each command. */
   check?(collections: ReadonlyCollections<NoInfer<S>>): void;

@@ -1,7 +1,8 @@
 // Turns the keys of collections into text of the same order. It is stored, so it must never change.
 //
-// "!" ends each part of a list, and "#" starts a number. Text escapes every character up to "%", so it sorts after both. A letter gives a
-// number's length: [42, "a b"] becomes `#b42!a%20b!`. A negative number has a capital letter and complemented digits.
+// "!" ends each part of a list, and "#" starts a number. Text escapes every character up to "%", so it sorts after
+// both. A letter gives a number's length: [42, "a b"] becomes `#b42!a%20b!`. A negative number has a capital letter and
+// complemented digits.
 import type { Key } from "./definition.ts";
 
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
@@ -29,7 +30,10 @@ export function encodeKey(key: unknown, isBound = false): string {
   return Array.from(key, (part) => `${encodePart(part)}!`).join("");
 }
 
-/** Returns the smallest encoded key that sorts after `key` and, if that is an array, after every array with it as a prefix. */
+/**
+ * Returns the smallest encoded key that sorts after `key` and, if that is an array, after every array with it as a
+ * prefix.
+ */
 export function encodeSuccessor(key: unknown): string {
   return Array.isArray(key) ? `${encodeKey(key).slice(0, -1)}"` : `${encodeKey(key)}\0`;
 }

@@ -61,13 +61,16 @@ function createProgram(definition: KeyedFunctions): Program {
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
 
-/** Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled. */
+/**
+ * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
+ */
 function timersOf(keys: Keys, commands: object, { instanceNumber, position, now }: CommandPlace): Timers {
   let count = 0;
   return {
     schedule(at, name, argument) {
       if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
-      // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early too, as in a unit test.
+      // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
+      // too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
@@ -96,7 +99,10 @@ function timersOf(keys: Keys, commands: object, { instanceNumber, position, now 
   };
 }
 
-/** Runs a keyed machine on a store of its own, as in a unit test. A node takes only the program, and uses the replicated store. */
+/**
+ * Runs a keyed machine on a store of its own, as in a unit test. A node takes only the program, and uses the replicated
+ * store.
+ */
 export class KeyedMachine implements PlacedMachine {
   [PLACE]: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
   readonly [PROGRAM]: Program;

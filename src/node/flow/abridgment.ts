@@ -14,7 +14,8 @@ type ValueReference = readonly [id: string, step: number];
 /**
  * Returns the message with an ID in place of each large update; the message itself if there is none.
  *
- * A peer may get an update and miss its decision. So in a slice, references replace the values of the updates that the peer `has`.
+ * A peer may get an update and miss its decision. So in a slice, references replace the values of the updates that the
+ * peer `has`.
  */
 export function abridge(message: PeerMessage, large: LargeUpdates, has: readonly string[]): unknown {
   const path = pathIn(message);
@@ -41,7 +42,10 @@ function abridgeChanges(message: PeerMessage, large: LargeUpdates, has: readonly
   return references.size === 0 ? message : mapValues(message, (value) => references.get(value) ?? value);
 }
 
-/** Reverses `abridge` for unvalidated content. The result lacks the updates that are `missing`, and has `null` for their values. */
+/**
+ * Reverses `abridge` for unvalidated content. The result lacks the updates that are `missing`, and has `null` for their
+ * values.
+ */
 export function expand(content: unknown, large: LargeUpdates): { message: unknown; missing: string[] } {
   const missing: string[] = [];
   const find = (id: string): Update | undefined => {

@@ -19,9 +19,15 @@ const ENTRY_SHARE = 0.9;
 const LARGE_SHARE = 0.5;
 /** Maximum number of messages of one kind that wait for a link. */
 const MAX_QUEUED = 8;
-/** A stream counts as stalled after this long without a chunk. A slice gets longer, because its sender may first have to fall back to UDP. */
+/**
+ * A stream counts as stalled after this long without a chunk. A slice gets longer, because its sender may first have to
+ * fall back to UDP.
+ */
 const STALL_TIMEOUT_MS = { proposal: 300, slice: 1500 };
-/** The delay of chunks extends the node's timeouts by at most this much, and for this long after the last chunk was sent. */
+/**
+ * The delay of chunks extends the node's timeouts by at most this much, and for this long after the last chunk was
+ * sent.
+ */
 const MAX_CONGESTION_MS = 800;
 
 const validUpdate = updateShape("keep");
@@ -36,23 +42,30 @@ export interface FlowHost {
 }
 
 /**
- * Keeps large messages from holding up small ones. It stands between a node and the network, and sees messages only after the save.
+ * Keeps large messages from holding up small ones. It stands between a node and the network, and sees messages only
+ * after the save.
  *
- * A message is sent as it is if it fits in a chunk and repeats no other. Otherwise it becomes a stream, and its repetitions are dropped
- * while that is on its way. Peers of earlier releases get every message as it is.
+ * A message is sent as it is if it fits in a chunk and repeats no other. Otherwise it becomes a stream, and its
+ * repetitions are dropped while that is on its way. Peers of earlier releases get every message as it is.
  */
 export class FlowControl implements Links {
   readonly #links = new Map<string, Link>();
   readonly #large: LargeUpdates;
   readonly #reassembly = new Reassembly();
-  /** By peer and message type, the key of the last message that exceeded a packet but was sent whole. A repetition is streamed. */
+  /**
+   * By peer and message type, the key of the last message that exceeded a packet but was sent whole. A repetition is
+   * streamed.
+   */
   readonly #lastUnstreamedKeys = new Map<string, string>();
   /** Each peer's latest message that names an update which has not arrived. */
   readonly #held = new Map<string, unknown>();
   #lastStream: { readonly content: unknown; readonly text: string } | null = null;
   #reviewedInInstance = -1;
   #activeAtMs = -Infinity;
-  /** When a chunk of a proposal with large outputs last arrived; `null` if none is arriving. A prepare meanwhile would cause a resend. */
+  /**
+   * When a chunk of a proposal with large outputs last arrived; `null` if none is arriving. A prepare meanwhile would
+   * cause a resend.
+   */
   #outputsAtMs: number | null = null;
   /** Whether `review` has work that should not wait for the timer. */
   needsReview = false;
@@ -139,7 +152,8 @@ export class FlowControl implements Links {
   }
 
   #needsStream(to: string, link: Link, message: PeerMessage, bytes: number): boolean {
-    // The peer may only be dropping chunks, as a host of another cluster does, so send whole whatever fits in a datagram.
+    // The peer may only be dropping chunks, as a host of another cluster does, so send whole whatever fits in a
+    // datagram.
     if (link.isDown) return bytes > MAX_DATAGRAM_BYTES;
     if (bytes > link.chunkUnits || link.isCongested || message.type === "snapshot") return true;
     const slot = `${to} ${message.type}`;
@@ -176,7 +190,8 @@ export class FlowControl implements Links {
     this.#links.get(from)?.heard();
     const hello = message.type === "sync" ? message.hello : undefined;
     if (!reportsFlowControl(message)) {
-      // The peer runs another release now. If it was downgraded, it ignores chunks, and its first heartbeat would not show that.
+      // The peer runs another release now. If it was downgraded, it ignores chunks, and its first heartbeat would not
+      // show that.
       const known = this.#links.get(from)?.peerProgram;
       if (hello !== undefined && known !== undefined && hello.program !== known) this.#links.delete(from);
       return message;
@@ -194,7 +209,10 @@ export class FlowControl implements Links {
     return message;
   }
 
-  /** Under protocol version 1, a peer may be downgraded to a release without heartbeats at any time, so flow control is off. */
+  /**
+   * Under protocol version 1, a peer may be downgraded to a release without heartbeats at any time, so flow control is
+   * off.
+   */
   get #isProtocolV1(): boolean {
     return this.node.state.version === 1 && this.node.instanceNumber > 0;
   }
@@ -260,7 +278,8 @@ export class FlowControl implements Links {
       if (isCurrent) this.#held.set(from, content);
       for (const wants of missing.slice(0, MAX_NAMED)) this.host.send(from, this.#wrap({ wants }));
     }
-    // A forwarded update is sent again later, so it may be missing. An entry or a slice is useless unless it is complete.
+    // A forwarded update is sent again later, so it may be missing. An entry or a slice is useless unless it is
+    // complete.
     if (missing.length > 0 && !isForwarded) return [];
     this.host.report("received", from, message);
     return [this.#noteSender(from, message)];

@@ -7,7 +7,10 @@ import { FlowControl, type FlowHost } from "./flow_control.ts";
 
 const REVIEW_MS = 50;
 
-/** These timers would preempt a message or request it again. Each is postponed while a stream of the given kind is in transit. */
+/**
+ * These timers would preempt a message or request it again. Each is postponed while a stream of the given kind is in
+ * transit.
+ */
 const WAITS_FOR: ReadonlyMap<string, "proposal" | "slice"> = new Map<TimerName, "proposal" | "slice">([
   ["backoff", "proposal"],
   ["election", "proposal"],

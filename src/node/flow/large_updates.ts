@@ -6,22 +6,29 @@ import type { Link } from "./link.ts";
 import { toStreamText } from "./stream_text.ts";
 
 /**
- * Undecided updates are sent until there are `MAX_AHEAD` of them and they fill as many windows. More would only delay the votes. Updates
- * below and above `BULK_BYTES` are counted separately, so that the largest ones do not hold up the others.
+ * Undecided updates are sent until there are `MAX_AHEAD` of them and they fill as many windows. More would only delay
+ * the votes. Updates below and above `BULK_BYTES` are counted separately, so that the largest ones do not hold up the
+ * others.
  */
 const MAX_AHEAD = 2;
 const BULK_BYTES = 100_000;
-/** How long, and up to what total size, this node keeps updates for its peers, which may still propose one or fetch its changes. */
+/**
+ * How long, and up to what total size, this node keeps updates for its peers, which may still propose one or fetch its
+ * changes.
+ */
 const KEEP_MS = 30_000;
 const MAX_KEPT_BYTES = { open: 32_000_000, applied: 6_000_000 };
 /**
- * A peer outside the majority would have to fetch the update again, so the proposal waits for it: for `SHORT_WAIT` times as long as the
- * majority took, or `MAX_WAIT` times once the peer has received `LONG_WAIT_SHARE` of it. Meanwhile that peer has the whole uplink.
+ * A peer outside the majority would have to fetch the update again, so the proposal waits for it: for `SHORT_WAIT`
+ * times as long as the majority took, or `MAX_WAIT` times once the peer has received `LONG_WAIT_SHARE` of it. Meanwhile
+ * that peer has the whole uplink.
  */
 const LONG_WAIT_SHARE = 1 / 2;
 const SHORT_WAIT = 1.6;
 const MAX_WAIT = 3;
-/** A lower bound on the measured sending time. On a fast link, scheduling delays exceed the time that the update takes. */
+/**
+ * A lower bound on the measured sending time. On a fast link, scheduling delays exceed the time that the update takes.
+ */
 const MIN_SENDING_MS = 20;
 /** After a wait for a peer has timed out, proposals do not wait for that peer for this long. */
 const SKIP_SLOW_PEER_MS = 2000;
@@ -41,8 +48,9 @@ export interface LargeUpdate {
 }
 
 /**
- * Sends each large update to the peers before it is proposed. Accepts and promises then name it by an ID, so they stay small, and other
- * writes and lease renewals are decided in the meantime. The node sees only whole updates, so safety does not depend on who keeps one.
+ * Sends each large update to the peers before it is proposed. Accepts and promises then name it by an ID, so they stay
+ * small, and other writes and lease renewals are decided in the meantime. The node sees only whole updates, so safety
+ * does not depend on who keeps one.
  *
  * Source: Biely, Milosevic, Santos and Schiper, *S-Paxos*, SRDS 2012.
  */

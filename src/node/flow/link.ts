@@ -53,8 +53,9 @@ export interface LinkHost {
 /**
  * Sends streams to one peer, in chunks and within a window.
  *
- * Silence may only mean that the link is slow, so a timeout sends an empty probe. A chunk is repeated once a later one has overtaken it.
- * While TCP delivers nothing, chunks are small enough for UDP. So any message arrives wherever a vote does.
+ * Silence may only mean that the link is slow, so a timeout sends an empty probe. A chunk is repeated once a later one
+ * has overtaken it. While TCP delivers nothing, chunks are small enough for UDP. So any message arrives wherever a vote
+ * does.
  *
  * Source: RFC 9002, section 6.
  */
@@ -108,7 +109,10 @@ export class Link {
     return this.#timeouts >= DOWN_TIMEOUTS;
   }
 
-  /** Whether anything waits for an acknowledgment. A cancelled stream counts, so that a blocked port is found before it matters. */
+  /**
+   * Whether anything waits for an acknowledgment. A cancelled stream counts, so that a blocked port is found before it
+   * matters.
+   */
   get isActive(): boolean {
     return this.streams.length > 0 || this.#flights.length > 0;
   }
@@ -246,7 +250,10 @@ export class Link {
     }
   }
 
-  /** The oldest stream and the shortest take turns, so that neither starves. All writes wait for a proposal, so it counts as the shortest. */
+  /**
+   * The oldest stream and the shortest take turns, so that neither starves. All writes wait for a proposal, so it
+   * counts as the shortest.
+   */
   #nextStream(): Stream | undefined {
     const waiting = this.streams.filter(({ unsent }) => unsent.length > 0);
     if (waiting.length < 2 || this.#turn++ % 2 === 0) return waiting[0];

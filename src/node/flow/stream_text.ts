@@ -1,4 +1,5 @@
-// A chunk is JSON inside JSON. Quotes and backslashes are swapped with rare characters, so that they are not escaped a second time.
+// A chunk is JSON inside JSON. Quotes and backslashes are swapped with rare characters, so that they are not escaped a
+// second time.
 import { tryParse } from "../state/json.ts";
 
 export function toStreamText(content: unknown): string {

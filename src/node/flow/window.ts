@@ -4,21 +4,37 @@ const INITIAL_UNITS = 32_000;
 const MAX_UNITS = 1_000_000;
 /** What each link may queue beyond its share. It makes the windows of links with a common bottleneck converge. */
 const FAIR_UNITS = 2000;
-/** The tolerated round trip is this multiple of the shortest one, plus `MAX_QUEUEING_MS`. TCP paces a burst over about half a round trip. */
+/**
+ * The tolerated round trip is this multiple of the shortest one, plus `MAX_QUEUEING_MS`. TCP paces a burst over about
+ * half a round trip.
+ */
 const DELAY_FACTOR = 1.75;
-/** The tolerated queueing delay. It is below the shortest retransmission timeout of Paxos, whose messages wait in the same queue. */
+/**
+ * The tolerated queueing delay. It is below the shortest retransmission timeout of Paxos, whose messages wait in the
+ * same queue.
+ */
 const MAX_QUEUEING_MS = 35;
 /** 5 Mbit/s, the slowest link that is planned for. */
 const SLOW_UNITS_PER_MS = 625;
-/** With at most this much in flight, a delay beyond what 5 Mbit/s explains has another cause. The limit keeps queues short on slower links. */
+/**
+ * With at most this much in flight, a delay beyond what 5 Mbit/s explains has another cause. The limit keeps queues
+ * short on slower links.
+ */
 const LIGHT_LOAD_UNITS = 20_000;
-/** The window grows to at most this multiple of what was in flight, because a measurement says nothing about larger amounts. */
+/**
+ * The window grows to at most this multiple of what was in flight, because a measurement says nothing about larger
+ * amounts.
+ */
 const MAX_GAIN = 5;
-/** Without queueing, the window grows to at least this multiple, so that an entry with one update can be followed by one with two. */
+/**
+ * Without queueing, the window grows to at least this multiple, so that an entry with one update can be followed by one
+ * with two.
+ */
 const UNQUEUED_GAIN = 3;
 
 /**
- * A congestion window that follows the delay. TCP alone fills the queues of a slow link, and votes and lease renewals would wait in them.
+ * A congestion window that follows the delay. TCP alone fills the queues of a slow link, and votes and lease renewals
+ * would wait in them.
  *
  * Source: Wei, Jin, Low and Hegde, *FAST TCP*, IEEE/ACM Transactions on Networking 14(6), 2006.
  */
@@ -47,8 +63,8 @@ export class Window {
   }
 
   /**
-   * Adjusts the window to an acknowledged chunk of this size. `inFlight` is how much was unacknowledged when the chunk was sent, including
-   * the chunk. `elsewhere` is how much the other links have queued meanwhile.
+   * Adjusts the window to an acknowledged chunk of this size. `inFlight` is how much was unacknowledged when the chunk
+   * was sent, including the chunk. `elsewhere` is how much the other links have queued meanwhile.
    */
   acknowledged(units: number, inFlight: number, elsewhere: number, tookMs: number): void {
     // A smaller window would not help against a longer route, a slow disk or foreign traffic.
@@ -60,7 +76,8 @@ export class Window {
     const gain = Math.min(Math.max(this.#toleratedMs / tookMs, isUnqueued ? UNQUEUED_GAIN : 0), MAX_GAIN);
     const ideal = gain * inFlight + FAIR_UNITS;
     if (ideal > this.units) this.units = Math.min(ideal, this.units + (MAX_GAIN - 1) * units, MAX_UNITS);
-    // Shrink in proportion to the chunk, so that a full window of late chunks closes half the gap, and one pause of the peer matters little.
+    // Shrink in proportion to the chunk, so that a full window of late chunks closes half the gap, and one pause of the
+    // peer matters little.
     else if (gain < 1) this.units -= (this.units - ideal) * units / Math.max(inFlight, this.units / 2) / 2;
   }
 

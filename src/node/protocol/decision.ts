@@ -16,9 +16,15 @@ export interface Decision {
   readonly proposalId: ProposalId;
   /** The entry as `describeEntry` formats it. A long text is truncated. */
   readonly text: string;
-  /** The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from nodes before 0.4. */
+  /**
+   * The entry for people, with its conditions and the updates that had no effect. Absent if it equals `text`, and from
+   * nodes before 0.4.
+   */
   readonly description?: string;
-  /** The acceptors whose votes this node had seen when it learned the decision. Perhaps only the proposer has seen a quorum. */
+  /**
+   * The acceptors whose votes this node had seen when it learned the decision. Perhaps only the proposer has seen a
+   * quorum.
+   */
   readonly acceptedBy: readonly string[];
   /** The promises behind the proposal; `null` on nodes that did not make it. */
   readonly promises: readonly PromiseRecord[] | null;

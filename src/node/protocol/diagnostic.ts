@@ -21,7 +21,10 @@ export type DiagnosticKind =
 export interface Diagnostic {
   /** Its kind. */
   readonly kind: DiagnosticKind;
-  /** Identifies a problem whose repair does not follow from `kind`. Nodes before 0.5 omit it, and later releases may add codes. */
+  /**
+   * Identifies a problem whose repair does not follow from `kind`. Nodes before 0.5 omit it, and later releases may add
+   * codes.
+   */
   readonly code?:
     | "diverged"
     | "kept_state"

@@ -30,7 +30,10 @@ export interface Hello {
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */
   readonly holdsQuota?: boolean;
-  /** The weight of the sender's store, the most that its host can hold, and the largest entry it can save. Sent only with `echoMs`. Since 0.5. */
+  /**
+   * The weight of the sender's store, the most that its host can hold, and the largest entry it can save. Sent only
+   * with `echoMs`. Since 0.5.
+   */
   readonly room?: Readonly<{ resource: string; ceiling: number; weight: number; entryBytes?: number }>;
   /** @internal */
   readonly predecessors?: readonly Predecessor[];
@@ -44,7 +47,10 @@ export interface Hello {
   readonly outvotedAt?: number;
   /** The reading of its monotonic clock, in milliseconds. */
   readonly stampMs?: number;
-  /** The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead of it. */
+  /**
+   * The last `stampMs` of the receiver, plus the time since that arrived. The receiver's clock is one round trip ahead
+   * of it.
+   */
   readonly echoMs?: number;
   /** How long the sender's saves take, in milliseconds. */
   readonly saveMs?: number;
@@ -62,7 +68,10 @@ export interface Hello {
   readonly awayIn?: number;
   /** Sent if `awayIn` is not: a number that grows with each start from the sender's state file. */
   readonly start?: number;
-  /** What the sender has heard from the receiver's listed address: the highest start number, and how much longer it counts as running. */
+  /**
+   * What the sender has heard from the receiver's listed address: the highest start number, and how much longer it
+   * counts as running.
+   */
   readonly sighted?: { readonly memory: string; readonly start: number; readonly runsForMs: number };
 }
 

@@ -10,12 +10,15 @@ export const FALLBACK_GAP: number = 10_000_000;
 /** The starts of 2026 and 2034, in Unix milliseconds. */
 const EPOCH_MS = 1_767_225_600_000;
 const SLOW_FROM_MS = 2_019_686_400_000;
-/** The clock counts this many instances per millisecond until 2034, and then one, so that it stays below `MAX_SKIP_TO` until 2063. */
+/**
+ * The clock counts this many instances per millisecond until 2034, and then one, so that it stays below `MAX_SKIP_TO`
+ * until 2063.
+ */
 const FAST_RATE = 5;
 
 /**
- * Returns the wall clock as an instance number. No cluster overtakes it, as long as each starts at or below it and chooses
- * instances more slowly than it counts. It is far above the one instance per millisecond of release 0.3.
+ * Returns the wall clock as an instance number. No cluster overtakes it, as long as each starts at or below it and
+ * chooses instances more slowly than it counts. It is far above the one instance per millisecond of release 0.3.
  */
 export function clockInstance(wallMs: number): number {
   const elapsedMs = Math.floor(wallMs) - EPOCH_MS;
@@ -24,8 +27,8 @@ export function clockInstance(wallMs: number): number {
 
 /**
  * Returns where a cluster that is rebuilt from a copy at `instanceNumber` continues. The copy says nothing about other
- * clusters that were rebuilt from it or from a later one, so only the clock is above them all. Adding a margin would put
- * this cluster ahead of the clock, where the next recovery could not know of it.
+ * clusters that were rebuilt from it or from a later one, so only the clock is above them all. Adding a margin would
+ * put this cluster ahead of the clock, where the next recovery could not know of it.
  */
 export function instanceAfterRecovery(instanceNumber: number, wallMs: number): number {
   const now = clockInstance(wallMs);
@@ -34,8 +37,8 @@ export function instanceAfterRecovery(instanceNumber: number, wallMs: number): n
 }
 
 /**
- * Returns whether the cluster may have been rebuilt between these instances, so that a value can be older than one seen at
- * the first. Two recoveries can be as close as a second of the clock.
+ * Returns whether the cluster may have been rebuilt between these instances, so that a value can be older than one seen
+ * at the first. Two recoveries can be as close as a second of the clock.
  */
 export function maySpanRecovery(earlier: number, current: number): boolean {
   return current - earlier >= FAST_RATE * 1000;

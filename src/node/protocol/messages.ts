@@ -14,7 +14,10 @@ export type * from "./positions.ts";
 
 /** The sender's position in the chain. */
 export interface Place extends BasePosition {
-  /** In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was issued. */
+  /**
+   * In a leadership transfer: the receiver's ticket, which proves that the proposal was made after the ticket was
+   * issued.
+   */
   readonly ticket?: number;
   /** In a vote under load: the sender has no clients, so it may get its accepts late and in bursts. */
   readonly mayLag?: boolean;
@@ -31,7 +34,10 @@ export interface SyncMessage extends Typed<"sync">, Place {
   readonly hello?: Hello;
   /** Updates that the sender asks the receiver to propose. Since protocol version 3. */
   readonly updates?: readonly Update[];
-  /** With `updates`: a removal of a member that the sender asks the receiver to check and propose. Since protocol version 4. */
+  /**
+   * With `updates`: a removal of a member that the sender asks the receiver to check and propose. Since protocol
+   * version 4.
+   */
   readonly removal?: { readonly name: string; readonly instead: string; readonly force: boolean };
   /** With `updates`: a skip that the sender asks the receiver to propose. Since protocol version 4. */
   readonly skipTo?: number;
@@ -62,7 +68,8 @@ export interface SyncMessage extends Typed<"sync">, Place {
    */
   readonly piece?: { readonly slice: Slice; readonly size: Digest };
   /**
-   * With `fetch` and most heartbeats: set if the sender has flow control. With `fetch`, it lists the large updates that have arrived.
+   * With `fetch` and most heartbeats: set if the sender has flow control. With `fetch`, it lists the large updates that
+   * have arrived.
    *
    * @internal
    */
@@ -94,7 +101,8 @@ export interface CommandRun {
 }
 
 /**
- * A command or query that exceeded the time limit. `id` covers its argument too, and `text` is the refusal for its client.
+ * A command or query that exceeded the time limit. `id` covers its argument too, and `text` is the refusal for its
+ * client.
  *
  * @internal
  */
@@ -112,15 +120,23 @@ export type LeaseView = Holder | "none" | "unknown";
 export interface SnapshotMessage extends Typed<"snapshot"> {
   /** The current instance of the sender. */
   readonly instanceNumber: number;
-  /** The replicated state before that instance. Only a store without a quota, or a custom state machine, travels whole. */
+  /**
+   * The replicated state before that instance. Only a store without a quota, or a custom state machine, travels whole.
+   */
   readonly snapshot: Snapshot;
   /** What the sender knows of the lease. */
   readonly lease: LeaseView;
-  /** With a lease that has expired: the sender votes, so no master has extended the lease without its knowledge. Since release 0.5. */
+  /**
+   * With a lease that has expired: the sender votes, so no master has extended the lease without its knowledge. Since
+   * release 0.5.
+   */
   readonly hasVote?: boolean;
   /** The storage ID whose `join` this answers; `null` if this is not an answer. */
   readonly answers: string | null;
-  /** The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be admitted. */
+  /**
+   * The sender's storage ID, if it abandoned another bootstrap and awaits admission. Its earlier IDs must not be
+   * admitted.
+   */
   readonly memory?: string;
   /**
    * What the receiver seems to lack, if `snapshot` has only a digest of the keys.
@@ -131,7 +147,8 @@ export interface SnapshotMessage extends Typed<"snapshot"> {
 }
 
 /**
- * A piece of the store: the changes of the instances from `since` to before `upTo`, and then perhaps a page as it is before `upTo`.
+ * A piece of the store: the changes of the instances from `since` to before `upTo`, and then perhaps a page as it is
+ * before `upTo`.
  *
  * @internal
  */

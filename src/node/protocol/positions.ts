@@ -7,7 +7,9 @@ export interface PositionRequestMessage extends Typed<"position_request"> {
   readonly poll: number;
   /** Whether the sender is a master that is shutting down and needs a successor. */
   readonly wantsTicket?: boolean;
-  /** From an idle master: asks a receiver at this instance to count the lease from now. Releases before 0.5 ignore it. */
+  /**
+   * From an idle master: asks a receiver at this instance to count the lease from now. Releases before 0.5 ignore it.
+   */
   readonly extension?: { readonly instanceNumber: number; readonly number: number };
 }
 
@@ -33,7 +35,10 @@ export interface PositionMessage extends Position, Typed<"position"> {
   readonly extended?: number;
 }
 
-/** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below 2 ** 40. */
+/**
+ * A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below
+ * 2 ** 40.
+ */
 export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
 
 /** Added to the number of a poll that only serves a status request. Every release answers it like any other poll. */

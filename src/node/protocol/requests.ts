@@ -20,8 +20,8 @@ export interface Request<Operation extends string> {
   /** A random ID that identifies the request. */
   readonly requestId: string;
   /**
-   * The cluster that the request is for. A node of another cluster refuses it with the cause `other_cluster`, unless it asks for the status.
-   * Nodes of 0.1 and 0.2 refuse this key, so send it only after a response has carried it.
+   * The cluster that the request is for. A node of another cluster refuses it with the cause `other_cluster`, unless it
+   * asks for the status. Nodes of 0.1 and 0.2 refuse this key, so send it only after a response has carried it.
    */
   readonly clusterId?: string;
 }
@@ -59,15 +59,22 @@ export interface ListRequest extends Request<"list"> {
   /** Whether to send empty values. */
   readonly keysOnly?: boolean;
   /**
-   * Asks for a page of at most this many keys. It also ends at about 500 kB, but has at least one key. Without it, a list above 2 MB is
-   * refused as `too_large`. Nodes of 0.3 refuse this key and the next three; no member of a store with a quota does.
+   * Asks for a page of at most this many keys. It also ends at about 500 kB, but has at least one key. Without it, a
+   * list above 2 MB is refused as `too_large`. Nodes of 0.3 refuse this key and the next three; no member of a store
+   * with a quota does.
    */
   readonly limit?: number;
   /** Lists only the keys after this one. */
   readonly after?: string;
-  /** Lists only the first key of each folder. A folder ends at the first separator after the prefix. That of `after` is skipped. */
+  /**
+   * Lists only the first key of each folder. A folder ends at the first separator after the prefix. That of `after` is
+   * skipped.
+   */
   readonly separator?: string;
-  /** Lists only these parts of the prefix, at most 128, and ignores `separator`. It reads scattered keys at one point in time. */
+  /**
+   * Lists only these parts of the prefix, at most 128, and ignores `separator`. It reads scattered keys at one point in
+   * time.
+   */
   readonly within?: readonly (readonly [key: string, prefix: boolean])[];
   /** Whether the node may answer at once with its own state, which may be out of date. */
   readonly local: boolean;
@@ -83,7 +90,10 @@ export interface LeasesRequest extends Request<"leases"> {
   readonly limit?: number;
   /** Lists only the leases after this ID. */
   readonly after?: string;
-  /** Asks for the details of each lease, with at most this many of its keys, in any order. Send it from protocol version 4 on. */
+  /**
+   * Asks for the details of each lease, with at most this many of its keys, in any order. Send it from protocol version
+   * 4 on.
+   */
   readonly maxKeys?: number;
   /** How long the node may try, in milliseconds. */
   readonly timeoutMs: number;
@@ -97,13 +107,16 @@ export interface WatchRequest extends Request<"watch"> {
   readonly prefix?: boolean;
   /** The first instance of interest. `null` asks where the next updates will be. */
   readonly from: number | null;
-  /** How long the node waits for an update, in milliseconds. With 0, a node that is past `from` answers even without updates. */
+  /**
+   * How long the node waits for an update, in milliseconds. With 0, a node that is past `from` answers even without
+   * updates.
+   */
   readonly timeoutMs: number;
 }
 
 /**
- * Asks for the changes of a key or prefix in the built-in store, from the node's own history. Send it from protocol version 4 on, because
- * nodes before 0.4 discard its whole datagram.
+ * Asks for the changes of a key or prefix in the built-in store, from the node's own history. Send it from protocol
+ * version 4 on, because nodes before 0.4 discard its whole datagram.
  */
 export interface ChangesRequest extends Request<"changes"> {
   /** The key or prefix. */
@@ -113,8 +126,8 @@ export interface ChangesRequest extends Request<"changes"> {
   /** Only changes with a higher revision are of interest. */
   readonly after: number;
   /**
-   * How long the node waits for a change, in milliseconds. It does not answer if there is none. With 0 it answers at once, or refuses as
-   * `busy` if it has not reached `after`.
+   * How long the node waits for a change, in milliseconds. It does not answer if there is none. With 0 it answers at
+   * once, or refuses as `busy` if it has not reached `after`.
    */
   readonly timeoutMs: number;
 }
@@ -137,7 +150,10 @@ export interface ExplainRequest extends Request<"explain"> {
 export interface RemoveRequest extends Request<"remove"> {
   /** The member's name. */
   readonly member: string;
-  /** The storage ID to remove, so that a delayed request cannot remove a replacement; `null` for an initial member that never ran. */
+  /**
+   * The storage ID to remove, so that a delayed request cannot remove a replacement; `null` for an initial member that
+   * never ran.
+   */
   readonly memory: string | null;
   /** Whether to propose the removal even if the remaining members would have no live quorum. */
   readonly force?: boolean;

@@ -44,11 +44,17 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly text: string | null;
   /** The error code of `not_chosen`. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. */
   readonly cause?: string;
-  /** The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state machines. */
+  /**
+   * The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state
+   * machines.
+   */
   readonly revision?: number;
   /** Whether a later write in the same instance replaced this one's value. Only `revision` is a safe condition then. */
   readonly replaced?: boolean;
-  /** How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node's history lacks the instance. */
+  /**
+   * How many keys a transaction with a `delete` or `revoke` step has deleted. Absent if the node's history lacks the
+   * instance.
+   */
   readonly deletedCount?: number;
   /** The index of the step that made a transaction fail, counted from 0. `cause` is then `condition`. */
   readonly failedStep?: number;
@@ -68,7 +74,9 @@ export interface ValueResult extends Result<"value"> {
   readonly read: "linearizable" | "local";
 }
 
-/** Answers `list`. It reflects every revision below `revisionAt(nodeInstanceNumber)`; `changes` continues from there. */
+/**
+ * Answers `list`. It reflects every revision below `revisionAt(nodeInstanceNumber)`; `changes` continues from there.
+ */
 export interface ListedResult extends Result<"listed"> {
   /** The matching keys, in the order of their UTF-8 bytes. */
   readonly rows: readonly Row[];
@@ -107,7 +115,10 @@ export interface UpdatesResult extends Result<"updates"> {
 
 /** Answers `changes`. It may have none, if the node only reports progress or is short of time. */
 export interface ChangesResult extends Result<"changes"> {
-  /** The written and deleted keys, in the order of their revisions. The changes of one revision are never split between answers. */
+  /**
+   * The written and deleted keys, in the order of their revisions. The changes of one revision are never split between
+   * answers.
+   */
   readonly changes: readonly (Row | Tombstone)[];
   /** The last revision covered, and the `after` of the next request. */
   readonly through: number;
@@ -153,7 +164,10 @@ export interface StatusResult extends Result<"status"> {
   readonly members: readonly Member[];
   /** The connections to its peers. */
   readonly peers: readonly PeerReport[];
-  /** The members confirmed as voting, including this node. Peers appear only with `reach`. Absent from protocol version 1 nodes. */
+  /**
+   * The members confirmed as voting, including this node. Peers appear only with `reach`. Absent from protocol version
+   * 1 nodes.
+   */
   readonly voters?: readonly string[];
   /** The problems that this node knows of. */
   readonly troubles: readonly Diagnostic[];
@@ -165,7 +179,10 @@ export interface StatusResult extends Result<"status"> {
   readonly machine?: VersionReport & { readonly name: string };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */
   readonly usage?: StoreUsage;
-  /** Why the store has no quota, and what to do. Absent if it has one, and from nodes that do not support protocol version 4. */
+  /**
+   * Why the store has no quota, and what to do. Absent if it has one, and from nodes that do not support protocol
+   * version 4.
+   */
   readonly noQuota?: string;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
@@ -186,7 +203,10 @@ export interface StatusResult extends Result<"status"> {
     /** A near expiry, and files that could not be reloaded, each with what to do. They leave the node healthy. */
     readonly warnings: readonly { readonly text: string; readonly next: string }[];
   };
-  /** With `reach`, the program versions of this node and of the peers that have lately sent a heartbeat. Absent before 0.5. */
+  /**
+   * With `reach`, the program versions of this node and of the peers that have lately sent a heartbeat. Absent before
+   * 0.5.
+   */
   readonly programs?: readonly { readonly name: string; readonly version: string }[];
   /** Present while no quorum has room for a value of 1 MB: the members that are short, and of what. */
   readonly noRoom?: readonly { readonly name: string; readonly resource: string }[];
@@ -194,7 +214,10 @@ export interface StatusResult extends Result<"status"> {
   readonly refusals?: readonly Readonly<{ code: string; token?: string; text: string; next: string }>[];
   /** Present while the node receives the store from a peer. */
   readonly transfer?: TransferReport;
-  /** With `reach`, whether the node listens for TCP. With `tcp`, also whether it connects to each peer (`null` during the attempt). Absent before 0.5. */
+  /**
+   * With `reach`, whether the node listens for TCP. With `tcp`, also whether it connects to each peer (`null` during
+   * the attempt). Absent before 0.5.
+   */
   readonly tcp?: {
     readonly listens?: boolean;
     readonly links: readonly Readonly<{ name: string; address: string; connects: boolean | null; reason?: string }>[];
@@ -216,8 +239,8 @@ export interface RefusedResult extends Result<"refused"> {
   /** The problem, and what to do. */
   readonly reason: string;
   /**
-   * The error code, if the refusal has one. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. `unsupported` means that
-   * the operation needs a newer protocol version or the built-in store.
+   * The error code, if the refusal has one. Nodes of 0.1 and 0.2 omit it, and later releases may add codes.
+   * `unsupported` means that the operation needs a newer protocol version or the built-in store.
    */
   readonly cause?: string;
 }

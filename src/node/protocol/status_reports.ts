@@ -20,7 +20,10 @@ export interface StoreUsage {
 export interface CapacityReport {
   /** `memory`, `heap` or `disk`. */
   readonly resource: string;
-  /** `ok` if a full store fits, `notice` if it would not, and `warning` if the present one nearly exhausts the limit too. */
+  /**
+   * `ok` if a full store fits, `notice` if it would not, and `warning` if the present one nearly exhausts the limit
+   * too.
+   */
   readonly level: string;
   /** What the node may use. For `disk`, this is the free space plus that of the store. */
   readonly limitBytes: number;

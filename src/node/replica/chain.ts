@@ -20,15 +20,24 @@ import { V1_PEERS } from "./versions/protocol_v1.ts";
 import type { Typed } from "../../paxos/chain/messages.ts";
 import { ROOM } from "./room/room.ts";
 
-/** The chain of a server. It implements the queries of `BaseChain` with its parts, and passes events on to them. Like its base, it is passive. */
+/**
+ * The chain of a server. It implements the queries of `BaseChain` with its parts, and passes events on to them. Like
+ * its base, it is passive.
+ */
 export class Chain extends Components {
-  /** The roles of the current instance. The first is created here, because an override of `createInstance` may use the parts. */
+  /**
+   * The roles of the current instance. The first is created here, because an override of `createInstance` may use the
+   * parts.
+   */
   override paxos: PaxosInstance<Entry> = this.createInstance();
   /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
   #results: readonly UpdateResult[] = [];
   readonly #entrySize = new EntrySize(this, () => this.heartbeats);
 
-  /** Runs a call from the host. No code of this class runs after the constructor of a subclass, so its parts are adopted here. */
+  /**
+   * Runs a call from the host. No code of this class runs after the constructor of a subclass, so its parts are adopted
+   * here.
+   */
   #enter<T>(run: () => T): T {
     try {
       this.adoptReplacedParts();
@@ -120,7 +129,9 @@ export class Chain extends Components {
     return this.syncSchedule.pick(!this.isFullyInformed);
   }
 
-  /** A snapshot also reports the lease. If that were unknown, the receiver would stop voting for a full lease window. */
+  /**
+   * A snapshot also reports the lease. If that were unknown, the receiver would stop voting for a full lease window.
+   */
   override get isFullyInformed(): boolean {
     return this.leaseView() !== "unknown";
   }

@@ -2,20 +2,26 @@ import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Context } from "./context.ts";
 
-/** The rate at which a cluster time that is ahead of the clocks advances. They catch up with it, even if one drifts by 2.5 %. */
+/**
+ * The rate at which a cluster time that is ahead of the clocks advances. They catch up with it, even if one drifts by
+ * 2.5 %.
+ */
 const AHEAD_RATE = 0.95;
 /** A warning is logged once the cluster time is this far ahead of the clocks. */
 const LARGE_LEAD_MS = 60_000;
 
 /**
  * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
- * clocks tolerates one faulty clock. While that is behind the last timestamp, the time goes on by this node's monotonic clock.
+ * clocks tolerates one faulty clock. While that is behind the last timestamp, the time goes on by this node's monotonic
+ * clock.
  *
  * @internal
  */
 export class ClusterTime {
   #askedInInstance = -1;
-  /** The base for extrapolation: the latest timestamp that was ahead of the extrapolated time, and when the node saw it. */
+  /**
+   * The base for extrapolation: the latest timestamp that was ahead of the extrapolated time, and when the node saw it.
+   */
   #anchor = { now: 0, atMs: 0 };
   #isAhead = false;
 
@@ -30,7 +36,8 @@ export class ClusterTime {
     if (now !== null) return now <= last ? entry : { ...entry, now };
     const { name: self, env, peers, instanceNumber, state: { members } } = this.node;
     if (!env.wallNow || members.hasQuorum((name) => name === self || this.heartbeats.of(name) !== null)) return entry;
-    // After an outage, votes can arrive long before heartbeats. The updates stay pending, or they would run at the time of the last write.
+    // After an outage, votes can arrive long before heartbeats. The updates stay pending, or they would run at the time
+    // of the last write.
     if (this.#askedInInstance !== instanceNumber) peers.forEach((name) => this.heartbeats.ask(name));
     this.#askedInInstance = instanceNumber;
     return { ...entry, updates: [] };

@@ -19,7 +19,8 @@ export type Verdict =
   | "moved";
 
 /**
- * Everything that a part may ask of its node. It exposes no other part, so it is the only way for a part to affect those built after it.
+ * Everything that a part may ask of its node. It exposes no other part, so it is the only way for a part to affect
+ * those built after it.
  *
  * @internal
  */

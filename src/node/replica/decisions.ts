@@ -68,7 +68,10 @@ export class Decisions {
     return kept?.instanceNumber === instanceNumber ? kept : undefined;
   }
 
-  /** Records the promises behind an outgoing accept, which may still be chosen after the proposer has moved to a higher ID. */
+  /**
+   * Records the promises behind an outgoing accept, which may still be chosen after the proposer has moved to a higher
+   * ID.
+   */
   proposed({ number }: ProposalId): void {
     const { paxos: { proposer }, promisedEarlier } = this.node;
     const promises: PromiseRecord[] = [];
@@ -108,7 +111,9 @@ export class Decisions {
     if (description !== kept.text) kept.description = description;
   }
 
-  /** Reuses an equal recent record. Under a master most are equal, and copies would lengthen garbage collection pauses. */
+  /**
+   * Reuses an equal recent record. Under a master most are equal, and copies would lengthen garbage collection pauses.
+   */
   #deduplicate(votes: Votes): Votes {
     for (let back = 1; back <= LOOK_BACK; back++) {
       const earlier = this.#find(this.node.instanceNumber - back)?.votes;

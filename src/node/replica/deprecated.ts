@@ -1,5 +1,5 @@
-// What programs written for 0.1 to 0.3 expect of a node: the former names of its parts, a way from each part to all others, and that
-// a subclass can replace a part by overriding its field.
+// What programs written for 0.1 to 0.3 expect of a node: the former names of its parts, a way from each part to all
+// others, and that a subclass can replace a part by overriding its field.
 import { Bootstrap as BootstrapPart } from "./membership/bootstrap.ts";
 import { ClusterTime as ClusterTimePart } from "./cluster_time.ts";
 import { Heartbeats as HeartbeatsPart } from "./peers/heartbeats.ts";
@@ -99,8 +99,8 @@ export abstract class Components extends Parts {
 }
 
 /**
- * The fields whose parts have collaborators, or are collaborators, with the classes that build them. A part keeps each collaborator under the
- * same name as the node.
+ * The fields whose parts have collaborators, or are collaborators, with the classes that build them. A part keeps each
+ * collaborator under the same name as the node.
  */
 const WIRED_CLASSES = {
   heartbeats: "Heartbeats",
@@ -120,7 +120,10 @@ const WIRED_CLASSES = {
 } as const;
 const WIRED_PARTS = Object.keys(WIRED_CLASSES) as (keyof typeof WIRED_CLASSES)[];
 
-/** Lets a part be constructed from the node alone, as before 0.4. Its other dependencies are then copied from `node[field]`. */
+/**
+ * Lets a part be constructed from the node alone, as before 0.4. Its other dependencies are then copied from
+ * `node[field]`.
+ */
 function fromNodeAlone<Class>(Part: Class, field: keyof Parts): Class {
   return class extends (Part as new (...given: unknown[]) => Fields) {
     constructor(node: Parts, ...collaborators: unknown[]) {

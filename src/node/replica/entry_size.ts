@@ -12,8 +12,8 @@ const MAX_LAG = 8;
 /**
  * Limits a batch of updates to what flow control lets through in one round trip.
  *
- * One instance is open at a time, so on a distant link the limit may exceed the usual one. That happens only under a quota: all members
- * then run protocol version 4, and must cope with a single update that is larger still.
+ * One instance is open at a time, so on a distant link the limit may exceed the usual one. That happens only under a
+ * quota: all members then run protocol version 4, and must cope with a single update that is larger still.
  */
 export class EntrySize {
   /** The peers that were behind at their last heartbeat. Large entries could outrun their transfers. */
@@ -42,12 +42,16 @@ export class EntrySize {
   }
 }
 
-// Without flow control, as on a custom host or beside an earlier release, a large update travels in the accept. Timeouts allow for that.
+// Without flow control, as on a custom host or beside an earlier release, a large update travels in the accept.
+// Timeouts allow for that.
 
 /** How fast a quorum on a local network receives and saves an update. */
 export const USUAL_BYTES_PER_MS = 20_000;
 
-/** The same rate on a slow link. A large message travels over TCP and is seldom lost, so the long timeout seldom costs anything. */
+/**
+ * The same rate on a slow link. A large message travels over TCP and is seldom lost, so the long timeout seldom costs
+ * anything.
+ */
 export const SLOWEST_BYTES_PER_MS = 1000;
 
 const sizes = new WeakMap<Entry, number>();

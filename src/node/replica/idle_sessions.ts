@@ -3,7 +3,9 @@ import type { Context } from "./context.ts";
 
 /** How long a session stays active after its last use. */
 export const IDLE_TIMEOUT_MS = 30_000;
-/** The shorter idle timeout after the session table or update queue was nearly full. It still spans many client retries. */
+/**
+ * The shorter idle timeout after the session table or update queue was nearly full. It still spans many client retries.
+ */
 export const OVERLOADED_IDLE_TIMEOUT_MS = 5000;
 /** Session table utilization at which the shorter idle timeout applies. */
 const NEARLY_FULL = 0.8;

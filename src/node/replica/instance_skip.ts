@@ -9,12 +9,18 @@ const MAX_TARGETS = 64;
 
 /** Proposes the skips that clients have asked for. */
 export class InstanceSkip {
-  /** The deadline of each target. With a common deadline, a request with a long timeout would keep an abandoned one alive. */
+  /**
+   * The deadline of each target. With a common deadline, a request with a long timeout would keep an abandoned one
+   * alive.
+   */
   readonly #deadlines = new Map<number, number>();
 
   constructor(readonly node: NodeView) {}
 
-  /** The instance to reach; 0 once no client waits for it. A skip that lingered would keep replacing this node's updates. */
+  /**
+   * The instance to reach; 0 once no client waits for it. A skip that lingered would keep replacing this node's
+   * updates.
+   */
   get target(): number {
     if (this.#deadlines.size === 0) return 0;
     const nowMs = this.node.env.now();
@@ -29,7 +35,10 @@ export class InstanceSkip {
     return target > earlier;
   }
 
-  /** Returns the skip instead of the entry, if one is due. It travels alone, because clients see it as a gap in the history. */
+  /**
+   * Returns the skip instead of the entry, if one is due. It travels alone, because clients see it as a gap in the
+   * history.
+   */
   replace(entry: Entry | null): Entry | null {
     const { target, node: { instanceNumber, state: { version } } } = this;
     return target > instanceNumber && rulesOf(version).skipsInstances ? { skipTo: target } : entry;

@@ -1,9 +1,15 @@
 import type { Holder } from "../state/entry.ts";
 import type { LeaseView } from "../protocol/messages.ts";
 
-/** Restricts voting while a lease may be valid. This base class only waits out a lease left from an earlier run with a master. */
+/**
+ * Restricts voting while a lease may be valid. This base class only waits out a lease left from an earlier run with a
+ * master.
+ */
 export class LeaseGuard {
-  /** The length of a lease that may be left from an earlier run, in milliseconds; 0 if there is none. It comes from the state file. */
+  /**
+   * The length of a lease that may be left from an earlier run, in milliseconds; 0 if there is none. It comes from the
+   * state file.
+   */
   savedWindowMs = 0;
   #beganAtMs: number | null = null;
 
@@ -32,8 +38,8 @@ export class LeaseGuard {
   }
 
   /**
-   * Returns whether this node may vote for the named one. Comparing names is enough: a new storage ID under the holder's name is admitted
-   * either after the lease has expired, or by the holder, which then steps down immediately.
+   * Returns whether this node may vote for the named one. Comparing names is enough: a new storage ID under the
+   * holder's name is admitted either after the lease has expired, or by the holder, which then steps down immediately.
    */
   allowsVoteFor(name: string, nowMs: number): boolean {
     const holder = this.holder(nowMs);

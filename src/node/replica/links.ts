@@ -1,6 +1,9 @@
 import type { Update } from "../state/entry.ts";
 
-/** The key under which flow control attaches itself to the queue of updates. A subclass may use any name for its own members. */
+/**
+ * The key under which flow control attaches itself to the queue of updates. A subclass may use any name for its own
+ * members.
+ */
 export const LINKS: unique symbol = Symbol("links");
 
 /** The timer input with which flow control reports that its answers have changed. */
@@ -15,7 +18,9 @@ export const SMALL_BYTES = 4000;
  * @internal
  */
 export interface Links {
-  /** The size of the largest entry that reaches a majority without a queue; `null` if a live peer has no flow control. */
+  /**
+   * The size of the largest entry that reaches a majority without a queue; `null` if a live peer has no flow control.
+   */
   readonly entryBytes: number | null;
   /** The round trip to a majority behind the large messages that are on their way; 0 without any. */
   readonly roundTripMs: number;

@@ -1,5 +1,6 @@
-// Releases 0.2 to 0.4 added members to the node classes, whose names an older subclass may use for something else. An override is
-// told from such a clash by whether the node can run with it. The lists are final: later members are private or have symbol keys.
+// Releases 0.2 to 0.4 added members to the node classes, whose names an older subclass may use for something else. An
+// override is told from such a clash by whether the node can run with it. The lists are final: later members are
+// private or have symbol keys.
 import type { Parts } from "./parts.ts";
 
 /** Whether the node can run with this value of a member. */
@@ -67,7 +68,10 @@ export function refuseNameClashes(node: Parts): void {
   clashFreeClasses.add(node.constructor);
 }
 
-/** Returns what to throw for an error from the node: a report of the name clash that explains it, or else the error itself. */
+/**
+ * Returns what to throw for an error from the node: a report of the name clash that explains it, or else the error
+ * itself.
+ */
 export function blameNameClash(node: Parts, error: unknown): unknown {
   return error instanceof NameClashError ? error : clashOf(node, { cause: error }) ?? error;
 }

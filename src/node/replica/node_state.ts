@@ -23,7 +23,9 @@ export interface NodeState extends DurableState<Entry, Snapshot> {
   readonly peers?: readonly PeerProgress[];
   /** A number that grows with each start, for the detection of copies. */
   readonly start?: number;
-  /** A change of address that the chain has not recorded yet, and under which the node votes because a quorum has moved. */
+  /**
+   * A change of address that the chain has not recorded yet, and under which the node votes because a quorum has moved.
+   */
   readonly move?: { readonly from: string; readonly to: string };
   /** The instance after which a majority had another state. A node with this field neither votes nor serves clients. */
   readonly outvotedAt?: number;
@@ -53,7 +55,8 @@ const NEWEST_FORMAT = 5;
 /** The state cannot be used. The node must not start without it, because it would forget its promises. */
 export class StateDamage extends Error {
   /**
-   * `damaged` means that the content is broken, `newer` that a newer program wrote it, and `foreign` that another node or cluster owns it.
+   * `damaged` means that the content is broken, `newer` that a newer program wrote it, and `foreign` that another node
+   * or cluster owns it.
    */
   constructor(readonly kind: "damaged" | "newer" | "foreign", message: string) {
     super(message);
@@ -75,13 +78,19 @@ export function sameState(a: NodeState, b: NodeState): boolean {
     a.leaseWindowMs === b.leaseWindowMs && a.outvotedAt === b.outvotedAt;
 }
 
-/** Returns the text of the state file. Throws if the state breaks an invariant, because such a state must never be saved. */
+/**
+ * Returns the text of the state file. Throws if the state breaks an invariant, because such a state must never be
+ * saved.
+ */
 export function encodeState(state: NodeState, { name, cluster }: Owner): string {
   checkInvariants(state);
   return JSON.stringify({ format: formatOf(state), cluster, node: name, ...state });
 }
 
-/** Returns the format in which to save a state. It follows the protocol version, so a node can be downgraded until that rises. */
+/**
+ * Returns the format in which to save a state. It follows the protocol version, so a node can be downgraded until that
+ * rises.
+ */
 export function formatOf(state: NodeState): number {
   const { version = 1 } = state.snapshot;
   if (version >= 3) return version === 3 ? LOG_FORMAT : NEWEST_FORMAT;

@@ -10,12 +10,14 @@ type StrategyTimer = "lease" | "election" | "extension" | "forward" | "tell" | "
 type HostTimer = "room" | "flow control" | "leave";
 
 /**
- * The timers of the shipped nodes. A subclass may set any other, so public signatures say `string`, and a `timerFired` that declares this
- * type must still ignore names that it does not know.
+ * The timers of the shipped nodes. A subclass may set any other, so public signatures say `string`, and a `timerFired`
+ * that declares this type must still ignore names that it does not know.
  */
 export type TimerName = BaseTimer | PartTimer | MachineTimer | ServiceTimer | StrategyTimer | HostTimer;
 
-/** The outbox of a `Chain`. It adds the cluster ID, and holds back messages to peers that may belong to another cluster. */
+/**
+ * The outbox of a `Chain`. It adds the cluster ID, and holds back messages to peers that may belong to another cluster.
+ */
 export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   /**
    * How often `take` was called. Nothing has left the node while this stays the same.
@@ -26,7 +28,10 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
   #last: { readonly message: PeerMessage; readonly stamped: PeerMessage } | null = null;
   #hasReportedDelay = false;
 
-  /** `name` is the name of the node. A message to a peer is lost unless `maySend` allows it. `state` provides the cluster ID. */
+  /**
+   * `name` is the name of the node. A message to a peer is lost unless `maySend` allows it. `state` provides the
+   * cluster ID.
+   */
   constructor(
     name: string,
     readonly maySend: (to: string, message: PeerMessage) => boolean = () => true,
@@ -66,7 +71,10 @@ export class Outbox<Timer extends string = string> extends BaseOutbox<Timer> {
     super.respond(to, response);
   }
 
-  /** Sets a timer, or resets it. A delay that is not a number is reported once. It is not fatal, because a server survives it. */
+  /**
+   * Sets a timer, or resets it. A delay that is not a number is reported once. It is not fatal, because a server
+   * survives it.
+   */
   override setTimer(name: Timer, delayMs: number): void {
     try {
       super.setTimer(name, delayMs);

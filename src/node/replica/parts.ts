@@ -83,8 +83,9 @@ export interface Parts {
 }
 
 /**
- * Builds the parts that a server adds to the chain. Each gets the node as a `Context`, and the parts that it uses. The compiler rejects a
- * field that uses a later one, so no part holds a later one. Calls in the other direction pass through this class.
+ * Builds the parts that a server adds to the chain. Each gets the node as a `Context`, and the parts that it uses. The
+ * compiler rejects a field that uses a later one, so no part holds a later one. Calls in the other direction pass
+ * through this class.
  */
 export abstract class Parts extends BaseChain<Entry, Snapshot> {
   /** The node's options. */

@@ -58,8 +58,8 @@ export const HOLDS: unique symbol = Symbol("holds");
 /**
  * The updates and changes of members that wait to be chosen.
  *
- * An update stays here until the chain has applied it. Several entries may contain it in the meantime, but its session ensures that it is
- * applied only once.
+ * An update stays here until the chain has applied it. Several entries may contain it in the meantime, but its session
+ * ensures that it is applied only once.
  */
 export class PendingUpdates {
   /** The updates by the IDs of their sessions, because a session has one update at a time. */
@@ -87,7 +87,10 @@ export class PendingUpdates {
    */
   [HOLDS]: ((update: Update) => boolean) | null = null;
 
-  /** `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need not ensure. */
+  /**
+   * `hasIndependentKeys` is true if an update affects only the keys that it names, which a custom state machine need
+   * not ensure.
+   */
   constructor(private readonly hasIndependentKeys: boolean = false) {}
 
   /** The number of pending updates that peers have forwarded. */
@@ -229,10 +232,10 @@ export class PendingUpdates {
   }
 
   /**
-   * A conditional update is the last in its entry that touches its key. So each key's fencing tokens, which are instance numbers, rise
-   * strictly. Updates that only check a key may share an entry, so the writes that one lock guards are batched.
-   * Updates that must wait stay at the front of the queue. They count towards the size, which bounds the scan.
-   * Those that flow control holds back do not count, but a queue has room for few of them.
+   * A conditional update is the last in its entry that touches its key. So each key's fencing tokens, which are
+   * instance numbers, rise strictly. Updates that only check a key may share an entry, so the writes that one lock
+   * guards are batched. Updates that must wait stay at the front of the queue. They count towards the size, which
+   * bounds the scan. Those that flow control holds back do not count, but a queue has room for few of them.
    */
   #fillEntry(maxBytes: number): Update[] {
     const updates: Update[] = [];

@@ -10,7 +10,10 @@ import type { BaseEnv, BaseOutside, BaseSettings, BaseStore } from "../../paxos/
 
 /** The clock and the random numbers. They are injected, so that a seed and the inputs determine a run. */
 export interface Env extends BaseEnv {
-  /** The latest possible time on the monotonic clock. It is ahead of `now` if the host was suspended. Not needed where that cannot happen. */
+  /**
+   * The latest possible time on the monotonic clock. It is ahead of `now` if the host was suspended. Not needed where
+   * that cannot happen.
+   */
   nowAtLatest?(): number;
   /** The wall clock, in milliseconds since 1970. State machines that ask for the time get none without it. */
   wallNow?(): number;
@@ -26,10 +29,14 @@ export interface Settings extends BaseSettings {
   readonly leaseWindowMs: number;
   /** A cluster is under load if it chooses four entries within this time. The default is 400. */
   readonly loadWindowMs?: number;
-  /** Whether a leader lets the followers that forward updates count the votes, so that they may learn a decision before it does. Servers set this. */
+  /**
+   * Whether a leader lets the followers that forward updates count the votes, so that they may learn a decision before
+   * it does. Servers set this.
+   */
   readonly followersCountVotes?: boolean;
   /**
-   * Whether the leader stays without load too. A server sets this unless all nodes are on loopback, where phase 1 costs little.
+   * Whether the leader stays without load too. A server sets this unless all nodes are on loopback, where phase 1 costs
+   * little.
    *
    * @internal
    */
@@ -57,7 +64,9 @@ export interface NodeOptions {
   readonly founders: ReadonlyMap<string, string>;
   /** Its own address, if it is not an initial member. */
   readonly address?: string;
-  /** Whether the node joins an existing cluster. It then never bootstraps, and may request admission under a new name. */
+  /**
+   * Whether the node joins an existing cluster. It then never bootstraps, and may request admission under a new name.
+   */
   readonly join?: boolean;
   /** Whether creating a cluster needs an answer from every initial member, instead of a majority after `foundingMs`. */
   readonly waitForAll?: boolean;
@@ -75,7 +84,10 @@ export interface NodeOptions {
    * @internal
    */
   readonly runtime?: string;
-  /** Enables rollback detection: after `restore`, the node does not vote until its peers confirm that its state is current. */
+  /**
+   * Enables rollback detection: after `restore`, the node does not vote until its peers confirm that its state is
+   * current.
+   */
   readonly recalls?: boolean;
   /** Creates the replicated state machine. The default is `Values`. */
   readonly createMachine?: () => StateMachine;
@@ -84,7 +96,8 @@ export interface NodeOptions {
   /** How many sessions to keep. It must be the same on all nodes, and is only changed in simulations. */
   readonly maxSessions?: number;
   /**
-   * Whether the host saves through a `ChangeLog`. Only then does `save` leave the keys out, and the node ask for a quota.
+   * Whether the host saves through a `ChangeLog`. Only then does `save` leave the keys out, and the node ask for a
+   * quota.
    *
    * @internal
    */
@@ -102,8 +115,8 @@ export interface NodeOptions {
    */
   readonly sizes?: Sizes;
   /**
-   * Returns the host's scarcest resource, and how much weight the store may still gain. That is negative if it has too much.
-   * `entryBytes` is the largest entry that a nearly full disk can save.
+   * Returns the host's scarcest resource, and how much weight the store may still gain. That is negative if it has too
+   * much. `entryBytes` is the largest entry that a nearly full disk can save.
    *
    * @internal
    */
@@ -113,14 +126,15 @@ export interface NodeOptions {
     readonly entryBytes?: number;
   };
   /**
-   * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`, or `null` if the
-   * process was paused for most of that time. Without it, a state machine's calls have no time limit.
+   * Calls `run`, and returns how long it took, in milliseconds. At the limit it interrupts it, and returns `Infinity`,
+   * or `null` if the process was paused for most of that time. Without it, a state machine's calls have no time limit.
    *
    * @internal
    */
   readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
   /**
-   * Records the key of the timer that is about to run, or `null`. Returns how many times in a row the process has ended in that timer.
+   * Records the key of the timer that is about to run, or `null`. Returns how many times in a row the process has ended
+   * in that timer.
    *
    * @internal
    */
@@ -152,8 +166,8 @@ export type Effect =
   | { readonly kind: "set_timer"; readonly name: string; readonly delayMs: number }
   | { readonly kind: "cancel_timer"; readonly name: string }
   /**
-   * This node has learned what an instance chose. The results are those of the updates. `beforeSave` means that other nodes know the
-   * decision too.
+   * This node has learned what an instance chose. The results are those of the updates. `beforeSave` means that other
+   * nodes know the decision too.
    */
   | {
     readonly kind: "chosen";
@@ -166,7 +180,9 @@ export type Effect =
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }
   /** The lease has changed, as far as this node knows. */
   | LeaseEvent
-  /** A warning for the log. With `isContradicted`, the node is about to replace a store that may be the only right one. */
+  /**
+   * A warning for the log. With `isContradicted`, the node is about to replace a store that may be the only right one.
+   */
   | { readonly kind: "trouble"; readonly text: string; readonly isContradicted?: boolean }
   /** A valid message that was ignored. These are counted by reason. */
   | { readonly kind: "dropped"; readonly reason: string }
@@ -187,8 +203,9 @@ export interface LeaseEvent {
   /** The kind of effect. */
   readonly kind: "lease";
   /**
-   * `granted` and `renewed`: an instance has granted the lease. `lost`: this node is no longer master. `expired`: another node has not
-   * renewed its lease. `waits`: this node does not vote, because a lease that it does not know may be valid.
+   * `granted` and `renewed`: an instance has granted the lease. `lost`: this node is no longer master. `expired`:
+   * another node has not renewed its lease. `waits`: this node does not vote, because a lease that it does not know may
+   * be valid.
    */
   readonly change: "granted" | "renewed" | "lost" | "expired" | "waits";
   /** The holder of the lease; `null` if it is unknown. */

@@ -17,8 +17,9 @@ export interface Sizes {
   /** The changes that a state file holds. Beyond this, a save waits for segments. */
   readonly tail: number;
   /**
-   * Beyond this much in all segments, covered ones are dropped even if the history has their changes. The limit is for the smallest
-   * history, which takes 24 MB with its pages, or up to twice that if large values overfill them. It grows with the history.
+   * Beyond this much in all segments, covered ones are dropped even if the history has their changes. The limit is for
+   * the smallest history, which takes 24 MB with its pages, or up to twice that if large values overfill them. It grows
+   * with the history.
    */
   readonly kept: number;
   /** A limit on the history, below the store's own. */

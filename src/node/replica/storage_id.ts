@@ -13,7 +13,9 @@ export function randomId(env: Pick<Env, "random">): string {
 export interface StorageIdentity {
   /** The storage ID. Files and messages call it `memory`. */
   storageId: string;
-  /** Whether this storage ID was ever a member. If so it never requests a seat again, which could evict its replacement. */
+  /**
+   * Whether this storage ID was ever a member. If so it never requests a seat again, which could evict its replacement.
+   */
   wasMember: boolean;
   /** Whether this node abandoned the bootstrap of another cluster, where an earlier storage ID may hold a seat. */
   hasLeftFounding: boolean;

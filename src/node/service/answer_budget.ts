@@ -10,7 +10,10 @@ const FREE_WEIGHT = 30_000;
 const WEIGHT_PER_MS = 20_000;
 const BURST_MS = 100;
 
-/** Limits what queries read, which the size of their answers does not show. Their names share the rate, so none starves another. */
+/**
+ * Limits what queries read, which the size of their answers does not show. Their names share the rate, so none starves
+ * another.
+ */
 class QueryBudget {
   /** By query name, the time at which its share of the rate will have paid for what it has read. */
   readonly #paidAtMs = new Map<string, number>();
@@ -41,7 +44,10 @@ class AnswerBudget {
     return this.#units >= WINDOW_UNITS ? FREE_UNITS : Infinity;
   }
 
-  /** Deducts an answer of this length from the budget. Returns `false` if the budget is exhausted, so that it must not be sent. */
+  /**
+   * Deducts an answer of this length from the budget. Returns `false` if the budget is exhausted, so that it must not
+   * be sent.
+   */
   spend(units: number): boolean {
     if (units <= FREE_UNITS) return true;
     if (this.#units >= WINDOW_UNITS) return false;

@@ -12,7 +12,10 @@ const COST = {
   /** These include garbage. The resident size also keeps what long runs of overwrites leave unused in the heap. */
   perByte: { heap: 1.8, memory: 2.8 },
   memoryPerKey: 300,
-  /** The least memory for a full store. Handling requests takes memory too, and the factors above allow for it only in a large store. */
+  /**
+   * The least memory for a full store. Handling requests takes memory too, and the factors above allow for it only in a
+   * large store.
+   */
   leastMemory: { bytes: 200_000_000, perByte: 2.5 },
   diskPerByte: 3.5,
   /** A transfer writes a new store before it deletes the old one. */
@@ -28,10 +31,15 @@ const USUAL_KEY_BYTES = 310;
 /** The fraction of the memory for data from which failure is near. */
 const WARN_FROM = 0.8;
 
-/** The status reports a shortage once a value of this size may no longer fit. Such a value takes up to twice its size in the heap. */
+/**
+ * The status reports a shortage once a value of this size may no longer fit. Such a value takes up to twice its size in
+ * the heap.
+ */
 export const LARGE_WRITE_BYTES = 1_000_000;
 
-/** The advice covers all runtimes, because it may be about another node, whose status does not say how it was installed. */
+/**
+ * The advice covers all runtimes, because it may be about another node, whose status does not say how it was installed.
+ */
 const OTHER_RUNTIMES = "(on Node.js, the variable is NODE_OPTIONS; the executable's limit is fixed)";
 
 /** What the host offers; `null` if it does not say. */
@@ -46,7 +54,10 @@ export interface HostLimits {
   readonly spare?: Readonly<Record<string, number>>;
 }
 
-/** Returns a report for each known limit of the host; none without a quota, because the store is then too small to reach any. */
+/**
+ * Returns a report for each known limit of the host; none without a quota, because the store is then too small to reach
+ * any.
+ */
 export function capacityOf(
   usage: StoreUsage,
   transfer: TransferReport | undefined,
@@ -64,7 +75,8 @@ export function capacityOf(
   const memory = (resource: "heap" | "memory", limit: number | null): CapacityReport[] => {
     if (limit === null) return [];
     const dataOf = ({ bytes, keys }: typeof now) => COST.perByte[resource] * bytes + COST.memoryPerKey * keys;
-    // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is available.
+    // If the limit is near or below `baseBytes`, the node evidently needs less than that, so assume that half is
+    // available.
     const room = Math.max(limit - COST.baseBytes, limit / 2);
     const atQuota = COST.baseBytes + dataOf(full);
     // A host below `leastMemory` may never see that load, so only a measurement turns its notice into a warning.

@@ -21,8 +21,8 @@ const MAX_ADDRESSES = 64;
 /**
  * Recognizes the clients of 0.1 and 0.2, which send one removal to all nodes.
  *
- * Such a client discards a refusal unless every node refuses, which a node that is down never does. `not_chosen` could be
- * false, because another node may accept the removal. So it gets the reason with the outcome `unknown`.
+ * Such a client discards a refusal unless every node refuses, which a node that is down never does. `not_chosen` could
+ * be false, because another node may accept the removal. So it gets the reason with the outcome `unknown`.
  *
  * Its removal looks like that of a newer client. The status request before it differs: it lacks `reach`.
  */

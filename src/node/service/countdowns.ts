@@ -55,7 +55,9 @@ export class Countdowns {
     return countdown?.revision === revision ? countdown.lifetimeMs - (countdown.endMs - nowMs) : 0;
   }
 
-  /** Starts timing a revision that is at least `ageMs` old. If it is being timed already, its end can only come closer. */
+  /**
+   * Starts timing a revision that is at least `ageMs` old. If it is being timed already, its end can only come closer.
+   */
   start(id: string, revision: number, lifetimeMs: number, ageMs: number, nowMs: number): void {
     if (this.#byId.get(id)?.lifetimeMs !== lifetimeMs) this.stop(id);
     let countdown = this.#byId.get(id);
@@ -81,15 +83,18 @@ export class Countdowns {
   }
 
   /**
-   * Gives holders as long to renew as an outage has lasted, because they have backed off, but at most a lifetime. `isLimited` keeps
-   * recurring outages and restarts from adding up to more.
+   * Gives holders as long to renew as an outage has lasted, because they have backed off, but at most a lifetime.
+   * `isLimited` keeps recurring outages and restarts from adding up to more.
    */
   grantGrace(nowMs: number, outageMs: number, isLimited: boolean): void {
     const untilMs = Math.max(this.#grace.untilMs, nowMs + Math.min(outageMs, MAX_GRACE_MS));
     this.#grace = { outages: this.#grace.outages + 1, fromMs: nowMs, untilMs, isLimited };
   }
 
-  /** Adds the grace to the earliest deadlines until `nextDueMs` is exact. Returns false if that takes more steps than `limit`. */
+  /**
+   * Adds the grace to the earliest deadlines until `nextDueMs` is exact. Returns false if that takes more steps than
+   * `limit`.
+   */
   settle(limit: number): boolean {
     for (let steps = 0; steps < limit; steps++) {
       const { next } = this;
@@ -116,8 +121,8 @@ export class Countdowns {
   }
 
   #dueMsOf({ lifetimeMs, endMs, foundAtMs, outages }: Countdown): number {
-    // A revision that is already aged when first seen means that this node was down, and the others may have been too. More grace would let
-    // rolling restarts double every lease.
+    // A revision that is already aged when first seen means that this node was down, and the others may have been too.
+    // More grace would let rolling restarts double every lease.
     let maxGraceMs = Math.min(lifetimeMs / 2, MAX_GRACE_MS);
     let untilMs = foundAtMs + maxGraceMs;
     const grace = this.#grace;

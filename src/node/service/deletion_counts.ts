@@ -1,4 +1,5 @@
-// Counts the keys that a transaction has deleted. The count comes from the history, so it adds nothing to the replicated state.
+// Counts the keys that a transaction has deleted. The count comes from the history, so it adds nothing to the
+// replicated state.
 import { type InstanceChanges, isKeyChange } from "../state/store/changes.ts";
 import type { History } from "../state/store/history.ts";
 import { instanceOf, revisionOf } from "../state/store/steps.ts";
@@ -6,7 +7,10 @@ import { instanceOf, revisionOf } from "../state/store/steps.ts";
 /** The counts of an instance by revision, so that a batch of deletions needs only one pass. */
 let last: { readonly record: InstanceChanges; readonly counts: ReadonlyMap<number, number> } | undefined;
 
-/** Returns how many keys the update with this revision has deleted; `undefined` if the history does not reach back to it. */
+/**
+ * Returns how many keys the update with this revision has deleted; `undefined` if the history does not reach back to
+ * it.
+ */
 export function deletedCountOf(history: History, revision: number): number | undefined {
   const instanceNumber = instanceOf(revision);
   if (history.from(Infinity) > instanceNumber) return undefined;

@@ -1,7 +1,11 @@
-// Computes from a host's measurements how much weight its store may still gain. The section "When room runs out" in hosts.md repeats the factors.
+// Computes from a host's measurements how much weight its store may still gain. The section "When room runs out" in
+// hosts.md repeats the factors.
 import { historyWeightOf, MIN_HISTORY_BYTES } from "../state/limits.ts";
 
-/** Disk space per byte of the store: segments hold up to twice the store before compaction catches up, and each has two copies. */
+/**
+ * Disk space per byte of the store: segments hold up to twice the store before compaction catches up, and each has two
+ * copies.
+ */
 const DISK_PER_BYTE = 4;
 /** The space for a row's revisions, which the size of the store leaves out. */
 const DISK_BYTES_PER_KEY = 20;
@@ -16,12 +20,18 @@ const MAX_STORE_SHARE = 0.2;
 /** With less free space, the store does not grow even if its own files could shrink. */
 const MIN_FREE_BYTES = 1_000_000;
 
-/** The usable fraction of the heap limit. Overwrites add a quarter for the history, and V8 gives up before it reaches its limit. */
+/**
+ * The usable fraction of the heap limit. Overwrites add a quarter for the history, and V8 gives up before it reaches
+ * its limit.
+ */
 const USABLE_HEAP = 0.7;
 /** Room in the heap for the requests of a burst. */
 const REQUEST_BYTES = 32_000_000;
 const USABLE_MEMORY = 0.9;
-/** Resident memory usually includes this much of the runtime's own executable. The kernel can drop those pages instead of ending the process. */
+/**
+ * Resident memory usually includes this much of the runtime's own executable. The kernel can drop those pages instead
+ * of ending the process.
+ */
 const EXECUTABLE_BYTES = 30_000_000;
 /** Resident memory per live byte, with the history, garbage and fragmentation. */
 const MEMORY_PER_LIVE_BYTE = 1.8;
@@ -55,8 +65,8 @@ export function keptOnDisk(disk: DiskSpace, bytes: number): number {
 }
 
 /**
- * Returns how many bytes the store may still gain. A small disk sets aside only the working space that its values need. Release 0.4 asked
- * for a disk of 7 times the quota, which leaves 5.6 times the quota beside the reserve file.
+ * Returns how many bytes the store may still gain. A small disk sets aside only the working space that its values need.
+ * Release 0.4 asked for a disk of 7 times the quota, which leaves 5.6 times the quota beside the reserve file.
  */
 export function spareOnDisk(disk: DiskSpace, bytes: number, keys: number, longestValue: number): number {
   const limit = disk.freeBytes + disk.ownBytes;

@@ -26,13 +26,14 @@ const MIN_INTERVAL_ROUND_TRIPS = 16;
 /**
  * Proposes the end of overdue key leases and lock delays.
  *
- * Each node times a lease from when it first saw the lease's revision. The holder sent its renewal before that, so the holder's time is up
- * first. The proposal names the revision, so a later renewal defeats it.
+ * Each node times a lease from when it first saw the lease's revision. The holder sent its renewal before that, so the
+ * holder's time is up first. The proposal names the revision, so a later renewal defeats it.
  *
- * Nodes regularly add the time that has passed to the replicated lease clock, so a restart resets no lease. A working cluster therefore
- * never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on **service time**, which leaves it out.
- * An outage thus ages a lease by at most two intervals of the lease clock. Afterwards the holder has at least as long as the outage lasted,
- * half the lifetime or 30 seconds, whichever is least. A lease still ends if there is a quorum and some node stays up for two intervals.
+ * Nodes regularly add the time that has passed to the replicated lease clock, so a restart resets no lease. A working
+ * cluster therefore never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on
+ * **service time**, which leaves it out. An outage thus ages a lease by at most two intervals of the lease clock.
+ * Afterwards the holder has at least as long as the outage lasted, half the lifetime or 30 seconds, whichever is least.
+ * A lease still ends if there is a quorum and some node stays up for two intervals.
  */
 export class LeaseExpiry {
   readonly #countdowns = new Countdowns();
@@ -152,8 +153,9 @@ export class LeaseExpiry {
   }
 
   /**
-   * Estimates what is left of a lease's TTL. The drift allowance and any grace are margins, which a holder must not plan with. After a
-   * restart only the recorded age is known, so the estimate can be too high by two intervals and an eighth of the age.
+   * Estimates what is left of a lease's TTL. The drift allowance and any grace are margins, which a holder must not
+   * plan with. After a restart only the recorded age is known, so the estimate can be too high by two intervals and an
+   * eighth of the age.
    */
   remainingMsOf({ id, revision, ttlMs }: StoredLease): number | undefined {
     if (ttlMs === undefined) return undefined;
@@ -161,7 +163,10 @@ export class LeaseExpiry {
     return Math.max(Math.round(ttlMs - ageMs), 0);
   }
 
-  /** Call this when a majority answers again. It shows an outage that is too short for a gap, or one before protocol version 4. */
+  /**
+   * Call this when a majority answers again. It shows an outage that is too short for a gap, or one before protocol
+   * version 4.
+   */
   quorumAnswers(): void {
     this.#grantGrace(this.#gapMs);
     this.schedule();
@@ -191,7 +196,10 @@ export class LeaseExpiry {
     this.node.out.setTimer("expiry" satisfies TimerName, delayMs + 1);
   }
 
-  /** Returns when to advance the lease clock. An entry that is proposed anyway does it early, and members take turns to avoid a duel. */
+  /**
+   * Returns when to advance the lease clock. An entry that is proposed anyway does it early, and members take turns to
+   * avoid a duel.
+   */
   #advanceAtMs(hasEntry: boolean): number {
     const { name, state: { rules, members: { names } } } = this.node;
     const intervals = hasEntry ? 1 / 2 : 1 + Math.max(names.indexOf(name), 0) / (2 * names.length);

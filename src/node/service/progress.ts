@@ -11,10 +11,15 @@ import type { ChainView } from "./chain_view.ts";
  */
 export const PROGRESS: unique symbol = Symbol("progress");
 
-/** How long work may wait without a decision. An election, a takeover and a large value on a slow link all take less. */
+/**
+ * How long work may wait without a decision. An election, a takeover and a large value on a slow link all take less.
+ */
 export const STALL_MS = 10_000;
 
-/** A stall ends if nothing has waited for this long. Otherwise a node that a load balancer has taken out would never return. */
+/**
+ * A stall ends if nothing has waited for this long. Otherwise a node that a load balancer has taken out would never
+ * return.
+ */
 export const QUIET_MS = 20_000;
 
 /**

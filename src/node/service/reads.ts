@@ -24,9 +24,10 @@ export const MAX_POLLS = 16;
 /**
  * Linearizable quorum reads: a read reflects every update that was chosen before it began.
  *
- * Suppose the reader is at instance n. If n had been decided before the read began, a majority of its members would have accepted it. Any
- * other majority shares a member with that one, and this member would report that it has accepted something in n or is past n. So if a
- * majority answers and nobody reports this, the reader knows everything that was chosen before the read.
+ * Suppose the reader is at instance n. If n had been decided before the read began, a majority of its members would
+ * have accepted it. Any other majority shares a member with that one, and this member would report that it has accepted
+ * something in n or is past n. So if a majority answers and nobody reports this, the reader knows everything that was
+ * chosen before the read.
  *
  * A master skips the poll: during its lease no other node can get a value chosen, or learn a decision before it does.
  */

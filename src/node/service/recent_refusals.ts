@@ -1,4 +1,5 @@
-// Remembers which requests a node has refused for lack of a resource. Reporting only current usage would miss a brief shortage.
+// Remembers which requests a node has refused for lack of a resource. Reporting only current usage would miss a brief
+// shortage.
 import { setBounded } from "../replica/bounded_map.ts";
 import type { ShortageReport } from "../protocol/diagnostic.ts";
 import type { ChainView } from "./chain_view.ts";

@@ -25,7 +25,10 @@ function withinBudget(node: ChainView, result: ClientResult): ClientResult {
   return result;
 }
 
-/** Refuses a request with an error code. Clients of 0.1 and 0.2 match the wording of `reason` instead, so keep it stable. */
+/**
+ * Refuses a request with an error code. Clients of 0.1 and 0.2 match the wording of `reason` instead, so keep it
+ * stable.
+ */
 export function refuse(
   node: ChainView,
   asker: Asker,
@@ -103,7 +106,8 @@ export function redirection({ state: { members } }: ChainView, to: string | null
   return to === null ? null : { result: "redirected", master: to, address: members.find(to)?.address ?? "" };
 }
 
-// What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived yet.
+// What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived
+// yet.
 
 /** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
 export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
@@ -118,7 +122,10 @@ export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }
   return true;
 }
 
-/** Redirects to a peer that serves, or stays silent. It never refuses: a client that watches an idle key would hear nothing else, and give up. */
+/**
+ * Redirects to a peer that serves, or stays silent. It never refuses: a client that watches an idle key would hear
+ * nothing else, and give up.
+ */
 export function redirectToServingPeer(node: ChainView, asker: Asker): void {
   const donor = node.transfer.report?.from;
   const peer = node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor);

@@ -1,4 +1,5 @@
-// Builds the list of shortages of a node and its cluster, which the log, `status`, `doctor`, `/ui` and the metrics all show.
+// Builds the list of shortages of a node and its cluster, which the log, `status`, `doctor`, `/ui` and the metrics all
+// show.
 import type { ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { MAX_KEYS } from "../state/limits.ts";

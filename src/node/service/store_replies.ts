@@ -32,7 +32,9 @@ export function refuseWithoutStore(node: ChainView, asker: Asker): void {
   refuse(node, asker, "unsupported", `${reason}: start or upgrade ${lacking.join(", ")}, and see paxos status`);
 }
 
-/** Sends the client to another node if this one still has the rules and limits of an empty disk. Returns whether it did. */
+/**
+ * Sends the client to another node if this one still has the rules and limits of an empty disk. Returns whether it did.
+ */
 export function refuseUntilReceived(node: ChainView, asker: Asker): boolean {
   const { name, transfer, state } = node;
   // Until a peer has answered, an empty node cannot know that a transfer is coming.
@@ -98,7 +100,10 @@ function* selectLeases(node: TimingNode, store: Store, request: LeasesRequest): 
   }
 }
 
-/** All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`. The client sorts them. */
+/**
+ * All keys of a lease fit in one answer, because their names count twice towards `MAX_CHANGE_BYTES`. The client sorts
+ * them.
+ */
 function detailsOf(node: TimingNode, { contents }: Store, lease: StoredLease, maxKeys: number): KeyLeaseDetails {
   const keys = contents.keysByLease.get(lease.id) ?? new Set<string>();
   const remainingMs = node.leaseExpiry?.remainingMsOf(lease);

@@ -15,7 +15,9 @@ import { ChangeReader, instanceAbove } from "./watch/change_reader.ts";
 import { RecentWrites, updatesOf } from "./watch/recent_writes.ts";
 import { REPORTED_AGE, Subscriptions, type Target } from "./watch/subscriptions.ts";
 
-/** The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position. */
+/**
+ * The number of instances that nodes before 0.4 remember. A watcher that is half as far behind gets its new position.
+ */
 export const MAX_RECENT = 1024;
 
 /** The total length of the values that nodes before 0.4 remember, in UTF-16 units. It remains only as an export. */
@@ -126,7 +128,9 @@ export class Watchers {
     return this.reader.read(target, after, this.#forChanges.skipIdle(target, instanceAbove(after)));
   }
 
-  /** A watcher that is far behind gets its new position at once, so that it can resume on another node without a gap. */
+  /**
+   * A watcher that is far behind gets its new position at once, so that it can resume on another node without a gap.
+   */
   #isFarBehind(from: number): boolean {
     return this.node.instanceNumber - from >= MAX_RECENT / 2 || this.#ageOf(from) >= REPORTED_AGE;
   }
@@ -152,8 +156,8 @@ export class Watchers {
   }
 
   /**
-   * Calls `wake` once, with the first updates or gap at or after instance `from`, or with only a new position. Returns a
-   * function that cancels the subscription, or `null` if `wake` was called immediately.
+   * Calls `wake` once, with the first updates or gap at or after instance `from`, or with only a new position. Returns
+   * a function that cancels the subscription, or `null` if `wake` was called immediately.
    *
    * @internal
    */
@@ -188,7 +192,8 @@ export class Watchers {
       if (start >= instanceNumber && !isAging) return null;
       const found = this.reader.read(target, after, start, record);
       if (found.result === "gap" || found.changes.length > 0 || found.through < this.reader.revision) return found;
-      // Waiting would record the target as unchanged since `start`, which is wrong for watchers that have seen less than this one.
+      // Waiting would record the target as unchanged since `start`, which is wrong for watchers that have seen less
+      // than this one.
       const hasSeenMore = after >= revisionAt(start) || start < store.history.from(instanceNumber);
       return hasSeenMore || isAging ? found : null;
     };
@@ -222,7 +227,10 @@ export class Watchers {
     this.#notify();
   }
 
-  /** Call this when the node has started or caught up. Watchers see a gap unless the store's history has the missed instances. */
+  /**
+   * Call this when the node has started or caught up. Watchers see a gap unless the store's history has the missed
+   * instances.
+   */
   skipped(): void {
     this.#writes.skipped();
     this.#notify();

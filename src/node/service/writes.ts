@@ -204,7 +204,10 @@ export class Writes {
     return { result: "proposed", outcome: "unknown", instanceNumber: null, text: TIMED_OUT };
   }
 
-  /** Proposes a member's removal if it is safe, and responds once it is applied. `isHedged` says that the client also sent it to other nodes. */
+  /**
+   * Proposes a member's removal if it is safe, and responds once it is applied. `isHedged` says that the client also
+   * sent it to other nodes.
+   */
   remove(asker: Asker, request: RemoveRequest, isHedged = false): void {
     this.#administration.receive(asker, request, isHedged);
   }

@@ -23,13 +23,15 @@ interface State {
 /**
  * Applies the updates of one entry.
  *
- * A machine that saves its own state gets one checkpoint per batch. If that fails, the batch is rolled back and replayed with a
- * checkpoint per update.
+ * A machine that saves its own state gets one checkpoint per batch. If that fails, the batch is rolled back and
+ * replayed with a checkpoint per update.
  */
 export class Batch {
   readonly #updates: readonly Update[];
 
-  /** `storeRunner` is `null` without the built-in store. `revisionAt` returns the revision of the update at a position. */
+  /**
+   * `storeRunner` is `null` without the built-in store. `revisionAt` returns the revision of the update at a position.
+   */
   constructor(
     private readonly state: State,
     private readonly storeRunner: StoreRunner | null,
@@ -38,9 +40,11 @@ export class Batch {
     private readonly revisionAt: (position: number) => number,
     private readonly outputs?: Entry["outputs"],
   ) {
-    // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a later entry.
+    // Further updates would have no revision of their own. Like those beyond a full instance, they stay pending for a
+    // later entry.
     if (storeRunner !== null) this.#updates = updates.slice(0, POSITIONS - 1);
-    // Updates for a keyed machine also stay pending until a new cluster has chosen a protocol version that has the store.
+    // Updates for a keyed machine also stay pending until a new cluster has chosen a protocol version that has the
+    // store.
     else this.#updates = state.runner.program === null ? updates : [];
   }
 

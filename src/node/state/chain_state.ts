@@ -29,7 +29,9 @@ export const DEFERS_COMMANDS: unique symbol = Symbol("defers commands");
 /** @internal */
 export const CHANGED_IN: unique symbol = Symbol("changed in");
 
-/** The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it. */
+/**
+ * The replicated state: members, sessions, state machine and protocol version. Nodes at the same instance agree on it.
+ */
 export class ChainState {
   /**
    * How far the host's latest step has come.
@@ -75,7 +77,9 @@ export class ChainState {
   #clusterId: string | undefined;
   #leaseWindowMs: number | undefined;
 
-  /** `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations. */
+  /**
+   * `machine` applies the commands. `maxSessions` must be the same on all nodes, and is only changed in simulations.
+   */
   constructor(readonly members: Members, machine: StateMachine | Sessions = new Values(), maxSessions?: number) {
     // Programs for 0.1 to 0.3 pass the machine inside the sessions.
     this.machine = machine instanceof Sessions ? machine.machine : machine;
@@ -129,7 +133,10 @@ export class ChainState {
     return this.#clusterId;
   }
 
-  /** The limit on the size of the built-in store, in bytes, once the chain has chosen one. Until then, `rules.maxStateBytes` applies. */
+  /**
+   * The limit on the size of the built-in store, in bytes, once the chain has chosen one. Until then,
+   * `rules.maxStateBytes` applies.
+   */
   get quota(): number | undefined {
     return this.#quota;
   }
@@ -162,8 +169,8 @@ export class ChainState {
   }
 
   /**
-   * Whether a subclass of `Values` keeps the cluster from having a store under protocol version 3. Before that version, this describes the
-   * node's own class. Under it, it describes the class that all members had at the upgrade.
+   * Whether a subclass of `Values` keeps the cluster from having a store under protocol version 3. Before that version,
+   * this describes the node's own class. Under it, it describes the class that all members had at the upgrade.
    *
    * @internal
    */
@@ -233,7 +240,8 @@ export class ChainState {
   }
 
   /**
-   * Applies the updates of an entry, unless they were applied before. `before` is the state before them, if it is at hand.
+   * Applies the updates of an entry, unless they were applied before. `before` is the state before them, if it is at
+   * hand.
    *
    * @internal
    */
@@ -252,7 +260,10 @@ export class ChainState {
     return revisionAt(instanceNumber, position);
   }
 
-  /** Returns the value for a key before this instance. Throws if the state machine cannot read it. `now` is the time of a query. */
+  /**
+   * Returns the value for a key before this instance. Throws if the state machine cannot read it. `now` is the time of
+   * a query.
+   */
   read(key: string, instanceNumber = 0, now: number = this.now): string | null {
     // An earlier query may have mutated the state on this node only.
     this.runner.begin(this.rules);
@@ -270,8 +281,9 @@ export class ChainState {
   }
 
   /**
-   * Returns a snapshot with all keys, which is cached until the next `apply`. Nodes save and send it only without a quota: under protocol
-   * versions 1 to 3, or with a state machine that saves its own state. So does a host with its own `Store`.
+   * Returns a snapshot with all keys, which is cached until the next `apply`. Nodes save and send it only without a
+   * quota: under protocol versions 1 to 3, or with a state machine that saves its own state. So does a host with its
+   * own `Store`.
    */
   save(): Snapshot {
     return this.#saved ??= this.#snapshotOf(this.saveContent());

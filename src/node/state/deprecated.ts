@@ -1,5 +1,6 @@
 // Members that `Sessions` had before 0.4. They forward to `ChainState`, which owns the machine, the rules and the time.
-// A `Sessions` that a program constructs itself works only inside a `ChainState`, which never asks it about the machine.
+// A `Sessions` that a program constructs itself works only inside a `ChainState`, which never asks it about the
+// machine.
 import type { Update } from "./entry.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
@@ -45,8 +46,8 @@ export class DeprecatedSessionMembers {
   }
 
   /**
-   * Completes `new ChainState(members, sessions)`, the form before 0.4. The state then calls `apply`, `read`, `save`, `restore`
-   * and `revisionAt` here, where a subclass may have overridden them.
+   * Completes `new ChainState(members, sessions)`, the form before 0.4. The state then calls `apply`, `read`, `save`,
+   * `restore` and `revisionAt` here, where a subclass may have overridden them.
    */
   attachTo(state: SessionOwner): this {
     this.#state = state;

@@ -10,7 +10,10 @@ export type SessionTag = readonly [openedAt: number, id: string, sequence: numbe
 export interface Update extends Command {
   /** The session of the update. */
   readonly session: SessionTag;
-  /** Makes the update a transaction on the built-in store. `value` is then `null`, and the other command fields are absent. */
+  /**
+   * Makes the update a transaction on the built-in store. `value` is then `null`, and the other command fields are
+   * absent.
+   */
   readonly steps?: readonly Step[];
   /** With no steps: the store's quota from the next instance on, in bytes. Since protocol version 4. */
   readonly quota?: number;
@@ -73,14 +76,15 @@ export interface Entry {
   /** Sessions that were not used after this instance may be dropped. */
   readonly idleUpTo?: number;
   /**
-   * Says that no quorum has room. A keyed machine's command then fails with `result` if it adds keys, or grows them beyond `maxBytes`.
-   * Its long result must fit in `maxLeaseBytes`, or in what it frees.
+   * Says that no quorum has room. A keyed machine's command then fails with `result` if it adds keys, or grows them
+   * beyond `maxBytes`. Its long result must fit in `maxLeaseBytes`, or in what it frees.
    *
    * @internal
    */
   readonly shortage?: { readonly result: string; readonly maxBytes: number; readonly maxLeaseBytes: number };
   /**
-   * The proposer's `initial` state as JSON, in the entry that moves to protocol version 5, unless a command has changed it.
+   * The proposer's `initial` state as JSON, in the entry that moves to protocol version 5, unless a command has changed
+   * it.
    *
    * @internal
    */
@@ -88,7 +92,8 @@ export interface Entry {
   /** The updates of clients. */
   readonly updates?: readonly Update[];
   /**
-   * By position, the outputs of the updates that are new commands. Without them, each node runs the commands. Since protocol version 5.
+   * By position, the outputs of the updates that are new commands. Without them, each node runs the commands. Since
+   * protocol version 5.
    *
    * @internal
    */
@@ -99,7 +104,9 @@ export interface Entry {
    * @internal
    */
   readonly reservedBy?: string;
-  /** Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins. */
+  /**
+   * Key leases whose time is up. Each ends only if it still has this revision, so a renewal that was chosen first wins.
+   */
   readonly expired?: readonly (readonly [lease: string, revision: number])[];
   /** The new reading of the clock that measures the age of key leases, in milliseconds. Since protocol version 4. */
   readonly leaseClockMs?: number;
@@ -123,7 +130,10 @@ export interface Entry {
   readonly skipTo?: number;
 }
 
-/** Describes the entry in words, without the conditions of its updates. The wording is stable, so programs may rely on it. */
+/**
+ * Describes the entry in words, without the conditions of its updates. The wording is stable, so programs may rely on
+ * it.
+ */
 export function describeEntry(
   { members = [], lease, updates = [], expired = [], leaseClockMs, version, machineVersion, skipTo }: Entry,
 ): string {

@@ -1,5 +1,5 @@
-// Describes an entry for people: with its conditions, and with the updates that had no effect. Unlike that of `describeEntry`, this
-// wording may change.
+// Describes an entry for people: with its conditions, and with the updates that had no effect. Unlike that of
+// `describeEntry`, this wording may change.
 import type { Entry, Update } from "./entry.ts";
 import { tryParse } from "./json.ts";
 import { quote } from "./refusals.ts";
@@ -19,8 +19,8 @@ const LIKE_PART =
   /^(admit|remove|lease (for|clock)|expiry of|version|skip to|quota of|cluster ID|eviction of|transaction|timer|and \d+)\s/;
 
 /**
- * Describes an entry that has been applied, and says which updates had no effect. A value is cut after `maxLength` characters, and
- * once the text is that long, the remaining updates are only counted.
+ * Describes an entry that has been applied, and says which updates had no effect. A value is cut after `maxLength`
+ * characters, and once the text is that long, the remaining updates are only counted.
  */
 export function describeApplied(entry: Entry, results: readonly UpdateResult[], maxLength = Infinity): string {
   const { updates = [] } = entry;
@@ -54,7 +54,10 @@ export function whyNoEffect(results: readonly UpdateResult[], position: number):
   return cut(String(outcome.result ?? "the state machine changed nothing"), MAX_REASON_LENGTH);
 }
 
-/** Returns whether the update changed the state. A custom node class may report no results, and then all updates count as applied. */
+/**
+ * Returns whether the update changed the state. A custom node class may report no results, and then all updates count
+ * as applied.
+ */
 function tookEffect(results: readonly UpdateResult[], position: number): boolean {
   const outcome = results[position];
   return outcome === undefined ? results.length === 0 : outcome.applied && outcome.isNew;

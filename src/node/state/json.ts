@@ -2,8 +2,9 @@
 const ESCAPED_NAME = /(?<!\\)(?:\\\\)*\\.[^"\\]*"\s*:/;
 
 /**
- * Replaces `JSON.parse` wherever users choose the names of properties. V8 can take a name with an escape for another one that it has
- * seen, such as `a"` for `a\` (V8 issue 521080746). So such a text is parsed with plain names, and gets its own back afterwards.
+ * Replaces `JSON.parse` wherever users choose the names of properties. V8 can take a name with an escape for another
+ * one that it has seen, such as `a"` for `a\` (V8 issue 521080746). So such a text is parsed with plain names, and gets
+ * its own back afterwards.
  */
 export function fromJson<T = unknown>(text: string): T {
   const value = JSON.parse(text);

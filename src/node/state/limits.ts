@@ -1,7 +1,8 @@
-// Size limits. An entry must fit in one message, which in protocol version 1 is one datagram. So must a snapshot, unless the store has a quota.
+// Size limits. An entry must fit in one message, which in protocol version 1 is one datagram. So must a snapshot,
+// unless the store has a quota.
 //
-// A store has no quota under protocol versions 1 to 3 (releases 0.1 to 0.3), nor does a machine that saves its own state. Their whole state is saved
-// and sent at once, so the small limits still apply to them.
+// A store has no quota under protocol versions 1 to 3 (releases 0.1 to 0.3), nor does a machine that saves its own
+// state. Their whole state is saved and sent at once, so the small limits still apply to them.
 import type { Step } from "./store/steps.ts";
 
 /** The largest datagram that a node sends, in bytes. */
@@ -31,7 +32,10 @@ export const MAX_STATE_BYTES = 300_000;
 /** The largest command as JSON, in bytes, unless the store has a quota. */
 export const MAX_COMMAND_BYTES = 300_000;
 
-/** The largest transaction as JSON, unless the store has a quota. It can write a full store of the shortest keys, with a condition on each. */
+/**
+ * The largest transaction as JSON, unless the store has a quota. It can write a full store of the shortest keys, with a
+ * condition on each.
+ */
 export const MAX_TRANSACTION_BYTES = 1_300_000;
 
 /** The quota that a cluster starts with, and the limits of any other. */
@@ -42,16 +46,25 @@ export const MAX_QUOTA_BYTES = 1_000_000_000;
 /** Maximum number of keys under any quota. Each takes memory besides its text. */
 export const MAX_KEYS = 2_000_000;
 
-/** The largest command as JSON under a quota, and the largest key with its value. It holds a value of 1 MB, as text or in base64. */
+/**
+ * The largest command as JSON under a quota, and the largest key with its value. It holds a value of 1 MB, as text or
+ * in base64.
+ */
 export const MAX_UPDATE_BYTES = 2_000_000;
 
-/** The largest transaction under a quota. It can write any stored key again, with flags and a condition, as `restore` does. */
+/**
+ * The largest transaction under a quota. It can write any stored key again, with flags and a condition, as `restore`
+ * does.
+ */
 const MAX_QUOTA_TRANSACTION_BYTES: number = MAX_UPDATE_BYTES + ENVELOPE_BYTES;
 
 /** Maximum size of all key leases under a quota: 100,000 with 400 bytes each. */
 const MAX_QUOTA_LEASE_BYTES = 40_000_000;
 
-/** Maximum size of what one update or the end of one lease changes, because the changes of an instance travel in one message. */
+/**
+ * Maximum size of what one update or the end of one lease changes, because the changes of an instance travel in one
+ * message.
+ */
 export const MAX_CHANGE_BYTES = 2_200_000;
 
 /** Once the changes of an instance weigh this much, further updates and expiries wait for the next. */
@@ -86,7 +99,9 @@ export const MAX_TIMER_BYTES = 10_000;
 /** How long a command or query may run, unless its machine says otherwise. A client waits as long by default. */
 export const DEFAULT_TIME_LIMIT_MS = 5000;
 
-/** Maximum size of all key leases as JSON, unless the store has a quota. They do not count towards `MAX_STATE_BYTES`. */
+/**
+ * Maximum size of all key leases as JSON, unless the store has a quota. They do not count towards `MAX_STATE_BYTES`.
+ */
 export const MAX_LEASE_BYTES = 150_000;
 
 /** Returns the maximum size of all key leases in a store with this quota, or with none. */
@@ -100,7 +115,10 @@ export const MAX_LEASE_MS: number = 365 * 24 * 60 * 60 * 1000;
 /** Maximum JSON size of a batch of updates, unless it grows on a slow link. A larger update gets its own entry. */
 export const MAX_ENTRY_BYTES: number = MAX_DATAGRAM_BYTES - 10 * ENVELOPE_BYTES;
 
-/** How far a batch grows. The changes of two such entries fit in one slice of a transfer, so a lagging node gains on the leader. */
+/**
+ * How far a batch grows. The changes of two such entries fit in one slice of a transfer, so a lagging node gains on the
+ * leader.
+ */
 export const MAX_GROWN_ENTRY_BYTES = 300_000;
 
 /** The maximum length of a text that flow control sends in chunks, which is that of a line over TCP. */
@@ -115,7 +133,10 @@ export const MAX_RESULT_BYTES = 1_000;
 /** Maximum JSON size of a result in a response. It fits in a datagram, so UDP-only clients learn the outcome too. */
 export const MAX_ANSWER_BYTES: number = MAX_DATAGRAM_BYTES - ENVELOPE_BYTES;
 
-/** Maximum JSON size of a read result, unless the store has a quota. Reading all values escapes them twice, which can double their size. */
+/**
+ * Maximum JSON size of a read result, unless the store has a quota. Reading all values escapes them twice, which can
+ * double their size.
+ */
 export const MAX_READ_BYTES: number = 2 * MAX_STATE_BYTES;
 
 /** Returns the UTF-8 length of a string without encoding it. */
@@ -126,7 +147,8 @@ export function utf8Bytes(text: string): number {
     const unit = text.charCodeAt(i);
     if (unit < 0x80) bytes += 1;
     else if (unit < 0x800) bytes += 2;
-    // Each half of a surrogate pair counts two bytes. JSON text has no lone surrogates, because `JSON.stringify` escapes them.
+    // Each half of a surrogate pair counts two bytes. JSON text has no lone surrogates, because `JSON.stringify`
+    // escapes them.
     else if (unit >= 0xd800 && unit <= 0xdfff) bytes += 2;
     else bytes += 3;
   }
@@ -164,7 +186,10 @@ export function itemTooLarge({ key, value }: { readonly key: string; readonly va
   return `writing the key ${key} takes ${bytes} bytes as JSON, and ${MAX_UPDATE_BYTES} is the limit`;
 }
 
-/** Explains why no store can take a transaction of this size; `null` if one with a quota can. Splitting does not help a single value. */
+/**
+ * Explains why no store can take a transaction of this size; `null` if one with a quota can. Splitting does not help a
+ * single value.
+ */
 export function stepsTooLarge(steps: readonly Step[], bytes: number): string | null {
   if (bytes <= MAX_UPDATE_BYTES) return null;
   const [problem] = steps.flatMap((step) => step.op === "set" ? itemTooLarge(step) ?? [] : []);

@@ -26,8 +26,9 @@ type Call = readonly [command: Command, place: CommandPlace];
  * The machine is restored from a JSON checkpoint after each entry, as it is after a restart. Long-running and restarted
  * nodes therefore agree even if `save` omits a field or JSON alters a value.
  *
- * A checkpoint costs time in proportion to the whole state. From protocol version 4 on, only a custom state machine or a subclass of
- * `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without it.
+ * A checkpoint costs time in proportion to the whole state. From protocol version 4 on, only a custom state machine or
+ * a subclass of `Values` with its own `save` or `restore` needs one. `StoreRunner` applies all other updates without
+ * it.
  */
 export class MachineRunner extends ActiveVersion {
   /** What the log should say about the machine in the last entry, besides its mistakes. */
@@ -37,7 +38,10 @@ export class MachineRunner extends ActiveVersion {
   readonly #initial: string;
   /** The state after the outputs of the current entry so far. */
   #patched = "";
-  /** Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. Not used after protocol version 3. */
+  /**
+   * Replaces the JSON checkpoint for the built-in `Values`, whose saved tuples are immutable. Not used after protocol
+   * version 3.
+   */
   #values: MeasuredList | null = null;
   /** Commands applied since the checkpoint, kept for replay. */
   #calls: Call[] = [];
@@ -87,7 +91,10 @@ export class MachineRunner extends ActiveVersion {
     return result === undefined ? { applied: true } : { applied: true, result };
   }
 
-  /** Replaces the state with the proposer's JSON. A patch garbles that only on a replica that differs, which the checksums find. */
+  /**
+   * Replaces the state with the proposer's JSON. A patch garbles that only on a replica that differs, which the
+   * checksums find.
+   */
   load(text: string): void {
     try {
       this.restore(fromJson(text));
@@ -214,7 +221,10 @@ export class MachineRunner extends ActiveVersion {
     return this.#values?.bytes ?? utf8Bytes(this.#checkpoint);
   }
 
-  /** Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. A keyed one needs `migrate`. */
+  /**
+   * Migrates to the next version, or stays on the current one if the migration or its checkpoint fails. A keyed one
+   * needs `migrate`.
+   */
   upgrade(rules: Rules, migrate?: (old: unknown) => void, output?: Output): void {
     const versions = this.versions;
     if (versions === null) return;

@@ -1,4 +1,5 @@
-// The members of the cluster. The list is part of the chain: its state before instance n decides who votes in instance n.
+// The members of the cluster. The list is part of the chain: its state before instance n decides who votes in instance
+// n.
 
 /** A node whose vote counts. */
 export interface Member {
@@ -71,7 +72,10 @@ export class Members {
     return this.#byName.get(name);
   }
 
-  /** Returns the state of a member's seat: a storage ID, `OPEN_SEAT`, `NO_SEAT`, or `removed` followed by the last storage ID. */
+  /**
+   * Returns the state of a member's seat: a storage ID, `OPEN_SEAT`, `NO_SEAT`, or `removed` followed by the last
+   * storage ID.
+   */
   seatOf(name: string): string {
     const member = this.find(name);
     if (member !== undefined) return member.memory ?? OPEN_SEAT;
@@ -85,7 +89,9 @@ export class Members {
     return (this.find(name) ?? tombstone)?.since ?? 0;
   }
 
-  /** Returns whether this storage ID may vote for the node, according to the list. Any storage ID may take an open seat. */
+  /**
+   * Returns whether this storage ID may vote for the node, according to the list. Any storage ID may take an open seat.
+   */
   isVoter(name: string, storageId: string | null): boolean {
     const member = this.find(name);
     return member !== undefined && storageId !== null && (member.memory === null || member.memory === storageId);

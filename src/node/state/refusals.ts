@@ -1,4 +1,5 @@
-// Why an update was not applied. Sessions replicate only the text, so the wording must never change, and the code is parsed from it.
+// Why an update was not applied. Sessions replicate only the text, so the wording must never change, and the code is
+// parsed from it.
 import type { StepFailure } from "./store/steps.ts";
 
 type Cause = "condition" | "no_room" | "too_large" | "busy" | "refused";

@@ -58,7 +58,9 @@ export interface Rules {
   readonly hasLeaseClock: boolean;
   /** Whether a `set` step may have `keepRevision`. */
   readonly keepsRevisions: boolean;
-  /** The quota that replaces `maxStateBytes` once all members can hold a large store; 0 if the version has no quotas. */
+  /**
+   * The quota that replaces `maxStateBytes` once all members can hold a large store; 0 if the version has no quotas.
+   */
   readonly defaultQuota: number;
   /**
    * Whether entries carry the outputs of a state machine's commands, and its timers.

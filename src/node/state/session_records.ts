@@ -3,7 +3,9 @@ import type { Update } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
 import type { StoreState } from "./store/store.ts";
 
-/** The last update of a session, with its instance and its result. A write to the store has its position as the result. */
+/**
+ * The last update of a session, with its instance and its result. A write to the store has its position as the result.
+ */
 export type SessionState = readonly [
   openedAt: number,
   id: string,

@@ -18,7 +18,10 @@ export { NO_ROOM };
 export class Sessions extends DeprecatedSessionMembers {
   /** The sessions by their IDs, with their sizes as JSON in bytes and their positions in `#list`. */
   #sessions = new Map<string, { state: SessionState; bytes: number; index: number }>();
-  /** The same sessions in the same order, because copying an array is far cheaper than walking a map. `null` after a removal. */
+  /**
+   * The same sessions in the same order, because copying an array is far cheaper than walking a map. `null` after a
+   * removal.
+   */
   #list: SessionState[] | null = null;
   #sessionBytes = 0;
   readonly #maxSessions: number | undefined;
@@ -63,7 +66,9 @@ export class Sessions extends DeprecatedSessionMembers {
     return this.#exceedsBaseSize && (this.#oldestUse ??= this.#leastRecentlyUsed()[3]) <= idleUpTo;
   }
 
-  /** Evicts sessions unused since this instance, least recently used first, until the table is back at its base size. */
+  /**
+   * Evicts sessions unused since this instance, least recently used first, until the table is back at its base size.
+   */
   forget(idleUpTo: number): void {
     for (const session of this.#states().filter((state) => state[3] <= idleUpTo).sort((a, b) => a[3] - b[3])) {
       if (this.#exceedsBaseSize) this.#evict(session);
@@ -93,8 +98,8 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   /**
-   * Returns the result of an update that must not be applied: a duplicate, or one for which the table has no room. Otherwise returns
-   * `null`, and the caller applies the update and calls `record`.
+   * Returns the result of an update that must not be applied: a duplicate, or one for which the table has no room.
+   * Otherwise returns `null`, and the caller applies the update and calls `record`.
    *
    * @internal
    */
@@ -138,8 +143,9 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   /**
-   * Returns the result of an update whose session can no longer enter the table. Only a first update is refused for good: an earlier
-   * renewal can still bring the session in, or has done so in an instance that this node has not reached.
+   * Returns the result of an update whose session can no longer enter the table. Only a first update is refused for
+   * good: an earlier renewal can still bring the session in, or has done so in an instance that this node has not
+   * reached.
    *
    * @internal
    */

@@ -50,8 +50,8 @@ export interface MeasuredList {
 }
 
 /**
- * Measures a list incrementally, skipping elements that `earlier` has at the same index. It serves `Values` without transactions, as in
- * 0.1 and 0.2, whose limit applies to the JSON of all rows.
+ * Measures a list incrementally, skipping elements that `earlier` has at the same index. It serves `Values` without
+ * transactions, as in 0.1 and 0.2, whose limit applies to the JSON of all rows.
  */
 export function measureList(list: readonly unknown[], earlier: MeasuredList | null): MeasuredList {
   if (earlier === null || earlier.list.length === 0 || list.length < earlier.list.length) {
@@ -84,7 +84,10 @@ export function outputBytes(output: Output | null): number {
 
 const REVISION_BYTES = valueBytes(Number.MAX_SAFE_INTEGER);
 
-/** Returns the JSON size of a lease without the keys that it delays. Revisions count at their full width, so that a renewal never grows it. */
+/**
+ * Returns the JSON size of a lease without the keys that it delays. Revisions count at their full width, so that a
+ * renewal never grows it.
+ */
 export function leaseBytes(lease: KeyLease): number {
   let bytes = 1;
   for (const key in lease) {

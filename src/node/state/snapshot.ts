@@ -46,7 +46,10 @@ export interface Snapshot extends SessionsState {
 /** A symbol survives when a strategy copies the snapshot, and never reaches JSON. */
 export const MISSING: unique symbol = Symbol("missing");
 
-/** A head can be restored once it has what its digest stands for: all keys and leases, or the changes that this node lacks. */
+/**
+ * A head can be restored once it has what its digest stands for: all keys and leases, or the changes that this node
+ * lacks.
+ */
 export interface Head extends Snapshot {
   readonly [MISSING]?: Contents | readonly InstanceChanges[];
 }

@@ -13,7 +13,10 @@ import { SortedMap } from "./store/sorted_map.ts";
 import { patchBetween } from "./text_patch.ts";
 import { fromJson } from "./json.ts";
 
-/** Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used afterwards. */
+/**
+ * Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used
+ * afterwards.
+ */
 interface Speculation {
   /** The weight of what the commands have read, as it counts towards a full instance. */
   readonly weight: number;

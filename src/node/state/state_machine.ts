@@ -1,4 +1,6 @@
-/** A command for the state machine. These descriptions are for `Values`; other machines may use the fields differently. */
+/**
+ * A command for the state machine. These descriptions are for `Values`; other machines may use the fields differently.
+ */
 export interface Command {
   /** The new value; `null` deletes it. */
   readonly value: string | null;
@@ -19,8 +21,8 @@ export interface Applied {
 }
 
 /**
- * A replicated state machine. Every node applies the same commands in the same order. So the methods may only depend on the state and their
- * arguments, not on clocks, random numbers or files.
+ * A replicated state machine. Every node applies the same commands in the same order. So the methods may only depend on
+ * the state and their arguments, not on clocks, random numbers or files.
  *
  * ```ts
  * import type { Command, StateMachine } from "@paxos/paxos";
@@ -45,7 +47,10 @@ export interface StateMachine {
   read(key: string): string | null;
   /** Returns the instance that set this value, if the machine knows it. */
   decidedBy?(key: string): number | null;
-  /** Returns the state as plain data. It must fit into a message, so a command that makes it too large is undone on every node. */
+  /**
+   * Returns the state as plain data. It must fit into a message, so a command that makes it too large is undone on
+   * every node.
+   */
   save(): unknown;
   /** Restores what `save` returned. The data has been converted to JSON and back. */
   restore(state: unknown): void;
@@ -94,7 +99,9 @@ export const USUAL_MACHINE: MachineIdentity = { name: "values", oldest: 1, newes
 /** Identifies a custom class that was not named with `defineMachine`. */
 export const NAMELESS_MACHINE: MachineIdentity = { name: "own", oldest: 1, newest: 1 };
 
-/** Returns whether two machine names conflict. An unnamed class matches any custom machine, since it may be named later. */
+/**
+ * Returns whether two machine names conflict. An unnamed class matches any custom machine, since it may be named later.
+ */
 export function isOther(one: string, other: string): boolean {
   if (one === other) return false;
   const names = [one, other];
@@ -120,7 +127,9 @@ export interface VersionedMachine extends StateMachine {
   readonly [VERSIONS]: MachineIdentity & {
     /** The active version, as decided by the chain. */
     current: number;
-    /** The versions that keep their state in the store, oldest first, each with its code as text for nodes to compare. */
+    /**
+     * The versions that keep their state in the store, oldest first, each with its code as text for nodes to compare.
+     */
     readonly keyed?: readonly ({ version: number } & Record<"names" | "source" | "upgrade", string>)[];
     /**
      * Returns `null` for a class. A machine from an earlier release of the library lacks this method.

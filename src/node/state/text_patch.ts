@@ -1,4 +1,5 @@
-// The difference between two texts. Unlike a patch of their JSON, it also preserves the order of keys, which a state machine can observe.
+// The difference between two texts. Unlike a patch of their JSON, it also preserves the order of keys, which a state
+// machine can observe.
 
 /** The pieces of the new text: literal ones, and ranges of the old text. */
 export type TextPatch = readonly (string | readonly [start: number, end: number])[];
@@ -12,7 +13,10 @@ export function applyPatch(old: string, patch: TextPatch): string {
   return patch.map((piece) => typeof piece === "string" ? piece : old.slice(...piece)).join("");
 }
 
-/** Returns a patch that turns `old` into `text`. It is short if they differ in a few places, and never much longer than `text`. */
+/**
+ * Returns a patch that turns `old` into `text`. It is short if they differ in a few places, and never much longer than
+ * `text`.
+ */
 export function patchBetween(old: string, text: string): TextPatch {
   const patch: TextPatch[number][] = [];
   // `text` is covered up to `done`, and is compared from `at` with `old` from `from`.

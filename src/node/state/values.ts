@@ -13,7 +13,10 @@ export interface Backend {
   readonly store: Store;
   /** Calls the protected method. */
   refusal(command: Command): string | null;
-  /** Takes the writes while `SubclassWriter` calls the machine. Otherwise they are final and have no revision, as before protocol version 3. */
+  /**
+   * Takes the writes while `SubclassWriter` calls the machine. Otherwise they are final and have no revision, as before
+   * protocol version 3.
+   */
   redirect: ((command: Command) => void) | null;
 }
 
@@ -35,7 +38,10 @@ export function isPlain(machine: StateMachine): boolean {
     machine.restore === restore && (machine as Values)["refusal"] === refusal && machine.constructor === Values;
 }
 
-/** Returns what is behind `Values` or a subclass. A customized one with a name and versions is a state machine of its own. */
+/**
+ * Returns what is behind `Values` or a subclass. A customized one with a name and versions is a state machine of its
+ * own.
+ */
 export function backendOf(machine: StateMachine): Backend | null {
   return VERSIONS in machine && isCustomized(machine) ? null : backends.get(machine) ?? null;
 }
@@ -59,7 +65,10 @@ export class Values implements StateMachine {
     backends.set(this, this.#backend);
   }
 
-  /** Sets or deletes a value if the condition holds. An override is also called for each key that a transaction or an expiry changes. */
+  /**
+   * Sets or deletes a value if the condition holds. An override is also called for each key that a transaction or an
+   * expiry changes.
+   */
   apply(command: Command, instanceNumber: number): Applied {
     const reason = this.refusal(command);
     const { store: { rows }, redirect } = this.#backend;
@@ -74,8 +83,9 @@ export class Values implements StateMachine {
   }
 
   /**
-   * The value under the key. Throws if it is binary. It also answers `expect` and `ifValue`. Lists and backups show what `read("*")`
-   * returns: a JSON object of all keys and values. Binary values, and the changes that `paxos watch` reports, bypass an override.
+   * The value under the key. Throws if it is binary. It also answers `expect` and `ifValue`. Lists and backups show
+   * what `read("*")` returns: a JSON object of all keys and values. Binary values, and the changes that `paxos watch`
+   * reports, bypass an override.
    */
   read(key: string): string | null {
     const { rows, contents } = this.#store;
@@ -96,8 +106,8 @@ export class Values implements StateMachine {
   }
 
   /**
-   * Returns why a write is refused, or `null`. A refused step fails its transaction, which rolls back the store and whatever `save`
-   * returns. A key whose expiry is refused stays, without a lease, and the log warns of it.
+   * Returns why a write is refused, or `null`. A refused step fails its transaction, which rolls back the store and
+   * whatever `save` returns. A key whose expiry is refused stays, without a lease, and the log warns of it.
    */
   protected refusal(command: Command): string | null {
     return commandRefusal(command, this.#store, this);
@@ -106,8 +116,9 @@ export class Values implements StateMachine {
   /**
    * Returns all values. Unchanged ones keep their identity, so that saving can skip them.
    *
-   * An override may add its own state, which backups omit. It must keep each array whole, because that also holds the key's revision,
-   * lease and flags. The store then has no quota, so it is limited to 300 kB, and every transaction copies it.
+   * An override may add its own state, which backups omit. It must keep each array whole, because that also holds the
+   * key's revision, lease and flags. The store then has no quota, so it is limited to 300 kB, and every transaction
+   * copies it.
    */
   save(): readonly NamedValue[] {
     const { list } = this.#store.rows;

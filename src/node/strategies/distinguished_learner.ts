@@ -14,8 +14,9 @@ const ANNOUNCE_MS = 10;
 const MAX_EARLY_ACCEPTS = 64;
 
 /**
- * Only the proposer counts the votes for its proposal. Its next proposal tells the others what was decided. So a decision among three nodes
- * takes four messages instead of eight. An accept may name further `learners`, which then know the decision as early as the proposer.
+ * Only the proposer counts the votes for its proposal. Its next proposal tells the others what was decided. So a
+ * decision among three nodes takes four messages instead of eight. An accept may name further `learners`, which then
+ * know the decision as early as the proposer.
  *
  * With `onlyWithoutPrepare`, this applies only to proposals that have skipped phase 1.
  *
@@ -71,7 +72,8 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
 
     override receive(from: string, message: PeerMessage): void {
       // Otherwise a peer that serves a read would find itself behind, and fetch a snapshot.
-      // A peer that still proposes in the last instance should learn its entry too, which may reserve the state machine.
+      // A peer that still proposes in the last instance should learn its entry too, which may reserve the state
+      // machine.
       const isLate = (message.type === "prepare" || message.type === "accept") &&
         message.instanceNumber === this.instanceNumber - 1;
       if ((message.type === "position_request" || isLate) && this.#isUnannounced) this.announceDecision();
@@ -80,7 +82,10 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       if (this.#early.push([from, message]) > MAX_EARLY_ACCEPTS) this.#early.shift();
     }
 
-    /** A busy proposer has moved on before its snapshot arrives. Without the accepts in between, this node would never vote again. */
+    /**
+     * A busy proposer has moved on before its snapshot arrives. Without the accepts in between, this node would never
+     * vote again.
+     */
     override catchUp(from: string, message: SnapshotMessage): void {
       const { clusterId } = this.state;
       super.catchUp(from, message);

@@ -16,7 +16,10 @@ const MAX_GROUP = 256;
 const GROUP_SHARE = 31 / 32;
 /** A wait was useless if more than this share of the updates still missed the entry. */
 const MAX_MISSED = 1 / 16;
-/** The longest wait, in durations of the last commit, plus `backoffMinMs`. It must end before a follower stops waiting for the leader. */
+/**
+ * The longest wait, in durations of the last commit, plus `backoffMinMs`. It must end before a follower stops waiting
+ * for the leader.
+ */
 const MAX_WAIT_COMMITS = 2;
 /** The same in retransmission timeouts, because a commit may have included a pause of any length. */
 const MAX_WAIT_RESENDS = 4;
@@ -26,11 +29,11 @@ const MAX_PAUSE = 128;
 /**
  * Delays a leader's next entry until the clients of the last one have sent their next updates.
  *
- * If the next accept left at once, their updates would miss it, and those that a follower forwards also the one after it. The clients would
- * split into two or three groups, and each group would cost a save on every node.
+ * If the next accept left at once, their updates would miss it, and those that a follower forwards also the one after
+ * it. The clients would split into two or three groups, and each group would cost a save on every node.
  *
- * Waiting is useless if clients pause between writes, or write without awaiting answers. It is then tried exponentially less often.
- * Nothing is delayed while `isUrgent` holds.
+ * Waiting is useless if clients pause between writes, or write without awaiting answers. It is then tried exponentially
+ * less often. Nothing is delayed while `isUrgent` holds.
  */
 export function GroupCommit<B extends Constructor<Chain>>(
   Base: B,
@@ -75,7 +78,10 @@ export function GroupCommit<B extends Constructor<Chain>>(
       out.setTimer(TIMER, Math.min(waitMs, MAX_WAIT_RESENDS * heartbeats.roundTrips.resendMs));
     }
 
-    /** Counts the sessions in the latest entries. The queue would undercount, because followers forward late updates only after they vote. */
+    /**
+     * Counts the sessions in the latest entries. The queue would undercount, because followers forward late updates
+     * only after they vote.
+     */
     #countClients(): number {
       const sessions = new Set<string>();
       for (const updates of this.#recent) for (const { session } of updates) sessions.add(session[1]);

@@ -21,22 +21,29 @@ export interface Leading {
   forwardsTo(): string | null;
 }
 
-/** A cluster is under load once this many entries with updates were chosen within `LOAD_WINDOW_MS`, plus their round trips. */
+/**
+ * A cluster is under load once this many entries with updates were chosen within `LOAD_WINDOW_MS`, plus their round
+ * trips.
+ */
 const LOAD_ENTRIES = 4;
 const LOAD_WINDOW_MS = 400;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
-/** How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission timeouts. */
+/**
+ * How long a follower waits for the leader's decision before it finishes the instance itself, in retransmission
+ * timeouts.
+ */
 const TAKEOVER_RESENDS = 8;
 /** The longest wait for a forwarded update, in the same unit. */
 const FORWARD_RESENDS = 5;
 
 /**
  * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
- * to it instead of dueling. An idle cluster does the same with `keepsLeader`, and otherwise runs both phases for every proposal.
+ * to it instead of dueling. An idle cluster does the same with `keepsLeader`, and otherwise runs both phases for every
+ * proposal.
  *
- * Leadership is only a hint. A node keeps the updates that it has forwarded, and proposes them itself as soon as the leader is slower than
- * usual. Sessions remove the duplicates.
+ * Leadership is only a hint. A node keeps the updates that it has forwarded, and proposes them itself as soon as the
+ * leader is slower than usual. Sessions remove the duplicates.
  *
  * Source: Lamport, *Paxos Made Simple*, sections 2.4 and 3.
  */
@@ -94,8 +101,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     }
 
     /**
-     * Without load, the peers may have gone unnoticed. An entry that only this node has accepted would be chosen when they return, however
-     * late that is. So phase 1 must show that they are there, unless the entry has only updates and their heartbeats arrive.
+     * Without load, the peers may have gone unnoticed. An entry that only this node has accepted would be chosen when
+     * they return, however late that is. So phase 1 must show that they are there, unless the entry has only updates
+     * and their heartbeats arrive.
      */
     get #maySkipPrepare(): boolean {
       if (!this.#mayHaveLeader) return false;
@@ -149,7 +157,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       this.#wait();
     }
 
-    /** Returns the removal or skip in an entry, for forwarding. Under load, a distant node's own prepares would always come too late. */
+    /**
+     * Returns the removal or skip in an entry, for forwarding. Under load, a distant node's own prepares would always
+     * come too late.
+     */
     #changeToForward(entry: Entry | null): Pick<SyncMessage, "removal" | "skipTo"> | null {
       if (!this.state.rules.forwardsChanges || !this.isUnderLoad()) return null;
       if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
@@ -219,7 +230,10 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (isAhead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
     }
 
-    /** Only the leader counts the votes for an accept without a prepare. If it crashes, a write that it has acknowledged is not learned. */
+    /**
+     * Only the leader counts the votes for an accept without a prepare. If it crashes, a write that it has acknowledged
+     * is not learned.
+     */
     override vote(from: string, message: ChainMessage & { type: "prepare" | "accept" }): void {
       super.vote(from, message);
       if (from === this.name || message.type !== "accept" || message.decidedId === undefined) return;

@@ -169,7 +169,10 @@ const decided = { decidedId: orNull(proposalId) };
 
 const message = (required: Keys, optional?: Keys): Shape => openRecord(required, { ...optional, clusterId: name });
 
-/** Fields that need no shape in every message type: `Place` declares them for more messages than carry them, and `probe` is dropped. */
+/**
+ * Fields that need no shape in every message type: `Place` declares them for more messages than carry them, and `probe`
+ * is dropped.
+ */
 type Unchecked = "clusterId" | "decidedId" | "ticket" | "mayLag" | "learners" | "probe";
 
 export const peerMessage: Shape = unionOf<PeerMessage, "type", Unchecked>("type", message, {

@@ -19,10 +19,11 @@ export interface ReplicatedState<V, S> {
 }
 
 /**
- * A sequence of Paxos instances, one open at a time. It passes messages to the roles of the current instance, advances when an entry is
- * chosen, and saves and restores what must survive a crash.
+ * A sequence of Paxos instances, one open at a time. It passes messages to the roles of the current instance, advances
+ * when an entry is chosen, and saves and restores what must survive a crash.
  *
- * It is passive: it never starts phase 1, retransmits or asks for missed instances. Strategies do that by overriding its hooks.
+ * It is passive: it never starts phase 1, retransmits or asks for missed instances. Strategies do that by overriding
+ * its hooks.
  */
 export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   /** Collects the effects that the inputs have produced, until `takeEffects` returns them. */
@@ -35,7 +36,10 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   paxos: PaxosInstance<V>;
   #isOfferScheduled = false;
 
-  /** `state` is the replicated state before instance 0. Passing `paxos` avoids a call of `createInstance` before a subclass is constructed. */
+  /**
+   * `state` is the replicated state before instance 0. Passing `paxos` avoids a call of `createInstance` before a
+   * subclass is constructed.
+   */
   constructor(options: BaseOptions, readonly state: ReplicatedState<V, S>, paxos?: PaxosInstance<V>) {
     super(options);
     this.paxos = paxos ?? this.createInstance();
@@ -147,7 +151,8 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   protected broadcastAcceptIfAny(message: AcceptMessage<V> | null): void {
     if (message === null) return;
     this.acceptLeaves(message);
-    // The ID was saved before the prepare was sent, and never carries another value. So the accept need not wait for this node's save.
+    // The ID was saved before the prepare was sent, and never carries another value. So the accept need not wait for
+    // this node's save.
     this.broadcast(message, true);
   }
 
@@ -173,7 +178,10 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
 
   // Learning.
 
-  /** A peer may report which proposal decided its previous instance. If this node accepted that proposal, it knows the entry. */
+  /**
+   * A peer may report which proposal decided its previous instance. If this node accepted that proposal, it knows the
+   * entry.
+   */
   protected learnFromPeer(_from: string, { instanceNumber, decidedId }: BasePosition): void {
     if (!decidedId || instanceNumber !== this.instanceNumber + 1) return;
     const chosen = sameProposalId(decidedId, this.paxos.acceptor.acceptedId)
@@ -230,7 +238,10 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
 
   // Sending.
 
-  /** Adds the instance number to a message. An instance's first message also carries the previous decision, for peers that missed it. */
+  /**
+   * Adds the instance number to a message. An instance's first message also carries the previous decision, for peers
+   * that missed it.
+   */
   addressed(message: PaxosMessage<V>): InstanceMessage<V> {
     const { instanceNumber, decidedId } = this;
     const isFirst = message.type === "prepare" || (message.type === "accept" && this.promisedEarlier);

@@ -3,10 +3,11 @@ import type { BaseChain } from "./chain.ts";
 import type { Action, BaseEffect, BaseInput, BaseOutside, BaseStore, DurableState } from "./ports.ts";
 
 /**
- * Runs a node: processes all queued inputs, saves the state if it has changed and a message depends on it, and then sends.
+ * Runs a node: processes all queued inputs, saves the state if it has changed and a message depends on it, and then
+ * sends.
  *
- * This is the only place that enforces save-before-send. Inputs queue up during a save and share the next one (group commit). If a save
- * fails, the node stops without sending the messages that depended on it.
+ * This is the only place that enforces save-before-send. Inputs queue up during a save and share the next one (group
+ * commit). If a save fails, the node stops without sending the messages that depended on it.
  */
 export class BaseEffectLoop<State extends DurableState> {
   #inbox: BaseInput[] = [];
@@ -116,7 +117,10 @@ export class BaseEffectLoop<State extends DurableState> {
     });
   }
 
-  /** A timer may expire during a save, after the node has reset or cancelled it. Its input is then stale, and is removed. */
+  /**
+   * A timer may expire during a save, after the node has reset or cancelled it. Its input is then stale, and is
+   * removed.
+   */
   #forgetTimer(name: string): void {
     this.#timers.set(name, null);
     if (this.#inbox.length > 0) {
@@ -132,7 +136,10 @@ export function sameDurableState(a: DurableState, b: DurableState): boolean {
     sameProposalId(a.acceptor.acceptedId, b.acceptor.acceptedId);
 }
 
-/** Whether the effect requires a save. A sync marked `beforeSave` does not, but such an accept does, for the proposer's own vote. */
+/**
+ * Whether the effect requires a save. A sync marked `beforeSave` does not, but such an accept does, for the proposer's
+ * own vote.
+ */
 function needsSave(effect: BaseEffect): boolean {
   const { kind, beforeSave, message } = effect as BaseEffect & { readonly message: { readonly type: string } };
   if (kind === "send") return !beforeSave || message.type !== "sync";

@@ -2,8 +2,8 @@ import type { AcceptMessage } from "../instance/messages.ts";
 import type { BaseOptions } from "./ports.ts";
 
 /**
- * The events that a chain reports to its strategies: subclasses that decide when to propose, retry or catch up. The defaults do nothing.
- * An override calls `super`, so that the strategies that it extends can act too.
+ * The events that a chain reports to its strategies: subclasses that decide when to propose, retry or catch up. The
+ * defaults do nothing. An override calls `super`, so that the strategies that it extends can act too.
  */
 export class BaseHooks<V> {
   /** A node does nothing until it gets the input `start`. */
@@ -19,8 +19,8 @@ export class BaseHooks<V> {
   proposalRefused(): void {}
 
   /**
-   * Called after replying to a peer's prepare or accept, which shows that the peer drives the instance towards a decision. `isNew` is
-   * false if its ID was no higher than the previous promise, as in a retransmission.
+   * Called after replying to a peer's prepare or accept, which shows that the peer drives the instance towards a
+   * decision. `isNew` is false if its ID was no higher than the previous promise, as in a retransmission.
    */
   peerDrives(_isNew: boolean): void {}
 

@@ -21,8 +21,8 @@ export class BaseOutbox<Timer extends string = string> {
   }
 
   /**
-   * Answers a client. A chosen value stays chosen even if this node forgets it, because a quorum has accepted it. So the answer need not wait for
-   * the save, unless this node has just voted: its own vote may be part of that quorum.
+   * Answers a client. A chosen value stays chosen even if this node forgets it, because a quorum has accepted it. So
+   * the answer need not wait for the save, unless this node has just voted: its own vote may be part of that quorum.
    */
   respond(to: string, response: unknown): void {
     this.put(this.hasVoted ? { kind: "respond", to, response } : { kind: "respond", to, response, beforeSave: true });

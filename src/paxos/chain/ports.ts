@@ -37,7 +37,10 @@ export type BaseInput =
   | { readonly kind: "timer"; readonly name: string }
   | { readonly kind: "request"; readonly from: string; readonly request: unknown };
 
-/** An action for the host, or an event for it to report. With `beforeSave`, it reveals no unsaved state and need not wait for the save. */
+/**
+ * An action for the host, or an event for it to report. With `beforeSave`, it reveals no unsaved state and need not
+ * wait for the save.
+ */
 export type BaseEffect = { readonly kind: string; readonly beforeSave?: boolean };
 
 /** The effects that the host acts on. All others are events. */

@@ -1,7 +1,10 @@
 import { BaseHooks } from "./hooks.ts";
 import type { BaseEnv, BaseSettings } from "./ports.ts";
 
-/** What a chain and its strategies ask about the cluster. For fixed nodes on a fast network, override only `voters` and `nextEntry`. */
+/**
+ * What a chain and its strategies ask about the cluster. For fixed nodes on a fast network, override only `voters` and
+ * `nextEntry`.
+ */
 export class Questions<V> extends BaseHooks<V> {
   /** The name of this node. */
   readonly name: string = this.options.name;
@@ -15,7 +18,9 @@ export class Questions<V> extends BaseHooks<V> {
     return [this.name];
   }
 
-  /** Returns the entry, the value for one instance, that this node wants to get chosen next; `null` if there is none. */
+  /**
+   * Returns the entry, the value for one instance, that this node wants to get chosen next; `null` if there is none.
+   */
   nextEntry(): V | null {
     return null;
   }
@@ -35,7 +40,10 @@ export class Questions<V> extends BaseHooks<V> {
     return this.voters;
   }
 
-  /** Returns whether this node may vote for proposals of the named node, which may be itself. After losing its disk, it must not. */
+  /**
+   * Returns whether this node may vote for proposals of the named node, which may be itself. After losing its disk, it
+   * must not.
+   */
   mayVoteFor(_name: string): boolean {
     return true;
   }
@@ -45,7 +53,10 @@ export class Questions<V> extends BaseHooks<V> {
     return false;
   }
 
-  /** Whether a quorum is believed to be reachable. An override that returns `false` must call `quorumAnswers` once it is. */
+  /**
+   * Whether a quorum is believed to be reachable. An override that returns `false` must call `quorumAnswers` once it
+   * is.
+   */
   get reachesQuorum(): boolean {
     return true;
   }
@@ -68,7 +79,10 @@ export class Questions<V> extends BaseHooks<V> {
   /** Notes that these peers owe a reply. An override can derive `reachesQuorum` from this. */
   expectReplies(_names: readonly string[]): void {}
 
-  /** Notes that a quorum has replied to a message first sent at this time. An override can derive `roundTripMs` from this. */
+  /**
+   * Notes that a quorum has replied to a message first sent at this time. An override can derive `roundTripMs` from
+   * this.
+   */
   measureRoundTrip(_askedAtMs: number): void {}
 
   /** Returns the peer with which to compare positions in this sync interval, if any. */
@@ -77,8 +91,8 @@ export class Questions<V> extends BaseHooks<V> {
   }
 
   /**
-   * Whether this node knows all that a subclass adds to its snapshot messages, such as the lease, which a restart forgets. While it is
-   * `false`, the node sends no snapshots, and asks for one even if it is not behind.
+   * Whether this node knows all that a subclass adds to its snapshot messages, such as the lease, which a restart
+   * forgets. While it is `false`, the node sends no snapshots, and asks for one even if it is not behind.
    */
   get isFullyInformed(): boolean {
     return true;

@@ -29,7 +29,8 @@ export class Acceptor<V = string> {
   /** Accepts the proposal, unless it has promised a higher ID. Accepting also promises the ID. */
   receiveAccept({ proposalId, value }: AcceptMessage<V>): AcceptedMessage | NackMessage {
     if (compareProposalIds(proposalId, this.promisedId) < 0) return this.refuse(proposalId);
-    // A proposer sends only one value per ID. Another value can only come from a second process that runs on a copy of its disk.
+    // A proposer sends only one value per ID. Another value can only come from a second process that runs on a copy of
+    // its disk.
     const isRepeated = sameProposalId(proposalId, this.acceptedId);
     if (isRepeated && JSON.stringify(value) !== JSON.stringify(this.acceptedValue)) return this.refuse(proposalId);
     this.promisedId = this.acceptedId = proposalId;

@@ -25,8 +25,8 @@ export interface InstanceState<V = string> {
 /**
  * One decision, made by the proposer, acceptor and learner of this node.
  *
- * Call a method for each message that arrives, and send the message that it returns. Messages for every node must also go to this instance,
- * because its own acceptor and learner count too.
+ * Call a method for each message that arrives, and send the message that it returns. Messages for every node must also
+ * go to this instance, because its own acceptor and learner count too.
  *
  * ```ts
  * import { PaxosInstance } from "@paxos/paxos/core";
@@ -90,7 +90,9 @@ export class PaxosInstance<V = string> {
     return this.chosen;
   }
 
-  /** Learns the chosen ID from another node, without counting a vote. Returns the decision if its value is known here. */
+  /**
+   * Learns the chosen ID from another node, without counting a vote. Returns the decision if its value is known here.
+   */
   receiveDecision(proposalId: ProposalId): Chosen<V> | null {
     this.learner.chosenId ??= proposalId;
     return this.chosen;
@@ -100,8 +102,8 @@ export class PaxosInstance<V = string> {
   get chosen(): Chosen<V> | null {
     const { chosenId: proposalId } = this.learner;
     const { acceptedId, acceptedValue } = this.acceptor;
-    // A vote does not contain the value. This node knows it if it has accepted that proposal or a later one, because both have the same
-    // value.
+    // A vote does not contain the value. This node knows it if it has accepted that proposal or a later one, because
+    // both have the same value.
     if (proposalId === null || acceptedValue === null || compareProposalIds(acceptedId, proposalId) < 0) return null;
     return { proposalId, value: acceptedValue };
   }

@@ -10,10 +10,11 @@ export interface LearnerState {
 }
 
 /**
- * Notices when a quorum has accepted one proposal. It never adds up votes for different IDs, even if the value is the same.
+ * Notices when a quorum has accepted one proposal. It never adds up votes for different IDs, even if the value is the
+ * same.
  *
- * It keeps only the highest vote of each acceptor, so it needs little memory however long proposers compete. A forgotten vote is like a
- * lost message: votes for a higher ID will decide the instance.
+ * It keeps only the highest vote of each acceptor, so it needs little memory however long proposers compete. A
+ * forgotten vote is like a lost message: votes for a higher ID will decide the instance.
  *
  * Source: Lamport, *Paxos Made Simple*, section 2.3.
  */

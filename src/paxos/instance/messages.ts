@@ -32,7 +32,10 @@ export interface AcceptMessage<V = string> extends ProposalMessage<"accept"> {
   readonly value: V;
 }
 
-/** Phase 2b: tells every learner that this acceptor has accepted. This is its vote. The accept already carried the value. */
+/**
+ * Phase 2b: tells every learner that this acceptor has accepted. This is its vote. The accept already carried the
+ * value.
+ */
 export type AcceptedMessage = ProposalMessage<"accepted">;
 
 /** Any message between the roles of one instance. */

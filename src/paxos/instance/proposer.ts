@@ -45,7 +45,9 @@ export class Proposer<V = string> {
     return this.promises.size >= this.quorumSize;
   }
 
-  /** Whether a quorum has promised and none of its members had accepted anything. Then nothing is chosen below this ID. */
+  /**
+   * Whether a quorum has promised and none of its members had accepted anything. Then nothing is chosen below this ID.
+   */
   get free(): boolean {
     return this.leading && [...this.promises.values()].every((promise) => promise.acceptedId === null);
   }
@@ -91,7 +93,10 @@ export class Proposer<V = string> {
     return sameProposalId(message.proposalId, this.proposalId);
   }
 
-  /** Creates the accept once there is a quorum of promises and a safe value. Returns `null` before that, and in later calls. */
+  /**
+   * Creates the accept once there is a quorum of promises and a safe value. Returns `null` before that, and in later
+   * calls.
+   */
   protected acceptOnce(): AcceptMessage<V> | null {
     if (this.proposalId === null || this.accept !== null || !this.leading) return null;
     const value = this.safeValue();
@@ -101,10 +106,10 @@ export class Proposer<V = string> {
 
   /** The value that is safe to propose, now that a quorum has promised. */
   protected safeValue(): V | null {
-    // If a value was chosen under a lower ID, a quorum accepted it, and shares an acceptor with this quorum. That acceptor accepted before
-    // it promised, because it would have refused afterwards. So its promise reports a value. The value with the highest reported ID is the
-    // chosen one, because every proposer in between followed the same rule. If nobody reports a value, nothing is chosen below this ID, and
-    // any value is safe.
+    // If a value was chosen under a lower ID, a quorum accepted it, and shares an acceptor with this quorum. That
+    // acceptor accepted before it promised, because it would have refused afterwards. So its promise reports a value.
+    // The value with the highest reported ID is the chosen one, because every proposer in between followed the same
+    // rule. If nobody reports a value, nothing is chosen below this ID, and any value is safe.
     let highest: PromiseMessage<V> | null = null;
     for (const promise of this.promises.values()) {
       if (compareProposalIds(promise.acceptedId, highest?.acceptedId ?? null) > 0) highest = promise;

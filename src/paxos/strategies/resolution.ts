@@ -11,8 +11,8 @@ export interface Resolving {
 }
 
 /**
- * Drives instances to a decision. It retransmits unanswered messages, backs off randomly after a nack, and takes over from a silent
- * proposer. It sends no prepares while no quorum is reachable.
+ * Drives instances to a decision. It retransmits unanswered messages, backs off randomly after a nack, and takes over
+ * from a silent proposer. It sends no prepares while no quorum is reachable.
  */
 export function Resolution<B extends Constructor<BaseChain>>(Base: B): B & Constructor<Resolving> {
   return class Resolution extends Base implements Resolving {

@@ -46,8 +46,8 @@ export class StableProposer<V> extends Proposer<V> {
   /**
    * Continues with the promises that the proposer of the previous instance collected.
    *
-   * Promises remain valid in later instances. So these acceptors have accepted nothing here under a lower ID, and each old promise counts
-   * as one that reports nothing.
+   * Promises remain valid in later instances. So these acceptors have accepted nothing here under a lower ID, and each
+   * old promise counts as one that reports nothing.
    */
   continueFrom({ proposalId, promises, leading, overtaken }: StableProposer<V>): void {
     if (proposalId === null || !leading || overtaken) return;
@@ -67,8 +67,8 @@ export class StableProposer<V> extends Proposer<V> {
 }
 
 /**
- * Lets a proposer skip the prepare in later instances, so that a decision takes one round trip. It prepares again after a higher ID and
- * after a change of the voters.
+ * Lets a proposer skip the prepare in later instances, so that a decision takes one round trip. It prepares again after
+ * a higher ID and after a change of the voters.
  */
 export function SingleRoundTrip<B extends Constructor<BaseChain>>(Base: B): B {
   return class SingleRoundTrip extends Base {

@@ -6,8 +6,8 @@ import type { Constructor } from "./constructor.ts";
 export const SYNC_PAUSE_MS = 50;
 
 /**
- * Catches up on missed instances, since a lagging node cannot vote. It sends its instance number to a random peer periodically, and
- * immediately to a peer that is seen to be ahead. A peer that is ahead replies with a snapshot.
+ * Catches up on missed instances, since a lagging node cannot vote. It sends its instance number to a random peer
+ * periodically, and immediately to a peer that is seen to be ahead. A peer that is ahead replies with a snapshot.
  */
 export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
   return class Synchronization extends Base {
@@ -49,7 +49,10 @@ export function Synchronization<B extends Constructor<BaseChain>>(Base: B): B {
       if (name === "catch up" && this.#ahead?.inInstance === this.instanceNumber) this.#ask(this.#ahead.name);
     }
 
-    /** Sends this node's position to the peer. A node that is not fully informed claims to be behind, to get a snapshot anyway. */
+    /**
+     * Sends this node's position to the peer. A node that is not fully informed claims to be behind, to get a snapshot
+     * anyway.
+     */
     #ask(name: string): void {
       if (!this.#passesRateLimit(this.#askedAtMs, name)) return;
       this.#askedInInstance = this.instanceNumber;

@@ -9,7 +9,10 @@ import { refuseTenant } from "./protocol.ts";
 import { SESSION_ROUTES } from "./sessions.ts";
 import { transactionRoute } from "./transactions.ts";
 
-/** Statuses to replace: Consul's clients take 401 to mean that ACLs are turned off, and Patroni retries only after a 500. */
+/**
+ * Statuses to replace: Consul's clients take 401 to mean that ACLs are turned off, and Patroni retries only after a
+ * 500.
+ */
 const STATUSES: Readonly<Record<number, number>> = { 401: 403, 503: 500 };
 
 /** These routes need no token, because Consul requires none for them and so health checks send none. */
@@ -38,7 +41,8 @@ const route: Route = (access, request, url) => {
   refuseTenant("X-Consul-Namespace", request.headers.get("x-consul-namespace"));
   refuseTenant("X-Consul-Partition", request.headers.get("x-consul-partition"));
   if (pathname === "/v1/kv" && request.method === "DELETE") {
-    // Refuse instead of deleting every key: a script with an empty variable sends this path, and Consul deletes nothing for it.
+    // Refuse instead of deleting every key: a script with an empty variable sends this path, and Consul deletes nothing
+    // for it.
     return text(400, "name a key or prefix; to delete every key, use /v1/kv/?recurse");
   }
   for (const [path, answer] of CONSUL_ROUTES) {

@@ -29,7 +29,9 @@ async function leader(options: StoreOptions): Promise<HttpResponse> {
   return await whileInTouch(options, () => read(options, probe)) ?? json(200, "");
 }
 
-/** Returns the master's address, or this node's own if there is no master. Returns "" if this node reaches no quorum. */
+/**
+ * Returns the master's address, or this node's own if there is no master. Returns "" if this node reaches no quorum.
+ */
 function leaderAddress({ node, name }: StoreOptions): string {
   return node.health.isInTouch ? node.state.members.find(node.leaseStatus().master ?? name)?.address ?? "" : "";
 }

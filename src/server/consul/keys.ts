@@ -44,12 +44,14 @@ export const keyRoute: Route = (access, request, { pathname, searchParams: query
   if (path === null) return readAs(options, query, wait, readerOf(access, key, query));
   const cleanKey = path.startsWith(ROUTE) ? keyOf(path, prefix) : null;
   const mayRead = (key: string) => access.may("read", { key, prefix }) || (prefix && partsOf(access, key) !== null);
-  // The key has two possible names, from the literal path and from the clean one. The token may have the right to read only one.
+  // The key has two possible names, from the literal path and from the clean one. The token may have the right to read
+  // only one.
   const mayReadClean = typeof cleanKey === "string" && mayRead(cleanKey);
   if (mayReadClean && !mayRead(key)) return redirectTo(path, request);
   const literal = readerOf(access, key, query);
   const clean = mayReadClean ? readerOf(access, cleanKey, query) : null;
-  // The redirect drops `index`, because the wait has already happened here. The client would wait again, and only for the clean name.
+  // The redirect drops `index`, because the wait has already happened here. The client would wait again, and only for
+  // the clean name.
   return readAs(options, query, wait, readEither(literal, clean, () => redirectTo(path, request, "index")));
 };
 
@@ -60,7 +62,10 @@ function keyOf(pathname: string, prefix: boolean): string | RequestError {
   return invalid === null ? key : new RequestError(invalid);
 }
 
-/** If the token may read only some prefixes below `key`, returns those; otherwise `null`. As in Consul, the list omits other keys. */
+/**
+ * If the token may read only some prefixes below `key`, returns those; otherwise `null`. As in Consul, the list omits
+ * other keys.
+ */
 function partsOf(access: Access, key: string): string[] | null {
   if (access.may("read", { key, prefix: true })) return null;
   const { read, write } = access.authenticate();
@@ -78,7 +83,8 @@ function readerOf(access: Access, key: string, query: URLSearchParams): Read {
   // Consul accepts the misspelling too.
   const separator = query.get("separator") || query.get("seperator") || "";
   const isRaw = !prefix && query.has("raw");
-  // Skip the empty key, which Consul's clients cannot write back, and repeats of a folder that several of the token's prefixes share.
+  // Skip the empty key, which Consul's clients cannot write back, and repeats of a folder that several of the token's
+  // prefixes share.
   const itemsOf = ({ entries }: KvListing, last = { name: "" }) =>
     entries.flatMap<unknown>((entry) => {
       const name = keysOnly ? folderOf(entry.key, key, separator) ?? entry.key : entry.key;
@@ -126,7 +132,9 @@ async function write(access: Access, key: string, request: HttpRequest, query: U
   return booleanResponse(outcome.outcome === "chosen");
 }
 
-/** Deletes in batches if necessary, because Consul's clients cannot ask for that and must be able to empty a full store. */
+/**
+ * Deletes in batches if necessary, because Consul's clients cannot ask for that and must be able to empty a full store.
+ */
 async function deleteTree(access: Access, key: string): Promise<HttpResponse> {
   const outcome = await access.write(
     validate<Step[]>("operation", steps, [{ op: "delete", key, prefix: true }]),

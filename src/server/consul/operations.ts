@@ -19,10 +19,16 @@ export const CHECKS: readonly string[] = ["check-index", "check-session", "check
 export const SETS: readonly string[] = ["set", "cas", "lock", "unlock"];
 export const DELETES: readonly string[] = ["delete", "delete-cas", "delete-tree"];
 
-/** Bounds the search for a common prefix. Cutting the prefix short is safe: at worst, more keys are read from a store without a quota. */
+/**
+ * Bounds the search for a common prefix. Cutting the prefix short is safe: at worst, more keys are read from a store
+ * without a quota.
+ */
 const MAX_PREFIX_LENGTH = 100;
 
-/** Returns the operations' common prefix and the keys and prefixes `within` it, so that one atomic read can fetch all their keys. */
+/**
+ * Returns the operations' common prefix and the keys and prefixes `within` it, so that one atomic read can fetch all
+ * their keys.
+ */
 export function selectionOf(
   operations: readonly Pick<Operation, "verb" | "key">[],
 ): { key: string; within: (readonly [string, boolean])[] } {
@@ -61,7 +67,8 @@ function stepOf({ verb, key, value, flags, index, session }: Operation, keepRevi
       return { op: "check", key, ifExists: false };
     case "get":
       return { op: "check", key, ifExists: true };
-    // The other reads cannot fail. They become a check without conditions, so that each step keeps the index of its operation.
+    // The other reads cannot fail. They become a check without conditions, so that each step keeps the index of its
+    // operation.
     default:
       return { op: "check", key: "" };
   }
@@ -79,8 +86,8 @@ export async function execute(
     if (outcome.outcome === "chosen" || outcome.failure !== "missing") return outcome;
     const { verb, key } = operations[outcome.failedStep!]!;
     if (verb !== "delete-cas") return outcome;
-    // In Consul, `delete-cas` succeeds if the key is absent, so retry with a check for absence. If the key has been created meanwhile, it
-    // has a new index, and the operation is right to fail.
+    // In Consul, `delete-cas` succeeds if the key is absent, so retry with a check for absence. If the key has been
+    // created meanwhile, it has a new index, and the operation is right to fail.
     steps[outcome.failedStep!] = { op: "check", key, ifExists: false };
   }
 }

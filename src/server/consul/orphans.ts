@@ -5,13 +5,17 @@ import { parseSessionNote } from "../../system/security/lease_owner.ts";
 import type { MemberList } from "../../node/state/members.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 
-/** How many leases to revoke concurrently. Each has its own request: a joint transaction would fail if another node revoked one first. */
+/**
+ * How many leases to revoke concurrently. Each has its own request: a joint transaction would fail if another node
+ * revoked one first.
+ */
 const BATCH = 100;
 
 /** Returns a function to call periodically. It searches the leases once for each change of the members. */
 export function orphanReaper(node: NodeView, client: PaxosClient, log: (text: string) => void): () => Promise<void> {
   let searched: MemberList | null = null;
-  // The revision at which each node was removed. It is kept here, because the member list forgets a removal when the node rejoins.
+  // The revision at which each node was removed. It is kept here, because the member list forgets a removal when the
+  // node rejoins.
   const removedAt = new Map<string | undefined, number>();
   const isOrphan = ({ ttlMs, note, createRevision }: KeyLease): boolean =>
     ttlMs === undefined && createRevision < (removedAt.get(parseSessionNote(note)?.node) ?? 0);

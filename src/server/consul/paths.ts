@@ -57,12 +57,14 @@ export function readEither(literal: Read, clean: Read | null, redirect: () => Ht
     const other = await withoutBody(clean(null, local));
     const showsClean = !own.ok && (other.ok || indexOf(other) > indexOf(own));
     const [shown, hidden] = showsClean ? [other, own] : [own, other];
-    // The client got its index from the name that is now hidden. Waiting for a higher one would miss the other name's older state.
+    // The client got its index from the name that is now hidden. Waiting for a higher one would miss the other name's
+    // older state.
     if (indexOf(shown) < wait.after && wait.after <= indexOf(hidden)) return await current(local);
     if (own.ok) return await awaitOwn();
     const finished = new AbortController();
     const signal = AbortSignal.any([wait.signal, finished.signal]);
-    // Wait on the hidden name from its own index. The client's index could look like one from before a recovery and end the wait at once.
+    // Wait on the hidden name from its own index. The client's index could look like one from before a recovery and end
+    // the wait at once.
     const change = (read: Read, last: HttpResponse) =>
       withoutBody(read({ ...wait, signal, after: last === shown ? wait.after : indexOf(last) }, local));
     await Promise.race([change(literal, own), change(clean, other)]).finally(() => finished.abort());

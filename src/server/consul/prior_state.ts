@@ -45,7 +45,8 @@ export class PriorState {
     if (found.outcome === "refused" && found.cause === "too_large") throw resultsTooLarge();
     if (found.outcome !== "value") throw notApplied(found.reason);
     const { entries, node, nodeInstanceNumber } = found;
-    // Check now that the node serves changes, which release 0.3 does not. After the commit, it would be too late to refuse.
+    // Check now that the node serves changes, which release 0.3 does not. After the commit, it would be too late to
+    // refuse.
     const after = revisionAt(nodeInstanceNumber) - 1;
     const probe = await client.changes({ key: "", prefix: false, after, node, timeoutMs: PEER_TIMEOUT_MS });
     if (probe.outcome !== "value") throw notApplied(`node ${node} does not report changes`);
@@ -81,7 +82,9 @@ export class PriorState {
     }
   }
 
-  /** Returns the keys before this revision, which node `reporter` has applied; `null` if no node has all the changes. */
+  /**
+   * Returns the keys before this revision, which node `reporter` has applied; `null` if no node has all the changes.
+   */
   async before(revision: number, reporter: string | null): Promise<KvEntry[] | null> {
     const { client, name, node } = this.options;
     if (node.instanceNumber <= instanceOf(revision) && node.health.isInTouch) {
@@ -105,7 +108,10 @@ export class PriorState {
     return true;
   }
 
-  /** Reads the changes from the peers. This node may lag, or have a gap in its history because it has caught up by a snapshot. */
+  /**
+   * Reads the changes from the peers. This node may lag, or have a gap in its history because it has caught up by a
+   * snapshot.
+   */
   async #followPeers(revision: number, reporter: string | null): Promise<boolean> {
     const { name, node: { peers } } = this.options;
     // The cluster was re-created meanwhile.

@@ -94,7 +94,10 @@ function written({ verb, key, value, flags, session }: Operation, old: Pair | un
   };
 }
 
-/** Compares the bytes and their stored form (text or binary), as the store does. A native client may have stored them in the other form. */
+/**
+ * Compares the bytes and their stored form (text or binary), as the store does. A native client may have stored them in
+ * the other form.
+ */
 function hasValue({ bytes, text }: Pair, value: Uint8Array): boolean {
   if (bytes.length !== value.length || !bytes.every((byte, at) => byte === value[at])) return false;
   const stored = encodeValue(value);

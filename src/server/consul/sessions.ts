@@ -19,7 +19,10 @@ const MAX_TTL_MS = 24 * 3_600_000;
 const MAX_LOCK_DELAY_MS = 60_000;
 /** Leases wake no watchers, so a blocking query on sessions reads again at this interval. */
 const POLL_MS = 1000;
-/** Consul's default health check. It is accepted, but a node's failure ends no session here. Only its removal does: see `orphans.ts`. */
+/**
+ * Consul's default health check. It is accepted, but a node's failure ends no session here. Only its removal does: see
+ * `orphans.ts`.
+ */
 const NODE_CHECK = "serfHealth";
 
 const noChecksBut = (...allowed: string[]): Shape =>

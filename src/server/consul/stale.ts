@@ -26,7 +26,8 @@ async function readStale(options: StoreOptions, wait: Wait | null, read: Read): 
   if (current !== null) return current;
   abandoned?.abort();
   const remaining = () => wait && { ...wait, timeoutMs: Math.max(deadlineMs - performance.now(), 0) };
-  // The node may have been outvoted during the read above, or may be during the next. Its copy is then wrong and must not be used.
+  // The node may have been outvoted during the read above, or may be during the next. Its copy is then wrong and must
+  // not be used.
   if (!hasCopy(options.node)) return await read(remaining(), false);
   const response = await read(remaining(), true);
   // If the wait has ended because the quorum is back, read again, so that the answer is linearizable.

@@ -1,4 +1,5 @@
-// Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written page by page.
+// Sends a list that is too large for one read. Consul's clients know no pages, so they get one JSON array, written page
+// by page.
 import type { KvReadOutcome } from "../../client/client.ts";
 import { RequestError } from "../http/requests.ts";
 import { failureOf, respond } from "./protocol.ts";
@@ -13,7 +14,9 @@ const encoder = new TextEncoder();
 export interface Source<Page> {
   readonly pages: AsyncGenerator<KvReadOutcome<Page>, void, void>;
   readonly itemsOf: (page: Page) => readonly unknown[];
-  /** Returns the index to report for the list. Every change made after the first page was read must have a higher one. */
+  /**
+   * Returns the index to report for the list. Every change made after the first page was read must have a higher one.
+   */
   readonly indexOf: (first: Page & { readonly revision: number }) => number;
 }
 

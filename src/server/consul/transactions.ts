@@ -45,9 +45,10 @@ export const transactionRoute: Route = async (access, request, { searchParams: q
 };
 
 /**
- * The store decides the outcome and returns only a revision. The results follow from the state just before that, which comes from the
- * history of changes. They lack `CreateIndex` and `LockIndex` if the history is overrun meanwhile, or if this node has no quorum of its own
- * or is receiving the store. A transaction with a `get` verb gets full results even then, or a 500 that says whether it was applied.
+ * The store decides the outcome and returns only a revision. The results follow from the state just before that, which
+ * comes from the history of changes. They lack `CreateIndex` and `LockIndex` if the history is overrun meanwhile, or if
+ * this node has no quorum of its own or is receiving the store. A transaction with a `get` verb gets full results even
+ * then, or a 500 that says whether it was applied.
  */
 async function writeAll(access: Access, options: StoreOptions, operations: readonly Operation[]) {
   const hasGets = operations.some(({ verb }) => GETS.includes(verb));
@@ -60,7 +61,8 @@ async function writeAll(access: Access, options: StoreOptions, operations: reado
   const prior = isOpaque
     ? null
     : PriorState.fromCopy(options, operations) ?? (hasGets ? await PriorState.fromRead(options, operations) : null);
-  // Without the prior state, the results report the new index for every written key, so unchanged keys must get that index too.
+  // Without the prior state, the results report the new index for every written key, so unchanged keys must get that
+  // index too.
   const keepsRevisions = prior !== null && state.rules.keepsRevisions;
   const outcome = await execute(access, operations, keepsRevisions);
   if (outcome.outcome === "not_chosen") {

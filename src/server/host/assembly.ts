@@ -189,7 +189,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     // A node's heartbeats count only once it has the cluster ID, so let through the messages by which it gets that ID.
     (message.clusterId !== node.state.clusterId &&
       (message.type === "join" || message.type === "snapshot" || isTransfer(message) || !!flowOf(message))) ||
-    // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a recovery.
+    // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a
+    // recovery.
     (message.type === "sync" && (message.hello?.follows ?? message.successor) !== undefined);
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
   const disconnected = (client: string) => node.watchers.release(client);
@@ -214,7 +215,10 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   return { owner, node, store, saver, marker, messenger, listener, drops, timers, clocks, ...observers };
 }
 
-/** Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the node. */
+/**
+ * Loads the secret file. Reloads may not re-enable unauthenticated access, so restoring an old copy cannot expose the
+ * node.
+ */
 async function loadSecurity(name: string, path: string): Promise<MessageSecurity> {
   const file: SecretFile = await SecretFile.open(path, ({ ring }) => {
     if (!ring.includes(null) || file.secrets.ring.includes(null)) return;

@@ -28,7 +28,10 @@ export class ClusterLog {
   #differenceCode: Diagnostic["code"];
   readonly #reasonsToWait = new Set<string>();
   #troubles: readonly string[] = [];
-  /** The uptime at which this node was last seen in a refill. Peers' silence counts from then, because it could not hear them earlier. */
+  /**
+   * The uptime at which this node was last seen in a refill. Peers' silence counts from then, because it could not hear
+   * them earlier.
+   */
   #refilledAtMs = -Infinity;
   /** The storage ID of each member, and the uptime at which it was first listed. */
   #members = new Map<string, { readonly memory: string | null; readonly sinceMs: number }>();
@@ -94,7 +97,10 @@ export class ClusterLog {
     this.log("waiting", reason.text);
   }
 
-  /** Logs new troubles about a clone of this node or a differing state machine file. Nothing else says why the node takes no part. */
+  /**
+   * Logs new troubles about a clone of this node or a differing state machine file. Nothing else says why the node
+   * takes no part.
+   */
   #checkTroubles(): void {
     const { copies, machines } = this.node;
     const troubles = [...copies.troubles, ...machines.code.troubles];

@@ -8,7 +8,9 @@ const TEXT =
   "the cluster was upgraded, so only the proposing node now runs a command, and the others apply its writes: " +
   "if every node must run it, as for a side effect, add everyNode: true to the machine's definition on all hosts";
 
-/** Returns a function that logs the switch once it has happened. A node that starts after it, or empty, logs nothing. */
+/**
+ * Returns a function that logs the switch once it has happened. A node that starts after it, or empty, logs nothing.
+ */
 export function executionNotice({ state }: ReplicatedValue, log: NodeLog): () => void {
   let isPending = !state.members.isFounding && !state.rules.carriesOutputs;
   return () => {

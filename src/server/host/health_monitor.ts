@@ -34,7 +34,10 @@ export interface SilentPeer {
 
 type Occurrence = Diagnostic & { readonly atMs: number };
 
-/** Detects host and network problems that the node cannot see. Each appears in the status, and is logged once when it begins. */
+/**
+ * Detects host and network problems that the node cannot see. Each appears in the status, and is logged once when it
+ * begins.
+ */
 export class HealthMonitor {
   /** Whether the node shares its process with an application. */
   isEmbedded = false;
@@ -57,7 +60,10 @@ export class HealthMonitor {
     this.#offsetMs = clocks.wallMs() - this.#checkedAtMs;
   }
 
-  /** Detects clock jumps and process pauses. Must be called every `CHECK_INTERVAL_MS`. `causeOf` may blame a state machine's call. */
+  /**
+   * Detects clock jumps and process pauses. Must be called every `CHECK_INTERVAL_MS`. `causeOf` may blame a state
+   * machine's call.
+   */
   checkClocks(causeOf?: (pausedMs: number) => string | null): void {
     const nowMs = this.clocks.monotonicMs();
     const offsetMs = this.clocks.wallMs() - nowMs;
@@ -101,13 +107,18 @@ export class HealthMonitor {
     this.#record("other", this.name, text);
   }
 
-  /** Records that a peer's configuration differs. A possibly transient mismatch appears in the status but is not logged. */
+  /**
+   * Records that a peer's configuration differs. A possibly transient mismatch appears in the status but is not logged.
+   */
   onMismatch(peer: string, mismatch: string, mayBeTransient = false): void {
     const text = `node ${peer} ${mismatch}, so node ${this.name} drops what it sends`;
     this.#recordDrop(peer, "other_configuration", peer, text, mayBeTransient);
   }
 
-  /** Logs once that a peer runs release 0.1. It records no diagnostic, because `status` recognizes such a node by itself. */
+  /**
+   * Logs once that a peer runs release 0.1. It records no diagnostic, because `status` recognizes such a node by
+   * itself.
+   */
   onOutdated(peer: string): void {
     if (!this.#outdated.has(peer)) this.warn(describeOutdated(peer));
     setBounded(this.#outdated, peer, true, MAX_RECORDS);
@@ -121,7 +132,10 @@ export class HealthMonitor {
     this.#record("other", peer, `node ${this.name} cannot reach node ${peer} yet: ${why.replace(/\.$/, "")}`);
   }
 
-  /** Returns recent diagnostics. Anyone can send invalid messages, so drops are included only if they explain a silent peer. */
+  /**
+   * Returns recent diagnostics. Anyone can send invalid messages, so drops are included only if they explain a silent
+   * peer.
+   */
   diagnostics(silent: readonly SilentPeer[]): Diagnostic[] {
     const own = [...this.#seen.values()].filter(({ kind }) => !DROP_KINDS.includes(kind));
     const explaining = silent.flatMap(({ name, addresses }) =>

@@ -25,16 +25,28 @@ import { segmentDirectory, type SegmentStore } from "../../system/storage/segmen
 import type { StateStore } from "../../system/storage/state_store.ts";
 import { memoryLimit } from "./memory_limit.ts";
 
-/** The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js 24 has eight times as much. */
+/**
+ * The heap limit includes the young generation, which holds no keys. This is its size with `V8_FLAGS`; Node.js 24 has
+ * eight times as much.
+ */
 const MIN_YOUNG_BYTES = 24 * 2 ** 20;
 /** The margins of `spareInHeap` already allow for this much of the young generation. */
 const COVERED_YOUNG_BYTES = 12 * 2 ** 20;
-/** Above this much free space, only the periodic check measures the disk, because listing a large store's segments takes milliseconds. */
+/**
+ * Above this much free space, only the periodic check measures the disk, because listing a large store's segments takes
+ * milliseconds.
+ */
 const AMPLE_BYTES = 1_000_000_000;
 
-/** The limits on the size of an entry that a node may report. There are only a few, because each change of the limit costs a heartbeat. */
+/**
+ * The limits on the size of an entry that a node may report. There are only a few, because each change of the limit
+ * costs a heartbeat.
+ */
 const ENTRY_STEPS = [2_500_000, 1_500_000, 1_100_000, 550_000, 275_000, 110_000, 50_000];
-/** With less free space, new segments wait for the deletion of old ones. This much holds the segments of the largest entry. */
+/**
+ * With less free space, new segments wait for the deletion of old ones. This much holds the segments of the largest
+ * entry.
+ */
 const WANTED_FREE_BYTES = 20_000_000;
 /** The weight of the segments for the largest value: its change, and a page of twice that size. */
 const OVERWRITE_WEIGHT = 3_300_000;
@@ -63,7 +75,10 @@ export class HostGauge {
   #memoryBytes: number | null = queryIfPermitted("systemMemoryInfo", memoryLimit) || null;
   #youngBytes = MIN_YOUNG_BYTES;
   #sample: HeapSample = { liveBytes: Infinity, weight: 0 };
-  /** V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers run. */
+  /**
+   * V8 does not report its live heap. The used heap comes closest after a full collection, which is when finalizers
+   * run.
+   */
   readonly #collections = new FinalizationRegistry<null>(() => {
     this.#sample = { liveBytes: getHeapStatistics().used_heap_size, weight: this.state.contents?.weight ?? 0 };
     this.#collections.register({}, null);
@@ -103,8 +118,8 @@ export class HostGauge {
       getHeapStatistics();
     const sample = this.#sample = betterSample(this.#sample, { liveBytes, weight });
     const disk = this.#freeBytes > AMPLE_BYTES && !this.store.savesSpace ? this.#disk : this.#measureDisk();
-    // V8 does not report the young generation's size. Estimate it from the new space, which is two thirds of it and reaches its limit early
-    // when the store grows.
+    // V8 does not report the young generation's size. Estimate it from the new space, which is two thirds of it and
+    // reaches its limit early when the store grows.
     const newSpace = getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space");
     this.#youngBytes = Math.max(this.#youngBytes, 1.5 * (newSpace?.space_size ?? 0));
     const memoryBytes = this.#memoryBytes;
@@ -130,7 +145,8 @@ export class HostGauge {
     this.#blockBytes ??= blockBytesOf(dirname(store.path)) ?? found.bsize;
     this.#freeBytes = found.bavail * this.#blockBytes;
     const disk = this.#files.measure(segmentDirectory(store.path, this.log.directory), this.#freeBytes);
-    // On a nearly full disk, give up speed and history first. The state file holds four copies of the tail, so the tail is shortened too.
+    // On a nearly full disk, give up speed and history first. The state file holds four copies of the tail, so the tail
+    // is shortened too.
     store.savesSpace = sizes.savesSpace = disk.freeBytes < WORKING_BYTES;
     sizes.tail = store.savesSpace ? sizes.segment : DEFAULT_SIZES.tail;
     sizes.kept = keptWeight(disk, state.contents?.bytes ?? 0);
@@ -140,20 +156,26 @@ export class HostGauge {
 }
 
 /**
- * Returns `sizes.kept` for a store of this size. A save drops segments down to this weight, and those of its entry come on top. The history
- * leaves room for them, because the working space must be free again for the next entry.
+ * Returns `sizes.kept` for a store of this size. A save drops segments down to this weight, and those of its entry come
+ * on top. The history leaves room for them, because the working space must be free again for the next entry.
  */
 export function keptWeight(disk: DiskSpace, bytes: number): number {
   const weight = keptOnDisk(disk, bytes) - Math.min(2 * bytes, OVERWRITE_WEIGHT);
   return Math.min(Math.max(weight, 0), DEFAULT_SIZES.kept);
 }
 
-/** `deletingBytes` is the size of the segments that are being deleted. New segments wait for that space, but the state file does not. */
+/**
+ * `deletingBytes` is the size of the segments that are being deleted. New segments wait for that space, but the state
+ * file does not.
+ */
 export function largestEntry(disk: DiskSpace, storeWeight: number, deletingBytes = 0): number {
   return ENTRY_STEPS.find((bytes) => workingBytes(bytes, storeWeight, disk, deletingBytes) <= disk.freeBytes) ?? 0;
 }
 
-/** Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with its page. */
+/**
+ * Returns the free space that saving an entry takes: a larger state file if need be, and two copies of a segment with
+ * its page.
+ */
 function workingBytes(entryBytes: number, storeWeight: number, disk: DiskSpace, deletingBytes: number): number {
   const { segment } = DEFAULT_SIZES;
   const fileBytes = COPIES * slotBytesFor(entryBytes + segment, true);
@@ -162,7 +184,10 @@ function workingBytes(entryBytes: number, storeWeight: number, disk: DiskSpace, 
   return (fileBytes > disk.stateFileBytes ? fileBytes : 0) + Math.max(2 * (changes + page) - deletingBytes, 0);
 }
 
-/** Linux counts blocks in units of `f_frsize`, which the runtimes omit or copy from `f_bsize`. On virtiofs, that can be 256 times as much. */
+/**
+ * Linux counts blocks in units of `f_frsize`, which the runtimes omit or copy from `f_bsize`. On virtiofs, that can be
+ * 256 times as much.
+ */
 function blockBytesOf(directory: string): number | null {
   return platform.os === "linux" && Number(serverPlatform.outputOf("stat", ["-f", "-c", "%S", "--", directory])) ||
     null;

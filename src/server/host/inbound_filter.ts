@@ -75,7 +75,8 @@ export class InboundFilter {
     // Prevents a downgrade to unencrypted messages by an attacker who drops or replays traffic.
     if (sender !== null && !isClientName(sender) && isSigned(protection) && allEncrypt?.()) {
       drops.count("only a signature");
-      // Only release 0.1 cannot encrypt. Report it only for a join request: other messages may have been sent before its upgrade.
+      // Only release 0.1 cannot encrypt. Report it only for a join request: other messages may have been sent before
+      // its upgrade.
       const decoded = decodeDatagram(decoder.decode(payload));
       if (decoded.kind === "peer" && decoded.message.type === "join") monitor.onOutdated(sender);
       return [];
@@ -86,8 +87,8 @@ export class InboundFilter {
   }
 
   /**
-   * Explains an authentication failure, so that a client with a stale secret can tell it from a dead node. TCP only, because UDP source
-   * addresses can be spoofed.
+   * Explains an authentication failure, so that a client with a stale secret can tell it from a dead node. TCP only,
+   * because UDP source addresses can be spoofed.
    */
   #sendAuthFailure(refusal: Refused, connection: Connection): void {
     const { from: node } = this.options.sender;
@@ -165,8 +166,8 @@ export class InboundFilter {
   }
 
   /**
-   * Records how to reach the peer, unless the sender has another cluster ID and is not asking to join. Such a sender gets a direct reply to
-   * its sync instead, so that it can report the conflict.
+   * Records how to reach the peer, unless the sender has another cluster ID and is not asking to join. Such a sender
+   * gets a direct reply to its sync instead, so that it can report the conflict.
    */
   #recordRoute({ from: peer, message }: FromPeer, origin: Origin): void {
     const clusterId = this.options.clusterId?.();
@@ -187,7 +188,9 @@ export class InboundFilter {
     return nowMs - sinceMs < HEARTBEAT_GRACE_MS;
   }
 
-  /** Reports a peer with a different cluster or mode. A joining peer gets a reply, so that it detects the mismatch too. */
+  /**
+   * Reports a peer with a different cluster or mode. A joining peer gets a reply, so that it detects the mismatch too.
+   */
   #reportMismatch({ from: peer, message }: FromPeer, mismatch: string, { from }: Origin): void {
     this.options.monitor.onMismatch(peer, mismatch);
     if (message.type === "join") this.#reply(from, peer, { type: "sync", instanceNumber: 0 });

@@ -21,8 +21,8 @@ export type NodeEvent =
   /** Recently discarded messages, by reason. */
   | { readonly kind: "dropped"; readonly counts: ReadonlyMap<string, number> }
   /**
-   * A state has been saved. `saveMs` is how long that took, in milliseconds. If the keys and leases take more than 600 kB, the snapshot
-   * lacks them, and has a `digest` with the number of `keys` and their `bytes` instead.
+   * A state has been saved. `saveMs` is how long that took, in milliseconds. If the keys and leases take more than 600
+   * kB, the snapshot lacks them, and has a `digest` with the number of `keys` and their `bytes` instead.
    */
   | { readonly kind: "saved"; readonly state: NodeState; readonly saveMs: number }
   /** The node has stopped. */

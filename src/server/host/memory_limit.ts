@@ -18,7 +18,9 @@ export function memoryLimit(nowMs: number = performance.now()): number {
   return Math.min(reported, overlooked.bytes);
 }
 
-/** Returns the lowest limit of the process's cgroup and its parents; `null` if there is no file to tell. See cgroups(7). */
+/**
+ * Returns the lowest limit of the process's cgroup and its parents; `null` if there is no file to tell. See cgroups(7).
+ */
 export function cgroupLimit(read: (paths: readonly string[]) => string): number | null {
   const groups = read([`/proc/${process.pid}/cgroup`]);
   const v1 = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(groups)?.[1];

@@ -47,7 +47,8 @@ export class Messenger {
   /** Delivers valid messages until `close`, batching those that arrive together. */
   run(received: (inputs: readonly Input[]) => void): Promise<void> {
     this.#onInputs = received;
-    // Waiting one event loop turn lets queued datagrams share a save. That adds latency, so a lone datagram is delivered at once.
+    // Waiting one event loop turn lets queued datagrams share a save. That adds latency, so a lone datagram is
+    // delivered at once.
     const deliverSoon = async () => {
       const { received } = this.traffic;
       for (let step = 0; step < RECEIVE_TICKS; step++) await null;
@@ -65,7 +66,9 @@ export class Messenger {
     }, (connection) => this.inbound.rejectOversized(connection));
   }
 
-  /** Connects a client in this process, whose messages need no encoding. Returns the function that sends its requests. */
+  /**
+   * Connects a client in this process, whose messages need no encoding. Returns the function that sends its requests.
+   */
   connect(receive: (response: ClientResponse) => void): (request: ClientRequest) => void {
     const { log } = this.options;
     const from = this.#responses.addLocalClient(receive);

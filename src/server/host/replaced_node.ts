@@ -45,7 +45,9 @@ export async function refuseIfReplaced(parts: ServerParts): Promise<void> {
   }
 }
 
-/** The new cluster learns from these whether this node has writes that the recovery lacks. It forgets that at a restart. */
+/**
+ * The new cluster learns from these whether this node has writes that the recovery lacks. It forgets that at a restart.
+ */
 function sendHeartbeats({ node, messenger }: ServerParts): void {
   node.heartbeats.renew();
   for (const effect of node.takeEffects()) {

@@ -8,7 +8,10 @@ import type { NodeLog } from "./log.ts";
 import { parseClient } from "./client_address.ts";
 import type { Transport } from "./transport.ts";
 
-/** Smallest batch that is sent ahead of a save. Smaller ones wait, so that their clients' next updates share a fuller entry. */
+/**
+ * Smallest batch that is sent ahead of a save. Smaller ones wait, so that their clients' next updates share a fuller
+ * entry.
+ */
 const LARGE_BATCH = 65;
 
 /** The name of a client in this process, in the log. */

@@ -1,4 +1,5 @@
-// The state that readers of events see. Under a quota, the state that a node saves (the head) lacks the keys and leases.
+// The state that readers of events see. Under a quota, the state that a node saves (the head) lacks the keys and
+// leases.
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { ChainState } from "../../node/state/chain_state.ts";
 import { MAX_READ_BYTES } from "../../node/state/limits.ts";
@@ -16,8 +17,8 @@ export function savedEvent(chain: ChainState, state: NodeState, saveMs: number):
 }
 
 /**
- * `state` is an own property, so that copies of the event have it. All events share its getter: V8 keeps a new one, with all that it refers
- * to, until the next major garbage collection.
+ * `state` is an own property, so that copies of the event have it. All events share its getter: V8 keeps a new one,
+ * with all that it refers to, until the next major garbage collection.
  */
 class SavedHead {
   static readonly #STATE: PropertyDescriptor = {

@@ -14,7 +14,10 @@ export class StateSaver implements Store {
   resume: (run: () => void) => void = (run) => run();
   /** Called if a background write fails while no save waits for it. */
   failed: (error: Error) => void = () => {};
-  /** Called when a segment on a nearly full disk was written, or is about to be deleted, and when the reserve was released. */
+  /**
+   * Called when a segment on a nearly full disk was written, or is about to be deleted, and when the reserve was
+   * released.
+   */
   spaceChanged: () => void = () => {};
 
   /** Takes over the store, which `close` closes. */
@@ -50,7 +53,10 @@ export class StateSaver implements Store {
     }, (error) => this.failed(error));
   }
 
-  /** Returns the saved state with its keys; `null` if the node starts from nothing. Throws a `ReportedError` if it cannot be used. */
+  /**
+   * Returns the saved state with its keys; `null` if the node starts from nothing. Throws a `ReportedError` if it
+   * cannot be used.
+   */
   load(joins: boolean): NodeState | null {
     this.segments.reserveDescriptor();
     return savedState(this.store, this.owner, joins, this.changeLog);
@@ -68,7 +74,10 @@ export class StateSaver implements Store {
     };
   }
 
-  /** Returns a notice for each segment directory of another state file. These are never deleted: the operator may have kept that file. */
+  /**
+   * Returns a notice for each segment directory of another state file. These are never deleted: the operator may have
+   * kept that file.
+   */
   notices(): string[] {
     return this.segments.otherDirectories(this.changeLog.directory).map((path) =>
       `${path} holds the keys of an earlier state file of node ${this.owner.name}, and is not in use: ` +
@@ -94,7 +103,10 @@ export class StateSaver implements Store {
     });
   }
 
-  /** Saves the node's last state, or throws. Skips the save if it would have to wait, because the peers know everything that is unsaved. */
+  /**
+   * Saves the node's last state, or throws. Skips the save if it would have to wait, because the peers know everything
+   * that is unsaved.
+   */
   saveAtShutdown(): void {
     if (!this.changeLog.isReady) return;
     this.save(this.node.save(), (error) => {

@@ -10,7 +10,10 @@ export const TCP_RESULT_MS = 1000;
 
 type Link = NonNullable<StatusResult["tcp"]>["links"][number];
 
-/** Tests whether this node can connect to its peers. It opens new connections, because an existing one may predate a firewall. */
+/**
+ * Tests whether this node can connect to its peers. It opens new connections, because an existing one may predate a
+ * firewall.
+ */
 export class TcpCheck {
   readonly #links = new Map<string, Link>();
   #attempts = new AbortController();
@@ -45,7 +48,8 @@ export class TcpCheck {
   async #test(name: string, signal: AbortSignal): Promise<void> {
     const addresses = this.addressesOf(name);
     if (addresses.length === 0) return;
-    // Report the last address, which is the configured one that operators know. The first is where datagrams come from, perhaps a NAT.
+    // Report the last address, which is the configured one that operators know. The first is where datagrams come from,
+    // perhaps a NAT.
     const link = { name, address: formatAddress(addresses.at(-1)!) };
     this.#links.set(name, { ...link, connects: null });
     try {

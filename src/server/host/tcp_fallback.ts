@@ -3,8 +3,8 @@ const FALLBACK_MS = 3000;
 const REQUEST_INTERVAL_MS = 500;
 
 /**
- * Tracks when small messages need TCP too. A node requests that by sending an empty line before a message. Merely receiving a message over
- * TCP is not a request, or two nodes would keep each other on TCP forever.
+ * Tracks when small messages need TCP too. A node requests that by sending an empty line before a message. Merely
+ * receiving a message over TCP is not a request, or two nodes would keep each other on TCP forever.
  */
 export class TcpFallback {
   readonly #receivedAtMs = new Map<string, number>();

@@ -165,8 +165,8 @@ export class Transport {
   }
 
   /**
-   * Sends to a peer, best effort. Uses TCP if the message is too large for UDP, or in addition if UDP seems to fail. With `tcpOnly`, there is no
-   * fallback, because flow control has its own.
+   * Sends to a peer, best effort. Uses TCP if the message is too large for UDP, or in addition if UDP seems to fail.
+   * With `tcpOnly`, there is no fallback, because flow control has its own.
    */
   toPeer(peer: string, payload: Uint8Array, tcpOnly = false): void {
     const { book, drops } = this.options;
@@ -189,7 +189,8 @@ export class Transport {
     };
     // Allow reconnecting at once, so that a peer that has just restarted gets its store over TCP and not in datagrams.
     if (tcpOnly) this.#connections.clearReconnectDelay(peer);
-    // With several addresses, keep using UDP too: two hosts may have the peer's name, and the connection reaches only one of them.
+    // With several addresses, keep using UDP too: two hosts may have the peer's name, and the connection reaches only
+    // one of them.
     const avoidsUdp = tcpOnly && addresses.length === 1;
     for (const address of addresses) {
       if (!avoidsUdp && datagram.length <= maxDatagramBytes(address)) this.#send(address, datagram, tooLarge);

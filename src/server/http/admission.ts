@@ -13,7 +13,10 @@ const FREE_BYTES = 2048;
 const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
 
-/** Users with more than `MAX_UNPACED_CONNECTIONS` connections are paced. Together, they get `RESPONSES_PER_TURN` responses per tick of a timer. */
+/**
+ * Users with more than `MAX_UNPACED_CONNECTIONS` connections are paced. Together, they get `RESPONSES_PER_TURN`
+ * responses per tick of a timer.
+ */
 const MAX_UNPACED_CONNECTIONS = 256;
 const RESPONSES_PER_TURN = 16;
 const pacers = new Map<string, ReadPacer>();
@@ -26,7 +29,10 @@ export function admitAsRead(request: HttpRequest): void {
   uploadShares.get(request)?.();
 }
 
-/** Counts the connection, the request and any large body towards the user's shares, then answers. Large bodies wait for free memory. */
+/**
+ * Counts the connection, the request and any large body towards the user's shares, then answers. Large bodies wait for
+ * free memory.
+ */
 export async function admit(shares: Shares, exchange: Exchange, answer: Answer): Promise<HttpResponse> {
   const { user, method } = exchange;
   if (!exchange.carrier.link.assign(user)) return busyResponse("has too many connections");
@@ -64,9 +70,9 @@ async function upload(shares: Shares, exchange: Exchange, bytes: number, answer:
 }
 
 /**
- * Delays a response to a user with many connections. Deno serves ready sockets from one queue, where thousands of busy connections would
- * hold up the peers' messages for seconds. So responses are released more slowly than that queue drains. This needs a timer, because the
- * queue does not drain between turns of `setImmediate`.
+ * Delays a response to a user with many connections. Deno serves ready sockets from one queue, where thousands of busy
+ * connections would hold up the peers' messages for seconds. So responses are released more slowly than that queue
+ * drains. This needs a timer, because the queue does not drain between turns of `setImmediate`.
  */
 function pace(user: string): Promise<void> | null {
   if (!pacers.has(user)) pacers.set(user, new ReadPacer((next) => setTimeout(next)));
@@ -74,7 +80,10 @@ function pace(user: string): Promise<void> | null {
   return pacers.get(user)!.admit(pacedUsers * TURN_BYTES / RESPONSES_PER_TURN);
 }
 
-/** Assumes `MAX_COMMAND_BYTES` for a body of unknown length. Most are small, and at the maximum size two would hold up all others. */
+/**
+ * Assumes `MAX_COMMAND_BYTES` for a body of unknown length. Most are small, and at the maximum size two would hold up
+ * all others.
+ */
 function expectedBytes({ headers, body }: HttpRequest): number {
   if (body === null) return 0;
   return Math.min(parseInt(headers.get("content-length") ?? `${MAX_COMMAND_BYTES}`), MAX_UPDATE_BYTES);

@@ -29,11 +29,13 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   const after = query.has("after") ? parseNumber("?after", query.get("after")!) : null;
   const { client, node, polls, stopping } = access.read({ key, prefix });
 
-  // Read through a quorum. If `after` is ahead of this node, only that shows whether the node lags or `after` is from another cluster.
+  // Read through a quorum. If `after` is ahead of this node, only that shows whether the node lags or `after` is from
+  // another cluster.
   if (after === null || after >= revisionAt(node.instanceNumber) || node.state.version < CHANGES_VERSION) {
     const found = await polls.read("revision", () => client.kv.get("", { keysOnly: true, timeoutMs: TIMEOUT_MS }));
     if (found.outcome !== "value") return readFailureResponse(found);
-    // Do not refuse during a transfer: it shows that the peers have the required version, and they answer in the meantime.
+    // Do not refuse during a transfer: it shows that the peers have the required version, and they answer in the
+    // meantime.
     if (node.state.version < CHANGES_VERSION && node.transfer.stage === null) {
       if (!node.voter.hasVote) return notJoined(node.name);
       const reason = `/changes needs protocol version ${CHANGES_VERSION} on node ${node.name}: see paxos status`;
@@ -52,7 +54,8 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
       // A decision that counts this node's unsaved vote can still be undone (S1), and the client's request waits for
       // that save. Only within the node's step does `hasVoted` tell.
       const isFinal = isParked && !node.out.hasVoted;
-      // Use the result only if it has changes. Otherwise ask through the client: another node may have a longer history, or more room.
+      // Use the result only if it has changes. Otherwise ask through the client: another node may have a longer
+      // history, or more room.
       if (isFinal && result.result === "changes" && result.changes.length > 0) wokenBy = result;
       wake();
     });
@@ -75,7 +78,8 @@ export const changesRoute: Route = async (access, { method, signal, user }, { se
   if (polled === "busy") return text(503, TOO_MANY_POLLS, TRY_AGAIN);
   if (polled === "cut_off") return readFailureResponse(CUT_OFF);
   if (polled === "timeout" && (signal.aborted || stopping.aborted)) return json(200, { revision: after, changes: [] });
-  // After a timeout, read again to give the client a newer revision. Its old one would otherwise fall out of the history.
+  // After a timeout, read again to give the client a newer revision. Its old one would otherwise fall out of the
+  // history.
   const found = polled === "timeout" ? await polls.read(readId, read) : polled;
   if (found.outcome === "gap") return gapResponse(after, NO_HISTORY, found.oldest);
   if (found.outcome !== "value") return readFailureResponse(found);

@@ -5,7 +5,10 @@ import type { HttpRequest, RequestHeaders } from "./requests.ts";
 /** Nearly all requests to one service name the same host, and checking it parses a URL. */
 const lastTrustedHost = new WeakMap<readonly string[], string>();
 
-/** Returns why the request is refused; `null` if no other site can misuse it. `certified` lists the certificate's host names. */
+/**
+ * Returns why the request is refused; `null` if no other site can misuse it. `certified` lists the certificate's host
+ * names.
+ */
 export function crossSiteRefusal(
   request: HttpRequest,
   path: string,
@@ -41,8 +44,9 @@ function isForOwnPage({ method, headers }: HttpRequest, path: string, site: stri
 }
 
 /**
- * Prevents MIME sniffing and cross-origin reads, also in old browsers that do not say where a request comes from. Other clients ignore
- * these headers, which would make a read a fifth slower. A page cannot change the user agent without sending Origin.
+ * Prevents MIME sniffing and cross-origin reads, also in old browsers that do not say where a request comes from. Other
+ * clients ignore these headers, which would make a read a fifth slower. A page cannot change the user agent without
+ * sending Origin.
  */
 export function protectInBrowser(request: RequestHeaders, response: HttpResponse): void {
   if (!request.get("user-agent")?.startsWith("Mozilla/")) return;
@@ -56,7 +60,9 @@ export function protectInBrowser(request: RequestHeaders, response: HttpResponse
 /** Reserved domains, which an attacker cannot register (RFC 6761, RFC 8375, and ICANN's resolution 2024.07.29.06). */
 const PRIVATE = /(^|\.)(localhost|internal|home\.arpa|test)$/;
 
-/** Returns whether the Host header is safe from DNS rebinding: an IP address, or a dotless, reserved or configured name. */
+/**
+ * Returns whether the Host header is safe from DNS rebinding: an IP address, or a dotless, reserved or configured name.
+ */
 export function isTrustedHost(hostHeader: string, ownHosts: readonly string[]): boolean {
   const url = URL.parse(`http://${hostHeader}`);
   if (url === null || url.host !== hostHeader.toLowerCase().replace(/:80$/, "")) return false;

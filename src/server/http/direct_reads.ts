@@ -24,9 +24,9 @@ interface Read {
 }
 
 /**
- * Reads single keys from the local node, at a third of the cost of the client's retransmission and failover. A read can be repeated
- * freely, so the client takes over if the node is slow, or gives anything other than the value. Each request names the cluster
- * that the client follows, so that reads and writes never go to different ones.
+ * Reads single keys from the local node, at a third of the cost of the client's retransmission and failover. A read can
+ * be repeated freely, so the client takes over if the node is slow, or gives anything other than the value. Each
+ * request names the cluster that the client follows, so that reads and writes never go to different ones.
  */
 export class DirectReads {
   readonly #send: (request: ClientRequest) => void;
@@ -65,7 +65,10 @@ export class DirectReads {
     for (const read of this.#waiting.values()) read.settle(null);
   }
 
-  /** Reads go to this node only while the client prefers it. After a write it prefers the master, which can answer without a poll. */
+  /**
+   * Reads go to this node only while the client prefers it. After a write it prefers the master, which can answer
+   * without a poll.
+   */
   #mayAskNode(): boolean {
     if (this.client.preferredNode !== this.node.name || this.#waiting.size >= MAX_WAITING) return false;
     if (this.#avoidUntilMs === null) return true;
@@ -91,13 +94,15 @@ export class DirectReads {
     return new Promise((resolve, reject) => {
       let hasAskedClient = false;
       const settle = (response: ClientResponse | null) => {
-        // Keep waiting after a read is marked late (`null`): on a slow network, the node may still answer before the client does.
+        // Keep waiting after a read is marked late (`null`): on a slow network, the node may still answer before the
+        // client does.
         if (response !== null) this.#waiting.delete(requestId);
         try {
           const value = response && valueOf(response);
           if (value !== null) return resolve(value);
         } catch (error) {
-          // Reject instead of throwing, because the node's messenger calls this function and must not fail because of one request.
+          // Reject instead of throwing, because the node's messenger calls this function and must not fail because of
+          // one request.
           return reject(error);
         }
         if (!hasAskedClient) askClient().then(resolve, reject).finally(() => this.#waiting.delete(requestId));

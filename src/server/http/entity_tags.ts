@@ -1,4 +1,5 @@
-// Entity tags and the conditions that use them, as in RFC 9110, section 13. The tag of a value is the instance that chose it.
+// Entity tags and the conditions that use them, as in RFC 9110, section 13. The tag of a value is the instance that
+// chose it.
 import type { ProposeOptions } from "../../client/client.ts";
 import { type Body, type HttpResponse, notModified, text, withBody } from "./responses.ts";
 import { RequestError, type RequestHeaders } from "./requests.ts";
@@ -37,8 +38,8 @@ const TAG = String.raw`(?:W/)?"[\x21\x23-\x7e\x80-\xff]*"`;
 const LIST = new RegExp(String.raw`^[ \t,]*${TAG}(?:[ \t]*,[ \t,]*${TAG})*[ \t,]*$`);
 
 /**
- * Parses `If-Match` or `If-None-Match`. Returns `null` if the header is absent and `undefined` if it is malformed. Weak tags count as
- * strong ones: compressing proxies weaken tags, and a value has only one representation.
+ * Parses `If-Match` or `If-None-Match`. Returns `null` if the header is absent and `undefined` if it is malformed. Weak
+ * tags count as strong ones: compressing proxies weaken tags, and a value has only one representation.
  */
 export function parseTags(header: string | null): Tags | null | undefined {
   if (header === null) return null;

@@ -27,8 +27,8 @@ interface Reader {
 }
 
 /**
- * Streams a node's events as server-sent events, in the JSON format of `serve --log json`, with a `state` event after each save. A slow
- * reader loses events and receives a `missed` event with their count.
+ * Streams a node's events as server-sent events, in the JSON format of `serve --log json`, with a `state` event after
+ * each save. A slow reader loses events and receives a `missed` event with their count.
  */
 export class EventFeed implements NodeLog {
   readonly #readers = new Set<Reader>();
@@ -60,7 +60,10 @@ export class EventFeed implements NodeLog {
     else this.#publish(event.kind, eventFields(event));
   }
 
-  /** Tells the readers when the quorum is lost or regained. Streams stay open without a quorum, because they help to diagnose the node. */
+  /**
+   * Tells the readers when the quorum is lost or regained. Streams stay open without a quorum, because they help to
+   * diagnose the node.
+   */
   reportQuorum(hasQuorum: boolean): void {
     if (hasQuorum !== this.#hasQuorum) this.#publish("cluster", hasQuorum ? QUORUM_REGAINED : QUORUM_LOST);
     this.#hasQuorum = hasQuorum;

@@ -47,7 +47,10 @@ export function eventFields(event: NodeEvent): Record<string, unknown> {
   }
 }
 
-/** Describes an entry in wording that programs rely on. It cuts only values that are too long for a store without a quota. */
+/**
+ * Describes an entry in wording that programs rely on. It cuts only values that are too long for a store without a
+ * quota.
+ */
 function stableText(entry: Entry): string {
   const text = describeEntry(entry);
   return text.length > MAX_COMMAND_BYTES ? describeEntry(shortened(entry)) : text;
@@ -75,7 +78,9 @@ function shortened<T>(json: T): T {
   return Object.fromEntries(Object.entries(json).map(([key, value]) => [key, shortened(value)])) as T;
 }
 
-/** Returns a durable state, with the same names as in a trace of the simulator. Of a large store it has only the size. */
+/**
+ * Returns a durable state, with the same names as in a trace of the simulator. Of a large store it has only the size.
+ */
 export function stateFields({ instanceNumber, snapshot, acceptor }: NodeState): Record<string, unknown> {
   const { promisedId, acceptedId, acceptedValue } = acceptor;
   const { machine, digest } = snapshot;

@@ -11,10 +11,16 @@ const SHOWN_OF_MESSAGE: readonly string[] = [
   ...["type", "operation", "result", "outcome", "node"],
   ...["instanceNumber", "proposalId", "promisedId", "acceptedId"],
 ];
-/** Events that are shown in full. `trouble` is not one, because it can quote a key, or an error of a custom state machine. */
+/**
+ * Events that are shown in full. `trouble` is not one, because it can quote a key, or an error of a custom state
+ * machine.
+ */
 const WITHOUT_DATA: readonly string[] = ["cluster", "notice", "retired"];
 const HIDDEN = "(hidden: needs a token that reads every key)";
-/** Hidden fields become `null`, except these: readers have never seen `null` there, so they get a placeholder of the usual type. */
+/**
+ * Hidden fields become `null`, except these: readers have never seen `null` there, so they get a placeholder of the
+ * usual type.
+ */
 const PLACEHOLDERS: Fields = { text: HIDDEN, description: HIDDEN, entry: {}, no_effect: [] };
 
 export function withoutValues(event: string, fields: Fields): Fields {

@@ -10,7 +10,9 @@ import { publicStatus } from "./access/redaction.ts";
 const STATUS_TIMEOUT_MS = 1000;
 /** How long to wait for all peers before settling for a quorum. */
 const PEER_WAIT_MS = 60;
-/** How long a check waits for a transfer to end, and how often it looks. Kubernetes gives a probe one second by default. */
+/**
+ * How long a check waits for a transfer to end, and how often it looks. Kubernetes gives a probe one second by default.
+ */
 const TRANSFER_WAIT_MS = 500;
 const TRANSFER_POLL_MS = 25;
 
@@ -44,7 +46,8 @@ export class Health {
     const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer");
     const reasons = publicStatus(status).troubles.map(({ text }) => text);
-    // During a transfer, report that instead of a missing quorum: peers ignore the probes of an empty node until it has the store.
+    // During a transfer, report that instead of a missing quorum: peers ignore the probes of an empty node until it has
+    // the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
@@ -61,20 +64,26 @@ export class Health {
     return status === null ? text(503, "the node does not answer: restart it") : text(200, "ok");
   }
 
-  /** Readiness, for load balancers and rolling restarts. It requires a vote, because a rolling restart then stops the next node. */
+  /**
+   * Readiness, for load balancers and rolling restarts. It requires a vote, because a rolling restart then stops the
+   * next node.
+   */
   async readyz(isStopping: boolean): Promise<HttpResponse> {
     if (isStopping) return text(503, "the node is stopping");
     const status = await this.#settledStatus();
     if (status === null) return text(503, "the node does not answer", TRY_AGAIN);
     const reasons = publicStatus(status).troubles.map(({ text }) => text).join("\n");
-    // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out of service.
+    // `majority_unknown` does not fail the check: this node's state may be right, and failing would take every node out
+    // of service.
     const isWrong = status.outvoted || status.troubles.some(isDivergence);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
     return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 
-  /** A busy node often fetches an instance that it has missed. That takes a moment, and must not take it out of service. */
+  /**
+   * A busy node often fetches an instance that it has missed. That takes a moment, and must not take it out of service.
+   */
   async #settledStatus(): Promise<StatusResult | null> {
     const untilMs = this.clock.now() + TRANSFER_WAIT_MS;
     const probed = await this.#quorumStatus();

@@ -165,7 +165,10 @@ export class HttpService {
     return this.#gate.closedBecause === null;
   }
 
-  /** Drains in-flight requests and stops. Call it before stopping the node, so that pending writes get definite outcomes. */
+  /**
+   * Drains in-flight requests and stops. Call it before stopping the node, so that pending writes get definite
+   * outcomes.
+   */
   async close(): Promise<void> {
     if (this.#stopping.signal.aborted) return;
     this.#stopping.abort();
@@ -206,11 +209,13 @@ export class HttpService {
       ? { answer: adapter.route, ...(adapter.isPublic(path) && { audience: "public" }) }
       : routeOf(path);
     const secret = tokens ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
-    // Health probes count as a separate user. Otherwise one application's leak could starve them, and a load balancer would drop the node.
+    // Health probes count as a separate user. Otherwise one application's leak could starve them, and a load balancer
+    // would drop the node.
     const name = entry?.audience === "probe" || onlyProbes ? null : this.#gate.identify(secret)?.name;
     request.user = name ?? (entry?.audience === undefined ? OTHERS : MONITORING);
     const route = () => {
-      // Skip the check at the metrics address: probes may use any host name, and it serves nothing that another site could misuse.
+      // Skip the check at the metrics address: probes may use any host name, and it serves nothing that another site
+      // could misuse.
       const refusal = onlyProbes ? null : crossSiteRefusal(request, path, this.#hosts, certificate?.names);
       if (refusal !== null) return text(403, refusal);
       if (entry === undefined || (onlyProbes && entry.audience !== "probe")) {
@@ -264,8 +269,9 @@ function urlOf({ hostname, port }: Deno.NetAddr, isEncrypted: boolean): string {
 }
 
 /**
- * Opens the client through which the HTTP service asks its node and the others. It never waits for DNS, which would hold
- * up the health checks and a shutdown. With host names, its socket is therefore of the kind that the node has at `hostname`.
+ * Opens the client through which the HTTP service asks its node and the others. It never waits for DNS, which would
+ * hold up the health checks and a shutdown. With host names, its socket is therefore of the kind that the node has at
+ * `hostname`.
  */
 function openOwnClient(
   configuration: ClusterConfiguration,
@@ -280,7 +286,10 @@ function openOwnClient(
   return PaxosClient.open({ cluster, nodes, secretFile, localNode: needsDns ? { ...localNode, hostname } : localNode });
 }
 
-/** Makes `Link` and `Location` relative (RFC 3986, section 5.2), so that they survive a proxy which adds a path of its own. */
+/**
+ * Makes `Link` and `Location` relative (RFC 3986, section 5.2), so that they survive a proxy which adds a path of its
+ * own.
+ */
 export function makeLinksRelative({ headers }: HttpResponse, requestPath: string): void {
   // The client resolves `.` and `..` in its own path too.
   const depth = new URL(`path://node/${requestPath.slice(1)}`).pathname.split("/").length - 2;

@@ -6,7 +6,9 @@ import type { Pool, Release } from "./pool.ts";
 import type { QuorumMonitor } from "./quorum_monitor.ts";
 import type { Requester } from "./requests.ts";
 
-/** Maximum number of concurrent reads. A snapshot wakes the polls of all keys at once, which must not flood the node. */
+/**
+ * Maximum number of concurrent reads. A snapshot wakes the polls of all keys at once, which must not flood the node.
+ */
 const MAX_READS = 512;
 /** Maximum number of concurrent reads with one ID. Further callers share the next one. */
 const MAX_SAME_READS = 4;
@@ -19,7 +21,10 @@ export interface LongPoll<T> extends Target, Requester {
   /** Polls with the same ID share the results of `read`. */
   readonly readId: string;
   readonly read: () => Promise<T>;
-  /** Replaces the default subscription to the key. When it calls `wake`, `isNew` is called with `hasChanged` set to true. */
+  /**
+   * Replaces the default subscription to the key. When it calls `wake`, `isNew` is called with `hasChanged` set to
+   * true.
+   */
   readonly subscribe?: (wake: () => void) => (() => void) | null;
   /** Whether a result ends the poll. `hasChanged` is false if a change is merely possible, as after a snapshot. */
   readonly isNew: (result: T, hasChanged: boolean) => boolean;
@@ -27,8 +32,9 @@ export interface LongPoll<T> extends Target, Requester {
 }
 
 /**
- * Returns whether the instance that a client has seen may belong to another cluster. Waiting for a later one would then hide
- * changes, or a return to an older value. With `mayLag`, `current` is that of a node that may simply not have reached it yet.
+ * Returns whether the instance that a client has seen may belong to another cluster. Waiting for a later one would then
+ * hide changes, or a return to an older value. With `mayLag`, `current` is that of a node that may simply not have
+ * reached it yet.
  */
 export function mayBeForeign(seen: number, current: number, mayLag = false): boolean {
   return (!mayLag && seen >= current) || maySpanRecovery(seen, current);
@@ -119,7 +125,10 @@ export class LongPolls {
     }
   }
 
-  /** Registers a poll; `null` if there is no room. `end` is called at shutdown, or after `onEvicted` if another user needs the place. */
+  /**
+   * Registers a poll; `null` if there is no room. `end` is called at shutdown, or after `onEvicted` if another user
+   * needs the place.
+   */
   admit(user: string, end: () => void, onEvicted: () => void): Release | null {
     const release = this.pool.take(user, { idleSinceMs: Infinity, evict: () => (onEvicted(), end()) });
     if (release === null) return null;

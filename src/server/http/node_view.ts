@@ -1,4 +1,5 @@
-// All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of `DirectReads`.
+// All that HTTP and Consul's API know of the local node. Their requests go through their client, except those of
+// `DirectReads`.
 import type { LocalNode } from "../../client/api/local_node.ts";
 import { STEP } from "../../node/state/step_status.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
@@ -44,7 +45,10 @@ export function isIntact(state: NodeView["state"]): boolean {
   return state[STEP] === undefined;
 }
 
-/** Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong values. */
+/**
+ * Returns whether the node's own store may be read. An empty node would report no keys, and an outvoted one has wrong
+ * values.
+ */
 export function hasCopy({ state, stateChecksums }: NodeView): boolean {
   return isIntact(state) && state.store !== null && !state.members.isFounding &&
     stateChecksums.outvotedAt === undefined;

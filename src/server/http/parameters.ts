@@ -1,4 +1,5 @@
-// Refuses query parameters that a route would ignore, because the client may rely on a condition, an expiry or a filter.
+// Refuses query parameters that a route would ignore, because the client may rely on a condition, an expiry or a
+// filter.
 import { RequestError } from "./requests.ts";
 
 /**
@@ -13,7 +14,10 @@ const NAMES = {
   ttl: /^(ttl.*|tll|expir.*|maxage|[ep]x)$/,
   lease: /^(lease|laese|lesae)$/,
 };
-/** The features that must not be ignored, because they change the result. On a read, `revision` or `ttl` can only be meant for a cache. */
+/**
+ * The features that must not be ignored, because they change the result. On a read, `revision` or `ttl` can only be
+ * meant for a cache.
+ */
 const RELIED_ON = { read: ["prefix", "after"], write: ["cas", "ttl", "lease", "prefix"] } as const;
 
 /** Throws if the query has any other parameter, or repeats one. */

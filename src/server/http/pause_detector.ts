@@ -6,7 +6,10 @@ const PAUSE_MS = 1000;
 /** How long after a pause incoming requests may have been queued during it. */
 const STALE_WINDOW_MS = 500;
 
-/** Detects process pauses, such as a suspended VM. Requests queued during one are stale: a proxy may have retried them on other nodes. */
+/**
+ * Detects process pauses, such as a suspended VM. Requests queued during one are stale: a proxy may have retried them
+ * on other nodes.
+ */
 export class PauseDetector {
   readonly #timer: ReturnType<typeof setInterval>;
   #lastSample: { readonly monotonicMs: number; readonly wallMs: number };

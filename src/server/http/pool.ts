@@ -1,4 +1,7 @@
-/** A claim is an amount taken from a pool. If its holder has been idle for this long, it is stalled, and a full pool may end it. */
+/**
+ * A claim is an amount taken from a pool. If its holder has been idle for this long, it is stalled, and a full pool may
+ * end it.
+ */
 export const STALL_MS = 10_000;
 /** Claims that wait for room are refused if no claim has been released for this long. */
 export const MAX_WAIT_MS = 5000;
@@ -33,8 +36,8 @@ type Account = { readonly user: string; used: number; readonly claims: Set<Claim
 /**
  * Shares a limited resource among users, with max-min fairness. One that is alone may have all of it.
  *
- * When the pool is full, stalled claims end first. Then the largest user gives way to a smaller one: it loses a claim, or, if its claims
- * must run to their end, the pool exceeds its limit until they have.
+ * When the pool is full, stalled claims end first. Then the largest user gives way to a smaller one: it loses a claim,
+ * or, if its claims must run to their end, the pool exceeds its limit until they have.
  */
 export class Pool {
   limit: number;
@@ -62,7 +65,9 @@ export class Pool {
     return this.#take(this.#accountOf(user), holder, amount) ?? this.report();
   }
 
-  /** Like `take`, but waits behind the user's other claims for as long as claims keep ending, or at most about `maxMs`. */
+  /**
+   * Like `take`, but waits behind the user's other claims for as long as claims keep ending, or at most about `maxMs`.
+   */
   wait(user: string, holder: Holder | null, amount: number, maxMs = Infinity): Promise<Release | null> | Release {
     const account = this.#accountOf(user);
     const take = (): Release | null => this.#take(account, holder, amount);
@@ -131,7 +136,10 @@ export class Pool {
     holder.evict();
   }
 
-  /** Admits waiting claims, starting with the users that hold the least. With `isLastTry`, it refuses those that still do not fit. */
+  /**
+   * Admits waiting claims, starting with the users that hold the least. With `isLastTry`, it refuses those that still
+   * do not fit.
+   */
   #admitWaiting(isLastTry: boolean): void {
     clearTimeout(this.#waitTimer);
     this.#waitTimer = undefined;
@@ -148,7 +156,10 @@ export class Pool {
     return [...this.#accounts.values()].sort((a, b) => b.used - a.used)[0];
   }
 
-  /** Reports a shortage, and blames the largest user only if it has more than `unowned`: the amount in use outside all claims. */
+  /**
+   * Reports a shortage, and blames the largest user only if it has more than `unowned`: the amount in use outside all
+   * claims.
+   */
   report(unowned = 0): null {
     const { user = null, used = 0 } = this.#largest() ?? {};
     this.options.onShortage?.(used > unowned ? user : null, used);

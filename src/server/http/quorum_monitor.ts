@@ -4,13 +4,19 @@ import type { NodeView } from "./node_view.ts";
 export const CHECK_INTERVAL_MS = 1000;
 /** How long a node without a quorum of its own tries to read through any other node. Shorter outages end no request. */
 const PROBE_MS = 3000;
-/** How many checks continue after the last waiting client has left, so that one that retries after an error fails fast too. */
+/**
+ * How many checks continue after the last waiting client has left, so that one that retries after an error fails fast
+ * too.
+ */
 const LINGERING_CHECKS = 10;
 
 /** `cut_off`: no quorum answers. `behind`: others answer, and may have changes that the local node will not report. */
 export type Finding = "cut_off" | "behind" | "none";
 
-/** Tells waiting clients when the local node may be missing changes, so that its silence no longer means "unchanged". One check serves them all. */
+/**
+ * Tells waiting clients when the local node may be missing changes, so that its silence no longer means "unchanged".
+ * One check serves them all.
+ */
 export class QuorumMonitor {
   readonly #listeners = new Set<(finding: Finding) => void>();
   #idleChecks = LINGERING_CHECKS;
@@ -52,7 +58,8 @@ export class QuorumMonitor {
   check(isObserved = false): void {
     this.#idleChecks = isObserved || this.#listeners.size > 0 ? 0 : this.#idleChecks + 1;
     const isWanted = this.#idleChecks < LINGERING_CHECKS;
-    // An idle node notices that its outgoing packets are lost only when a request goes unanswered, so make it poll its peers.
+    // An idle node notices that its outgoing packets are lost only when a request goes unanswered, so make it poll its
+    // peers.
     if (isWanted) this.client.status(this.node.name, { reach: true, timeoutMs: CHECK_INTERVAL_MS }).catch(() => {});
     if (!isWanted || this.node.health.isInTouch) [this.#hasProbeFailed, this.#probedInstance] = [false, null];
     else if (!this.#isProbing) this.#probe();

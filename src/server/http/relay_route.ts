@@ -1,4 +1,5 @@
-// Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches them all.
+// Carries the client protocol for clients with a token. A request for another node is forwarded, so one address reaches
+// them all.
 import { isLongPoll, workOf } from "../../client/transport/retry_timing.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import { addText } from "../../node/state/store/digest.ts";
@@ -37,7 +38,8 @@ export async function relayRoute(
   if (work !== "write") admitAsRead(http);
   const response = await relay(access, request, (store, checked) => forward(store, target, checked, http))
     .catch((error) => {
-      // If the token's rights have changed, a proxy may have sent this write before, with success. Give no answer instead of a refusal.
+      // If the token's rights have changed, a proxy may have sent this write before, with success. Give no answer
+      // instead of a refusal.
       const hadOtherRights = (url.searchParams.get("rights") ?? rights) !== rights;
       if (work === "write" && hadOtherRights && error instanceof RequestError) return null;
       throw error;
@@ -48,7 +50,8 @@ export async function relayRoute(
   const reply: RelayReply = {
     via: name,
     members: node.state.members.names,
-    // A constant request ID makes the answers to the polls that one change wakes identical, so that they can share memory.
+    // A constant request ID makes the answers to the polls that one change wakes identical, so that they can share
+    // memory.
     response: response && { ...response, requestId: "-" },
     readable: [...read, ...write].sort()[0],
     rights,
@@ -66,14 +69,16 @@ async function forward(
 ): Promise<ClientResponse | null> {
   if (disconnected.aborted) return null;
   const member = target === name ? { name, address: "" } : node.state.members.find(target);
-  // Clients may go on asking a removed member. Let the request time out as if that node were down, instead of blaming this one.
+  // Clients may go on asking a removed member. Let the request time out as if that node were down, instead of blaming
+  // this one.
   const ask = (request: ClientRequest, timeoutMs: number, signal: AbortSignal) =>
     member ? client.relay(member, request, timeoutMs, signal) : waitForTimeout(timeoutMs, signal);
   if (!isLongPoll(request) || !("timeoutMs" in request)) {
-    // Give up at once if this node is cut off from the target. Behind a load balancer, the client's retry may reach one that is not.
+    // Give up at once if this node is cut off from the target. Behind a load balancer, the client's retry may reach one
+    // that is not.
     const isOutOfReach = target !== name && !node.health.isInTouch && node.heartbeats.of(target) === null;
-    // Wait for a write to this node even if the client leaves, because the audit log needs its outcome. Do not do so for a peer, which may
-    // be dead: the write would keep its memory until the timeout.
+    // Wait for a write to this node even if the client leaves, because the audit log needs its outcome. Do not do so
+    // for a peer, which may be dead: the write would keep its memory until the timeout.
     const outlasts = request.operation === "propose" && target === name;
     return isOutOfReach
       ? null

@@ -13,7 +13,10 @@ export function targetOf({ url }: Pick<HttpRequest, "url">): RequestTarget {
   return { host, pathname: path || "/", searchParams: lastQuery };
 }
 
-/** Read-only parameters. A request looks up a dozen names, for which `URLSearchParams` is several times slower than a map. */
+/**
+ * Read-only parameters. A request looks up a dozen names, for which `URLSearchParams` is several times slower than a
+ * map.
+ */
 class Query extends URLSearchParams {
   readonly #firstValues = new Map([...this].reverse());
 

@@ -30,7 +30,10 @@ export class HttpResponse {
   }
 }
 
-/** Creates a response. A long text is encoded once and shared, because thousands of waiting responses may have the same body. */
+/**
+ * Creates a response. A long text is encoded once and shared, because thousands of waiting responses may have the same
+ * body.
+ */
 export function withBody(status: number, body: Body, headers: Readonly<Record<string, string>>): HttpResponse {
   if (typeof body !== "string" || body.length <= MAX_SHORT_UNITS) return new HttpResponse(status, body, headers);
   if (encoded.body !== body) encoded = { body, bytes: new TextEncoder().encode(body) };

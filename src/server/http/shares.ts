@@ -24,7 +24,10 @@ const RESOURCES = {
   /** Requests in progress, including long polls. */
   requests: { limit: 10_000, what: "room for requests", next: FIND_LEAK },
   polls: { limit: MAX_LONG_POLLS, preempts: true, what: "long polls", next: FIND_LEAK },
-  /** The limit is what the node's own client sends at once. It would queue further writes in order of arrival, regardless of the user. */
+  /**
+   * The limit is what the node's own client sends at once. It would queue further writes in order of arrival,
+   * regardless of the user.
+   */
   writes: {
     limit: MAX_OUTSTANDING,
     what: "room for writes in progress",
@@ -36,7 +39,10 @@ const RESOURCES = {
   lists: { limit: 32, what: "room for large lists", next: FIND_STALL },
   /** Each read of `/history` scans a whole change log, and may hold megabytes. */
   histories: { limit: 8, what: "room for reads of /history", next: FIND_LEAK },
-  /** Readers of `/events` who may see values have their own pool, so that those who get redacted events cannot use up their places. */
+  /**
+   * Readers of `/events` who may see values have their own pool, so that those who get redacted events cannot use up
+   * their places.
+   */
   event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
   redacted_event_readers: { limit: 16, preempts: true, what: "room for readers of /events", next: FIND_LEAK },
 } as const;

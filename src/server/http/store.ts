@@ -53,10 +53,15 @@ export interface KeyQuery<View> {
   readonly keysOnly?: boolean;
   readonly local?: boolean;
   readonly page?: Pick<KvListOptions, "limit" | "after" | "separator" | "within">;
-  /** Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory. */
+  /**
+   * Identifies `render`. Concurrent requests with the same ID share one read and one body, which bounds their memory.
+   */
   readonly viewId: string;
   readonly render: (listing: Omit<KvPage, "more" | "resumeRevision"> & { readonly more?: boolean }) => View;
-  /** The view to return for a list that is too large for one read; the caller then sends it in pages. If absent, such a read is refused. */
+  /**
+   * The view to return for a list that is too large for one read; the caller then sends it in pages. If absent, such a
+   * read is refused.
+   */
   readonly whenTooLarge?: View;
 }
 
@@ -112,8 +117,8 @@ function rendered<View>(
 }
 
 /**
- * Reads a prefix. If the list is too large for one read, the view is `query.whenTooLarge`. With `isScanned`, the keys are then read page by
- * page to find the list's revision, which a long poll needs to detect a change.
+ * Reads a prefix. If the list is too large for one read, the view is `query.whenTooLarge`. With `isScanned`, the keys
+ * are then read page by page to find the list's revision, which a long poll needs to detect a change.
  */
 async function readPrefix<View>(
   { client, name }: StoreOptions,

@@ -160,7 +160,9 @@ export const historyRoute: Route = async (access, { user }, { searchParams: quer
   return found.outcome === "value" ? json(200, historyToJson(found)) : readFailureResponse(found);
 };
 
-/** `GET /jobs`: the jobs and services in one page of keys. They have no index, so the client decides how far to search. */
+/**
+ * `GET /jobs`: the jobs and services in one page of keys. They have no index, so the client decides how far to search.
+ */
 export const jobsRoute: Route = async (access, _, { searchParams: query }) => {
   allowOnly(query, "prefix", "limit", "cursor");
   const target = { key: query.get("prefix") ?? "", prefix: true };
@@ -179,7 +181,10 @@ export const jobsRoute: Route = async (access, _, { searchParams: query }) => {
   return withNextPage(text(200, body, { "content-type": "application/json" }), "/jobs", query, last);
 };
 
-/** Parses `?limit` and `?cursor`, the key to continue after. That parameter is not named `?after`, which waits for a revision. */
+/**
+ * Parses `?limit` and `?cursor`, the key to continue after. That parameter is not named `?after`, which waits for a
+ * revision.
+ */
 function pageOf(query: URLSearchParams): Pick<KvListOptions, "limit" | "after"> {
   const limit = query.has("limit") ? parseNumber("?limit", query.get("limit")!) : undefined;
   if (limit === 0) throw new RequestError("?limit must be at least 1");

@@ -50,12 +50,15 @@ type Found =
 
 type Source = { readonly key: string; readonly format: Format; readonly isLocal: boolean };
 
-/** How long a local poll waits for its node to reach the client's ETag. It may never do so, if that is from another cluster. */
+/**
+ * How long a local poll waits for its node to reach the client's ETag. It may never do so, if that is from another
+ * cluster.
+ */
 const CATCH_UP_MS = 1000;
 
 /**
- * The key-value HTTP API. A value's ETag is the instance that chose it. `If-Match` makes a write conditional, and `?after=` long-polls
- * for a change.
+ * The key-value HTTP API. A value's ETag is the instance that chose it. `If-Match` makes a write conditional, and
+ * `?after=` long-polls for a change.
  */
 export class ValueService {
   /** The last body of `/values`, and the ETag with which it was first served. */
@@ -118,8 +121,8 @@ export class ValueService {
       if (source.isLocal && isMissingBefore(after, found) && await this.#catchesUp(source, after, requester)) {
         found = await this.#waitForChange(source, after, requester);
       }
-      // After a 304 the client polls with the same `after`. If the cluster has not reached that instance, the client would miss every
-      // change, so answer with the current value instead.
+      // After a 304 the client polls with the same `after`. If the cluster has not reached that instance, the client
+      // would miss every change, so answer with the current value instead.
       if (
         found === "timeout" && isAmbiguous() && node.health.isInTouch && !requester.signal.aborted && !stopping.aborted
       ) {
@@ -178,11 +181,13 @@ export class ValueService {
   async #get(key: string, format: Format, isLocal = false): Promise<Found> {
     const { reads, node } = this.options;
     const wouldRunQuery = isQuery(key) && node.state.runner.program !== null;
-    // Skip the text read for a binary value, because its refusal would show in the log. A machine that overrides `read` is always asked.
+    // Skip the text read for a binary value, because its refusal would show in the log. A machine that overrides `read`
+    // is always asked.
     const isBinary = node.state.machine.read === Values.prototype.read &&
       attributesOf(node.state.store?.rows.get(key)).binary;
     const asText = format === "text" && !wouldRunQuery && !isBinary ? await reads.text(key, isLocal) : null;
-    // If the state machine refuses the text read, the value may be binary. Read the entry then, because conditions need its instance.
+    // If the state machine refuses the text read, the value may be binary. Read the entry then, because conditions need
+    // its instance.
     if (asText !== null && (asText.outcome !== "refused" || asText.cause !== "refused")) return asText;
     const found = await reads.entry(key, isLocal);
     if (found.outcome !== "value") return asText ?? found;
@@ -210,7 +215,8 @@ export class ValueService {
         if (key === ALL_VALUES) return this.#all?.text !== found.value || this.#all.tag !== tagOf(after);
         const { instanceNumber, nodeInstanceNumber } = found;
         const isForeign = mayBeForeign(after, nodeInstanceNumber, isLocal);
-        // A missing key does not show when it was deleted, so it counts as new unless no instance has been decided since `after`.
+        // A missing key does not show when it was deleted, so it counts as new unless no instance has been decided
+        // since `after`.
         if (instanceNumber === null) return hasChanged || nodeInstanceNumber - 1 !== after;
         return hasChanged || instanceNumber > after || (isForeign && instanceNumber !== after);
       },
@@ -241,7 +247,8 @@ export class ValueService {
       writeKey(access, key, write, Math.ceil(deadlineMs - performance.now()), condition, ifRevision);
     const direct = directCondition(conditions);
     if (direct !== null && (store === null || Object.keys(direct).length === 0)) return await send(direct);
-    // The cluster can only compare against one instance or revision, so other conditions need a read followed by a compare-and-set.
+    // The cluster can only compare against one instance or revision, so other conditions need a read followed by a
+    // compare-and-set.
     while (true) {
       const current = await this.#get(key, store === null ? "text" : "binary");
       if (current.outcome !== "value") return { ...current, outcome: "not_chosen", cause: "busy", node: null };

@@ -34,7 +34,10 @@ export function writeKey(
   return writeSteps(access, [{ ttlMs, endsWhenEmpty: true, op: "grant", lease }, { ...set, lease }], timeoutMs);
 }
 
-/** Applies steps that a route has built, so a failure names no step. If the first step is a grant, the outcome includes its lease. */
+/**
+ * Applies steps that a route has built, so a failure names no step. If the first step is a grant, the outcome includes
+ * its lease.
+ */
 export async function writeSteps(access: Access, steps: readonly Step[], timeoutMs: number): Promise<KvWriteOutcome> {
   const outcome = await access.write(steps, ({ client }, steps) => client.kv.txn(steps, { timeoutMs }));
   if (outcome.outcome === "chosen" && steps[0]?.op === "grant") return { ...outcome, lease: steps[0].lease };

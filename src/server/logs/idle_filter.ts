@@ -9,28 +9,41 @@ import type { Message, NodeEvent } from "../host/log.ts";
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
 
-/** Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself. */
+/**
+ * Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself.
+ */
 const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version|address is not known/;
 
 /** The parts of an entry that a master adds to a renewal of its lease. */
 const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
 
-/** The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown. */
+/**
+ * The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown.
+ */
 const MAX_ROUNDS = 4;
 
-/** Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals, watches and status checks. */
+/**
+ * Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals, watches and status
+ * checks.
+ */
 export class IdleFilter {
   #instanceNumber = 0;
   #master: string | null = null;
   /** Whether the latest change of the lease was a renewal. It is reported before the decision that caused it. */
   #isRenewed = false;
-  /** For each recent instance, whether its messages are hidden. They are, until one shows that the instance is not just a lease renewal. */
+  /**
+   * For each recent instance, whether its messages are hidden. They are, until one shows that the instance is not just
+   * a lease renewal.
+   */
   readonly #rounds = new Map<number, boolean>();
   /** The instance of the last snapshot that arrived, if it was hidden. */
   #hiddenSnapshot: number | null = null;
   /** The peers that have been silent since this node asked them for a snapshot. */
   readonly #silent = new Set<string>();
-  /** For each direction and peer, the last message if it was a hidden sync. `takeCause` returns it if a snapshot answers it. */
+  /**
+   * For each direction and peer, the last message if it was a hidden sync. `takeCause` returns it if a snapshot answers
+   * it.
+   */
   readonly #syncs = { sent: new Map<string, SyncMessage>(), received: new Map<string, SyncMessage>() };
   /** By peer, the instance of its last message. */
   readonly #positions = new Map<string, number>();
@@ -94,8 +107,8 @@ export class IdleFilter {
   }
 
   /**
-   * Returns the hidden sync that a snapshot answers, if any. Only the answer tells a request to catch up from a heartbeat. `direction` is
-   * that of the sync.
+   * Returns the hidden sync that a snapshot answers, if any. Only the answer tells a request to catch up from a
+   * heartbeat. `direction` is that of the sync.
    */
   takeCause(direction: "sent" | "received", peer: string, message: Message): SyncMessage | null {
     if (!("type" in message) || message.type !== "snapshot") return null;
@@ -135,7 +148,10 @@ export class IdleFilter {
     }
   }
 
-  /** Hides routine calls: status requests, the HTTP service's quorum probe, and watches, except for answers that report a change. */
+  /**
+   * Hides routine calls: status requests, the HTTP service's quorum probe, and watches, except for answers that report
+   * a change.
+   */
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
     if ("keysOnly" in call && call.keysOnly && call.key === "" && !call.prefix) this.#probeId = call.requestId;
     if (call.requestId === this.#probeId) return true;
@@ -145,7 +161,10 @@ export class IdleFilter {
     return call.result === "updates" && call.updates.length === 0;
   }
 
-  /** Returns whether this repeats the client's last request or redirect, as happens while it waits for a quorum or a master. */
+  /**
+   * Returns whether this repeats the client's last request or redirect, as happens while it waits for a quorum or a
+   * master.
+   */
   #isRetry(client: string, call: ClientRequest | ClientResponse): boolean {
     const waiting = this.#waiting.get(client);
     if ("operation" in call) {
@@ -176,8 +195,8 @@ export class IdleFilter {
   }
 
   /**
-   * Returns whether a snapshot takes its receiver, which is at instance `position`, past nothing but hidden renewals. Such a snapshot
-   * answers a heartbeat that was sent just as a renewal was decided.
+   * Returns whether a snapshot takes its receiver, which is at instance `position`, past nothing but hidden renewals.
+   * Such a snapshot answers a heartbeat that was sent just as a renewal was decided.
    */
   #skipsOnlyRenewals({ instanceNumber, answers, lease, slice }: SnapshotMessage, position: number): boolean {
     if (answers !== null || typeof lease !== "object" || lease.node !== this.#master) return false;
@@ -216,7 +235,9 @@ function isHeartbeat(message: PeerMessage): boolean {
   return message.type === "position" && message.poll === 0 && message.ticket === undefined;
 }
 
-/** Whether the message tells nothing but its sender's instance. Between nodes at the same instance, it is a heartbeat. */
+/**
+ * Whether the message tells nothing but its sender's instance. Between nodes at the same instance, it is a heartbeat.
+ */
 function isBareSync({ decidedId, updates, fetch, piece }: SyncMessage): boolean {
   return !(decidedId ?? updates ?? fetch ?? piece);
 }

@@ -7,7 +7,10 @@ export const PERIOD_LINES = 40;
 /** A long line costs one token per this many characters. */
 const LINE_LENGTH = 400;
 const PERIOD_MS = 1000;
-/** After this many lines, persistent output switches to the long period, which limits growth to under a megabyte per day. */
+/**
+ * After this many lines, persistent output switches to the long period, which limits growth to under a megabyte per
+ * day.
+ */
 export const FILE_LINES = 25_000;
 const LONG_PERIOD_MS = 3_600_000;
 

@@ -5,8 +5,8 @@ const MAX_WAITING = 10_000;
 const MAX_WAITING_UNITS = 8_000_000;
 
 /**
- * Writes the log without blocking the node. Lines are dropped if the reader is slow, the disk is full or the pipe is closed; the next
- * successful write reports how many.
+ * Writes the log without blocking the node. Lines are dropped if the reader is slow, the disk is full or the pipe is
+ * closed; the next successful write reports how many.
  */
 export class LogWriter {
   #waiting: string[] = [];

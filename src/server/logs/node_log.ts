@@ -145,7 +145,10 @@ function fullText(message: Message): string {
   return `${name} ${JSON.stringify(rest)}`;
 }
 
-/** Describes a request in more detail than `describeRequest`, which the simulator uses after a line that names the operation. */
+/**
+ * Describes a request in more detail than `describeRequest`, which the simulator uses after a line that names the
+ * operation.
+ */
 function requestText(request: ClientRequest): string {
   switch (request.operation) {
     case "get":

@@ -13,7 +13,10 @@ export class StartFilter {
   /** Until when messages are hidden; `null` if the node is not new, or clients have begun to use the cluster. */
   #untilMs: number | null = null;
   readonly #peers = new Set<string>();
-  /** Recent messages of phase 1, held back because only the later accept shows whether the round serves a client and should be printed. */
+  /**
+   * Recent messages of phase 1, held back because only the later accept shows whether the round serves a client and
+   * should be printed.
+   */
   #held: { readonly instanceNumber: number; readonly print: () => void }[] = [];
 
   constructor(private readonly now: () => number) {}
@@ -23,12 +26,18 @@ export class StartFilter {
     this.#untilMs = this.now() + SETTLE_MS;
   }
 
-  /** Keeps hiding while this node asks to join. `ClusterLog` says why it waits, and repeated messages would push that off the screen. */
+  /**
+   * Keeps hiding while this node asks to join. `ClusterLog` says why it waits, and repeated messages would push that
+   * off the screen.
+   */
   sent(message: Message): void {
     if (this.#untilMs !== null && "type" in message && message.type === "join" && !message.for) this.begin();
   }
 
-  /** Call this for every message that arrives, even a hidden one. A new peer's first message restarts the hiding, for its admission. */
+  /**
+   * Call this for every message that arrives, even a hidden one. A new peer's first message restarts the hiding, for
+   * its admission.
+   */
   received(from: string, message: Message): void {
     if (this.#untilMs === null || !("type" in message) || this.#peers.has(from)) return;
     this.#peers.add(from);

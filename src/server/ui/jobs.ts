@@ -12,14 +12,18 @@ type Job = JobSummary & { readonly revision: number };
 /** `sinceMs` is when this revision was first read, and `readMs` when last. */
 export type Observed = Job & { readonly sinceMs: number; readonly readMs: number };
 
-/** Updates a job's state from a new read. A key outlives a dead holder, so only a renewal between two recent reads means "running". */
+/**
+ * Updates a job's state from a new read. A key outlives a dead holder, so only a renewal between two recent reads means
+ * "running".
+ */
 export function observe(old: Observed | undefined, job: Job, nowMs: number): Observed {
   const fresh = { ...job, sinceMs: nowMs, readMs: nowMs };
   if (job.state === "idle" || old === undefined) return fresh;
   if (job.revision === old.revision) {
     return { ...old, readMs: nowMs, ...(nowMs - old.sinceMs > (job.ttl_ms ?? SILENT_MS) && { state: "silent" }) };
   }
-  // A new revision is a renewal only if the TTL is unchanged: the end of a key lease also changes the revision, but removes the TTL.
+  // A new revision is a renewal only if the TTL is unchanged: the end of a key lease also changes the revision, but
+  // removes the TTL.
   return job.ttl_ms === old.ttl_ms && nowMs - old.readMs < SILENT_MS ? { ...fresh, state: "running" } : fresh;
 }
 

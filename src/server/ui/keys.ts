@@ -58,7 +58,8 @@ export class KeyBrowser {
       if (local !== null) return;
       await selected?.readHistory().then(show);
       if (selected?.lacksHistory) return;
-      // Wait for the first change only, so a busy store costs one list per pause. Ignore errors here, because the next list reports them.
+      // Wait for the first change only, so a busy store costs one list per pause. Ignore errors here, because the next
+      // list reports them.
       const after = list.headers.get("resume-revision");
       await api.get("changes", { prefix, after }, POLL_TIMEOUT_MS).catch(() => {});
     });

@@ -76,7 +76,10 @@ function quotaCard({ usage, machine }: Status): Child {
   );
 }
 
-/** The connections, polls and transfers are those of this node. Without named tokens, the only rows are the two for other callers. */
+/**
+ * The connections, polls and transfers are those of this node. Without named tokens, the only rows are the two for
+ * other callers.
+ */
 function tokenTable({ tokens }: Status): Child {
   const count = (number: number) => number.toLocaleString("en");
   const cell = (format: (number: number) => string, used: number | null, limit: number | null = null) =>

@@ -16,7 +16,10 @@ type History = Readonly<{ since: number; more: boolean; versions: readonly Versi
 
 export class SelectedKey {
   #value: { readonly tag: string | null; readonly entry?: Version | undefined } = { tag: null };
-  /** `tag` is the ETag that the value had when the history was read. `reach` tells the viewer how far back the history goes. */
+  /**
+   * `tag` is the ETag that the value had when the history was read. `reach` tells the viewer how far back the history
+   * goes.
+   */
   #history: { tag: string | null; versions: readonly Version[]; reach: string } = {
     tag: null,
     versions: [],
@@ -39,7 +42,10 @@ export class SelectedKey {
     this.#value = { tag, entry: body.find(({ key }) => key === this.key) };
   }
 
-  /** The node scans its change log for each request, so requests for a busy key are spaced to take at most a twentieth of its time. */
+  /**
+   * The node scans its change log for each request, so requests for a busy key are spaced to take at most a twentieth
+   * of its time.
+   */
   async readHistory(): Promise<void> {
     const startMs = performance.now();
     if (!this.lacksHistory || startMs < this.#historyDueMs) return;

@@ -36,7 +36,10 @@ export async function loadComposition(path: string | undefined, master: boolean)
   );
 }
 
-/** Returns a plain error with the file and line if the code at `path` was involved in this one, and otherwise the error itself. */
+/**
+ * Returns a plain error with the file and line if the code at `path` was involved in this one, and otherwise the error
+ * itself.
+ */
 export async function blameNodeFile(error: unknown, path: string | undefined, exitCode?: number): Promise<unknown> {
   return path === undefined ? error : (await import("./user_file.ts")).blameUserFile(error, path, exitCode);
 }
@@ -46,7 +49,10 @@ function hasMethods(value: unknown, names: readonly string[]): boolean {
   return typeof prototype === "object" && prototype !== null && names.every((name) => name in prototype);
 }
 
-/** Recognizes a plain object for `defineMachine`. A file that exports one needs no imports, so it works without the library. */
+/**
+ * Recognizes a plain object for `defineMachine`. A file that exports one needs no imports, so it works without the
+ * library.
+ */
 function isDefinition(value: unknown): value is Parameters<typeof defineMachine>[0] {
   return typeof value === "object" && value !== null && "name" in value && "commands" in value &&
     ("initial" in value || "collections" in value);

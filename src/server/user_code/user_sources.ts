@@ -30,7 +30,10 @@ export function userFrame({ stack, message }: Pick<Error, "stack" | "message">, 
   return null;
 }
 
-/** Returns whether the error's stack has a frame in this program's source, besides the client library, which users call too. */
+/**
+ * Returns whether the error's stack has a frame in this program's source, besides the client library, which users call
+ * too.
+ */
 export function hasOurFrame({ stack, message }: Pick<Error, "stack" | "message">): boolean {
   const frames = String(stack).replace(message, "");
   return [OUR_SOURCE, decodeURI(OUR_SOURCE)].some((source) =>
@@ -38,7 +41,9 @@ export function hasOurFrame({ stack, message }: Pick<Error, "stack" | "message">
   );
 }
 
-/** Turns a node's warning that ends with a stack frame into `FILE:LINE: text`; `null` if it has no frame of the user. */
+/**
+ * Turns a node's warning that ends with a stack frame into `FILE:LINE: text`; `null` if it has no frame of the user.
+ */
 export function withPlaceFirst(warning: string, path: string): string | null {
   const [, text, frame] = /^(.*)( at (?:[^(]*\()?file:\/\/.*)$/s.exec(warning) ?? [];
   const place = frame === undefined ? null : userFrame({ stack: frame, message: "" }, path);

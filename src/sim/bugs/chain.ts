@@ -102,7 +102,8 @@ class SharesFencingTokenNode extends FollowingNode {
 
 export const CHAIN_BUGS: readonly BugDefinition[] = causing(["agreement"], [
   {
-    // A proposes x, and only B accepts it. C becomes master instead of A, gets a lease chosen with A, and tells B. B learns x.
+    // A proposes x, and only B accepts it. C becomes master instead of A, gets a lease chosen with A, and tells B. B
+    // learns x.
     name: "takes-own-vote",
     rule:
       "a node that learns which proposal was chosen takes the value of that one, not of another that it has accepted",
@@ -127,7 +128,8 @@ export const CHAIN_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withMixin(installsOldSnapshot, ["chain", "exactly-once"]),
   },
   {
-    // A and B accept x under 1.A, but B's vote is lost. A client asks A for y, and A sends the accept again with x and y: B and C accept that.
+    // A and B accept x under 1.A, but B's vote is lost. A client asks A for y, and A sends the accept again with x and
+    // y: B and C accept that.
     name: "value-changes-under-id",
     rule: "an accept is sent again with the same value: an ID never stands for two",
     ruleRef: "S3",
@@ -135,8 +137,8 @@ export const CHAIN_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withChange({ nodeClass: MutatesAcceptNode, tolerates: ["proposals", "exactly-once"] }),
   },
   {
-    // C prepares 1.C, and the prepare is lost. A gets x chosen with B under 1.A, and then y. A snapshot moves C to the instance of y, and C
-    // sends an accept under 1.C, which B may accept: it is above 1.A.
+    // C prepares 1.C, and the prepare is lost. A gets x chosen with B under 1.A, and then y. A snapshot moves C to the
+    // instance of y, and C sends an accept under 1.C, which B may accept: it is above 1.A.
     name: "catchup-then-leads",
     rule: "a node that a snapshot has moved goes on under its ID only if a quorum has promised it",
     ruleRef: "S4",

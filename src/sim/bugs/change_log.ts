@@ -12,7 +12,9 @@ import { type BugDefinition, PLAIN, withChange } from "./bug.ts";
 
 export const WITH_LOG: Subject = { ...PLAIN, faults: ["log"] };
 
-/** Plants a bug in the host. It shows as an error at a restart, when the node finds a wrong digest or a missing segment. */
+/**
+ * Plants a bug in the host. It shows as an error at a restart, when the node finds a wrong digest or a missing segment.
+ */
 function bugInHost(hostClass: typeof Host): Omit<BugDefinition, "name" | "rule"> {
   return { ruleRef: "S11", ...withChange({ hostClass }, WITH_LOG), kinds: ["error"] };
 }

@@ -39,7 +39,8 @@ class ReusesStaleWrites extends Execution {
 
 export const COMMAND_BUGS: readonly BugDefinition[] = [
   {
-    // A's command is slow, and B's is chosen meanwhile. A still proposes the writes that it computed earlier, which ignore B's.
+    // A's command is slow, and B's is chosen meanwhile. A still proposes the writes that it computed earlier, which
+    // ignore B's.
     name: "stale-writes",
     rule: "the writes of a command are proposed only for the state on which it ran",
     ruleRef: "C11",

@@ -147,8 +147,8 @@ export const DISK_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withChange({ hostClass: LosesAcceptorStateHost, tolerates: ["promises", "chain", "exactly-once"] }, TEXTBOOK),
   },
   {
-    // A's accept of v under 1.A reaches B alone. A restarts, prepares 1.A once more at A and C, which report nothing, and gets w chosen
-    // under 1.A. The next proposer that asks B finds v under the highest ID.
+    // A's accept of v under 1.A reaches B alone. A restarts, prepares 1.A once more at A and C, which report nothing,
+    // and gets w chosen under 1.A. The next proposer that asks B finds v under the highest ID.
     name: "reuse-proposal-id",
     rule: "a proposer promises its own ID to itself, durably, before the prepare leaves",
     ruleRef: "S3",
@@ -160,8 +160,8 @@ export const DISK_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     kinds: ["proposals"],
   },
   {
-    // C accepts y under 2.B without having promised it, and B and C choose y. C restarts and has no promise; it takes A's late accept of x
-    // under 1.A. The next proposer that asks A and C finds only x.
+    // C accepts y under 2.B without having promised it, and B and C choose y. C restarts and has no promise; it takes
+    // A's late accept of x under 1.A. The next proposer that asks A and C finds only x.
     name: "accept-promise-not-saved",
     rule: "the promise that an accept raises is durable, like any other",
     ruleRef: "S2",
@@ -177,7 +177,8 @@ export const DISK_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withChange({ hostClass: IgnoresCorruptionHost, tolerates: ["promises", "chain", "exactly-once"] }),
   },
   {
-    // A and B accept x. B loses power, and the newest copy of its state is damaged. It takes the one before, and has forgotten x.
+    // A and B accept x. B loses power, and the newest copy of its state is damaged. It takes the one before, and has
+    // forgotten x.
     name: "one-copy-per-save",
     rule: "each save writes two copies, so a power cut and one damaged copy lose no vote",
     ruleRef: "S10",

@@ -76,7 +76,8 @@ export const IDENTITY_BUGS: readonly BugDefinition[] = causing(["liveness"], [
     kinds: ["proposals", "agreement"],
   },
   {
-    // B starts from an old copy and is cut off. When the network returns, it and the lagging C decide an instance again.
+    // B starts from an old copy and is cut off. When the network returns, it and the lagging C decide an instance
+    // again.
     name: "rollback-check-times-out",
     rule: "a restarted node waits for a majority to confirm its state file, however long that takes",
     ruleRef: "M10",

@@ -222,8 +222,8 @@ export const LEASE_BUGS: readonly BugDefinition[] = causing(["mastership"], [
     ...withLease(NoSnapshotWaitLease),
   },
   {
-    // B has learned A's lease, restarts and waits. It brings C up to date and says that there is no master. C is now free to vote, and says
-    // the same to B.
+    // B has learned A's lease, restarts and waits. It brings C up to date and says that there is no master. C is now
+    // free to vote, and says the same to B.
     name: "view-while-waiting",
     rule: "a node that waits says that it does not know who is master, not that nobody is",
     ruleRef: "L3",
@@ -254,8 +254,8 @@ export const LEASE_BUGS: readonly BugDefinition[] = causing(["mastership"], [
     ...withChange({ nodeClass: TransferStartsWhenLearnedNode }, WITH_MASTER),
   },
   {
-    // C has never voted, but it has learned A's lease. It restarts, does not wait, and tells B that there is no master. B, which accepted the
-    // lease without learning that it was chosen, elects C.
+    // C has never voted, but it has learned A's lease. It restarts, does not wait, and tells B that there is no master.
+    // B, which accepted the lease without learning that it was chosen, elects C.
     name: "never-voted-need-not-wait",
     rule: "a node that starts again waits for a window, even if it has never voted",
     ruleRef: "L3",

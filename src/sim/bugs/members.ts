@@ -111,7 +111,8 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     kinds: ["agreement"],
   },
   {
-    // A sends an accept of x under 1.A and loses its disk. It begins at number 1 again, and sends an accept of y under 1.A.
+    // A sends an accept of x under 1.A and loses its disk. It begins at number 1 again, and sends an accept of y under
+    // 1.A.
     name: "proposes-before-admission",
     rule: "a node proposes only in instances whose member list has its storage ID",
     ruleRef: "M3",
@@ -127,8 +128,8 @@ export const MEMBER_BUGS: readonly BugDefinition[] = [
     kinds: ["agreement"],
   },
   {
-    // A has promises for 1.A from A and C, and C promises 1.B as well. One entry replaces C by D. A and B both go on without a prepare: A and D
-    // accept 1.A, and A and B accept 1.B.
+    // A has promises for 1.A from A and C, and C promises 1.B as well. One entry replaces C by D. A and B both go on
+    // without a prepare: A and D accept 1.A, and A and B accept 1.B.
     name: "prepare-outlives-members",
     rule: "after a change of the members a proposer prepares again, because the quorums have changed",
     ruleRef: "M6",

@@ -24,7 +24,8 @@ class SkipsUnchosenNode extends PlainNode {
 
 export const OPERATION_BUGS: readonly BugDefinition[] = [
   {
-    // B and C start once without their volumes, and A keeps their requests. The real B and C return and vote for their own eviction.
+    // B and C start once without their volumes, and A keeps their requests. The real B and C return and vote for their
+    // own eviction.
     name: "join-outlives-sender",
     rule: "a join request counts only if its sender repeats it after a quorum has answered",
     ruleRef: "M14",

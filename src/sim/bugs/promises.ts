@@ -110,8 +110,9 @@ export const PROMISE_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withRoles({ acceptor: IgnoresPromiseAcceptor }, ["promises"]),
   },
   {
-    // A has promises for 1.A from B and C, then D for 2.D from A and B. D's accept of y reaches B and C, though C was never asked to
-    // promise 2.D. A's late accept of x overwrites y at C. The next proposer that asks A and C finds only x.
+    // A has promises for 1.A from B and C, then D for 2.D from A and B. D's accept of y reaches B and C, though C was
+    // never asked to promise 2.D. A's late accept of x overwrites y at C. The next proposer that asks A and C finds
+    // only x.
     name: "accept-keeps-promise",
     rule: "an accept raises the promise: an acceptor that has accepted under an ID accepts nothing below it",
     ruleRef: "S2",
@@ -129,8 +130,8 @@ export const PROMISE_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     kinds: ["promises"],
   },
   {
-    // A has accepted x for instance 1 under 5.A and reports it for instance 2 too, where it outranks the value y that B and C have
-    // accepted under 4.C.
+    // A has accepted x for instance 1 under 5.A and reports it for instance 2 too, where it outranks the value y that B
+    // and C have accepted under 4.C.
     name: "accepted-survives-instance",
     rule: "what was accepted belongs to its instance, and is cleared when that is decided",
     ruleRef: "S4",
@@ -138,23 +139,24 @@ export const PROMISE_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     kinds: ["exactly-once", "agreement", "liveness"],
   },
   {
-    // B is at instance 1 and accepts C's y for instance 2, so B and C choose y there. Then B learns instance 1, moves on and clears what it
-    // has accepted. A prepares at A and B, and finds no accepted value.
+    // B is at instance 1 and accepts C's y for instance 2, so B and C choose y there. Then B learns instance 1, moves
+    // on and clears what it has accepted. A prepares at A and B, and finds no accepted value.
     name: "accepts-newer",
     rule: "an acceptor that is behind neither promises nor accepts",
     ruleRef: "S5",
     ...withMixin(acceptsFutureInstance),
   },
   {
-    // B and C accept x for instance 1; C learns it and moves on. A prepares 2.A for instance 1, and C, which has cleared x, reports
-    // nothing.
+    // B and C accept x for instance 1; C learns it and moves on. A prepares 2.A for instance 1, and C, which has
+    // cleared x, reports nothing.
     name: "answers-older",
     rule: "an acceptor that has moved on answers an old instance with where the chain is, never with a promise",
     ruleRef: "S5",
     ...withMixin(promisesDecidedInstance),
   },
   {
-    // B checks A's accept of x under 1.A and waits. Meanwhile it promises 2.C and reports nothing. Then it carries the accept out.
+    // B checks A's accept of x under 1.A and waits. Meanwhile it promises 2.C and reports nothing. Then it carries the
+    // accept out.
     name: "await-gap",
     rule: "a step is atomic: nothing happens between the check of an accept and its effect",
     ruleRef: "S2",

@@ -67,7 +67,8 @@ export const QUORUM_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withMixin(minorityQuorum),
   },
   {
-    // A and B accept x. C prepares 2.C, receives its own promise twice and takes that for a quorum: it proposes y, and B and C accept it.
+    // A and B accept x. C prepares 2.C, receives its own promise twice and takes that for a quorum: it proposes y, and
+    // B and C accept it.
     name: "duplicate-counts-twice",
     rule: "each acceptor has one vote, however often its answer arrives",
     ruleRef: "S8",
@@ -75,8 +76,8 @@ export const QUORUM_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withRoles({ proposer: CountsDuplicatesProposer }),
   },
   {
-    // B's promise for 1.A is late. C prepares 2.C and gets y accepted by B and C. A tries 3.A and counts its own promise and the late
-    // one, which reports nothing.
+    // B's promise for 1.A is late. C prepares 2.C and gets y accepted by B and C. A tries 3.A and counts its own
+    // promise and the late one, which reports nothing.
     name: "stale-promise-counts",
     rule: "a promise counts for its own ID only",
     ruleRef: "S8",
@@ -84,7 +85,8 @@ export const QUORUM_BUGS: readonly BugDefinition[] = causing(["agreement"], [
     ...withRoles({ proposer: CountsStalePromisesProposer }),
   },
   {
-    // A alone has accepted x under 1.A; B and C have accepted y under 2.C. A prepares 3.A at A and B, and learns of x first.
+    // A alone has accepted x under 1.A; B and C have accepted y under 2.C. A prepares 3.A at A and B, and learns of x
+    // first.
     name: "first-accepted-wins",
     rule: "a proposer adopts the accepted value with the highest ID that its promises report",
     ruleRef: "P2c",

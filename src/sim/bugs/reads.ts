@@ -33,7 +33,8 @@ class ZombieHost extends Host {
     const env = { now: () => this.clockMs, random: () => this.random.unit() };
     const node = new nodeClass({ ...this.options, env });
     node.restore(decodeState(text, this.owner));
-    // The checkers must see its saves and decisions too: a proposer need not send its own vote, and a sole member sends nothing.
+    // The checkers must see its saves and decisions too: a proposer need not send its own vote, and a sole member sends
+    // nothing.
     const store: Store = { save: (state, done) => (this.options.saved?.(state), done(null)) };
     const zombie: EffectLoop = new EffectLoop(node, store, {
       send: (to, message) => outside.send(to, message),
@@ -52,7 +53,8 @@ class ZombieHost extends Host {
 
   override push(...inputs: Input[]): void {
     const forZombie = inputs.filter((input) => input.kind === "message" && input.message.type !== "snapshot");
-    // The zombie and its replacement answer in random order. If the zombie were always last, its heartbeat would hide the other's.
+    // The zombie and its replacement answer in random order. If the zombie were always last, its heartbeat would hide
+    // the other's.
     const isZombieFirst = this.#zombie !== null && forZombie.length > 0 && this.random.chance(0.5);
     if (isZombieFirst) this.#zombie?.push(...forZombie);
     super.push(...inputs);
@@ -134,7 +136,8 @@ export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], 
     ...withChange({ nodeClass: nodeWithReads(LeaselessLocalReads, MasterNode) }, WITH_MASTER),
   },
   {
-    // B counts master A's vote for x and its own, and serves a read of x. A still waits for a vote, and serves the old value.
+    // B counts master A's vote for x and its own, and serves a read of x. A still waits for a vote, and serves the old
+    // value.
     name: "follower-learns-first",
     rule: "only the master counts the votes for its proposals, because it reads alone",
     ruleRef: "L6",
@@ -159,8 +162,8 @@ export const READ_BUGS: readonly BugDefinition[] = causing(["linearizability"], 
     }),
   },
   {
-    // C is removed, and A and B choose x in the next instance. D, which has just come to that instance, reads. C answers that it has accepted
-    // nothing.
+    // C is removed, and A and B choose x in the next instance. D, which has just come to that instance, reads. C
+    // answers that it has accepted nothing.
     name: "read-counts-strangers",
     rule: "a read counts the answers of the members that decide the reader's instance, and no others",
     ruleRef: "M8",

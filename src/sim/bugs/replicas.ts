@@ -83,7 +83,8 @@ export const REPLICA_BUGS: readonly BugDefinition[] = causing(["liveness"], [
     ...withBuggyParts({ StateChecksums: ForgetsVerdict }, CORRUPTING),
   },
   {
-    // C starts alone from a copy made before the first decision. Its check times out, and a snapshot then gives it a vote.
+    // C starts alone from a copy made before the first decision. Its check times out, and a snapshot then gives it a
+    // vote.
     name: "rollback-check-stays-off",
     rule: "a rollback check that ended without a majority resumes once the peers can answer it",
     ruleRef: "M10",
@@ -91,7 +92,8 @@ export const REPLICA_BUGS: readonly BugDefinition[] = causing(["liveness"], [
     kinds: ["promises", "proposals", "agreement"],
   },
   {
-    // Lost heartbeats keep a new cluster at protocol version 1. C starts alone from an old copy, and waits for no report.
+    // Lost heartbeats keep a new cluster at protocol version 1. C starts alone from an old copy, and waits for no
+    // report.
     name: "silent-peer-seems-old",
     rule: "only a peer that has shown that it runs an old release is excused from the rollback check",
     ruleRef: "M10",
@@ -99,7 +101,8 @@ export const REPLICA_BUGS: readonly BugDefinition[] = causing(["liveness"], [
     kinds: ["promises", "proposals", "agreement"],
   },
   {
-    // B loses its disk, and follows a node of an earlier cluster. The live one has no ID, because A runs an old release.
+    // B loses its disk, and follows a node of an earlier cluster. The live one has no ID, because A runs an old
+    // release.
     name: "stays-with-dead-cluster",
     rule: "a node that was never admitted also finds a live cluster that has no ID",
     ruleRef: "M13",

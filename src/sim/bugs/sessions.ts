@@ -92,7 +92,8 @@ function nodeWithWrites(writesClass: typeof Writes): NodeClass {
 
 export const SESSION_BUGS: readonly BugDefinition[] = causing(["linearizability"], [
   {
-    // A decides the client's write in instance 5 and dies before it answers. The client asks B again, and instance 6 has the same write.
+    // A decides the client's write in instance 5 and dies before it answers. The client asks B again, and instance 6
+    // has the same write.
     name: "retry-applies-twice",
     rule: "an update is applied once, however many entries carry it",
     ruleRef: "C1",
@@ -118,7 +119,8 @@ export const SESSION_BUGS: readonly BugDefinition[] = causing(["linearizability"
     kinds: ["exactly-once", "linearizability"],
   },
   {
-    // A client's write is applied in instance 1, and its session is dropped from the table. It asks again and is told "not chosen".
+    // A client's write is applied in instance 1, and its session is dropped from the table. It asks again and is told
+    // "not chosen".
     name: "expired-is-not-chosen",
     rule: 'an expired session is answered "unknown": nobody can tell any more whether its update was applied',
     ruleRef: "C3",
@@ -139,7 +141,8 @@ export const SESSION_BUGS: readonly BugDefinition[] = causing(["linearizability"
     ...withChange({ nodeClass: nodeWithSessions(Sessions, WrongKeyConditionValues), tolerates: ["chain"] }),
   },
   {
-    // x is accepted at A alone, and A's client is told that it has failed. B reads and finds nothing. Then A and B complete x.
+    // x is accepted at A alone, and A's client is told that it has failed. B reads and finds nothing. Then A and B
+    // complete x.
     name: "failed-then-succeeds",
     rule: '"not chosen" is never said of a value that may still be chosen: a node that does not know says so',
     ruleRef: "C3",

@@ -28,7 +28,10 @@ export function SkipAdmissionChecks<B extends Constructor<Chain>>(Base: B): B {
   return withParts(UnpolledChanges(Base), { Bootstrap: SingleClusterBootstrap, Upgrade: SingleVersionUpgrade });
 }
 
-/** Queues these kinds of membership change at once and for good, without the poll of M14, which would lengthen other bugs' counterexamples. */
+/**
+ * Queues these kinds of membership change at once and for good, without the poll of M14, which would lengthen other
+ * bugs' counterexamples.
+ */
 export function UnpolledChanges<B extends Constructor<Chain>>(
   Base: B,
   kinds: readonly MemberChange["kind"][] = ["admit", "remove"],

@@ -1,4 +1,5 @@
-// Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the reference chain too.
+// Planted bugs in transactions and key leases. "chain" violations are ignored, because a real bug would be in the
+// reference chain too.
 import { MasterNode } from "../../mod.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { ChainState } from "../../node/state/chain_state.ts";

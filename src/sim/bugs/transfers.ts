@@ -20,7 +20,10 @@ import { WITH_LOG } from "./change_log.ts";
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
 const UNDER_LOAD: Subject = { ...WITH_LOG, steadyWrites: true };
 
-/** Gives the earlier cluster of the fault `hosts` a quota, so that a node which follows it has a store that takes slices. */
+/**
+ * Gives the earlier cluster of the fault `hosts` a quota, so that a node which follows it has a store that takes
+ * slices.
+ */
 class EarlierQuotaNode extends FollowingNode {
   override restore(state: NodeState): void {
     const { snapshot } = state;
@@ -63,8 +66,8 @@ class IgnoresGap extends Stage {
 }
 
 /**
- * Lacks both guards: `expects`, and the comparison of instances in `add`. It also keeps its own position. A stage that went back to that
- * of the slice would fetch the undone changes again, and so repair itself.
+ * Lacks both guards: `expects`, and the comparison of instances in `add`. It also keeps its own position. A stage that
+ * went back to that of the slice would fetch the undone changes again, and so repair itself.
  */
 class TakesStaleSlice extends Stage {
   override expects(): boolean {
@@ -94,7 +97,9 @@ class BuildsOnOtherCluster extends Transfer {
   }
 }
 
-/** Sends all pages first, and then the changes since the first one. The copy is exact if the history still has those. */
+/**
+ * Sends all pages first, and then the changes since the first one. The copy is exact if the history still has those.
+ */
 class SendsChangesLast extends Donor {
   protected override cut(contents: Contents, since: number, cursor: Cursor | null): readonly [Slice, number] {
     if (cursor === null || since < 0) return super.cut(contents, since, cursor);
@@ -149,7 +154,8 @@ export const TRANSFER_BUGS: readonly BugDefinition[] = [
     kinds: ["chain", "liveness"],
   },
   {
-    // C loses its disk. A and B answer its join with heads. C concludes that its seat is still open, and votes in instance 0.
+    // C loses its disk. A and B answer its join with heads. C concludes that its seat is still open, and votes in
+    // instance 0.
     name: "head-counts-as-answer",
     rule: "a snapshot counts as an answer only once it is installed",
     ruleRef: "S12",
@@ -165,7 +171,8 @@ export const TRANSFER_BUGS: readonly BugDefinition[] = [
     kinds: ["chain"],
   },
   {
-    // C gets the first of the changes that it has missed. It then learns its next instance, and applies that to later keys.
+    // C gets the first of the changes that it has missed. It then learns its next instance, and applies that to later
+    // keys.
     name: "stage-writes-live-store",
     rule: "a node's store does not change until the transfer is complete",
     ...planted(withStage(WritesLiveStore), WITH_LOG),
@@ -179,7 +186,8 @@ export const TRANSFER_BUGS: readonly BugDefinition[] = [
     kinds: ["chain", "liveness"],
   },
   {
-    // When C has the last page, the donor's history no longer reaches back to the first. C starts over, again and again.
+    // When C has the last page, the donor's history no longer reaches back to the first. C starts over, again and
+    // again.
     name: "changes-only-at-the-end",
     rule: "every slice carries changes, so the history need not span a whole transfer",
     ...planted({ Donor: SendsChangesLast }, UNDER_LOAD),

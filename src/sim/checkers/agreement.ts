@@ -9,7 +9,10 @@ import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { type Decision, textOf, type TrueChain } from "./true_chain.ts";
 
-/** Stands for the storage ID of a host that has reported no save. Its votes count, because a custom host may never report one. */
+/**
+ * Stands for the storage ID of a host that has reported no save. Its votes count, because a custom host may never
+ * report one.
+ */
 const UNKNOWN = "";
 
 interface Ballot {
@@ -23,14 +26,14 @@ interface Ballot {
 /**
  * Agreement: no instance ever decides two values.
  *
- * It counts the votes of the acceptors, so it knows a decision before any node does. What the nodes announce must match.
- * A vote counts only if the member list of its instance allows the storage ID that cast it.
+ * It counts the votes of the acceptors, so it knows a decision before any node does. What the nodes announce must
+ * match. A vote counts only if the member list of its instance allows the storage ID that cast it.
  */
 export class AgreementChecker implements Checker {
   #ballots = new Map<number, Map<string, Ballot>>();
   /**
-   * The storage IDs in each name's last two saves. Messages name none, but a node saves right before it reveals a new vote. It may have
-   * cast that vote under the previous ID, and then learned that its state file was rolled back.
+   * The storage IDs in each name's last two saves. Messages name none, but a node saves right before it reveals a new
+   * vote. It may have cast that vote under the previous ID, and then learned that its state file was rolled back.
    */
   #storageIds = new Map<string, readonly [latest: string, previous: string]>();
 
@@ -68,7 +71,8 @@ export class AgreementChecker implements Checker {
   announced({ name }: Witness, effect: Effect): Violation | null {
     if (effect.kind !== "chosen") return null;
     const { instanceNumber, entry } = effect;
-    // A proposer that votes last decides in the same step. It saves the decision, and its vote is neither saved nor sent.
+    // A proposer that votes last decides in the same step. It saves the decision, and its vote is neither saved nor
+    // sent.
     if (!effect.beforeSave && !this.chain.decisions.has(instanceNumber)) {
       const ballots = [...this.#ballots.get(instanceNumber)?.values() ?? []];
       const own = ballots.findLast(({ proposer }) => proposer === name);

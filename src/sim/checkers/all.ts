@@ -15,7 +15,10 @@ import { ValidityChecker } from "./validity.ts";
 import { VersionChecker } from "./versions.ts";
 import { WatchChecker } from "./watches.ts";
 
-/** Returns the checkers that run on every step. `repeats` is for custom state machines, whose clients may send equal values. */
+/**
+ * Returns the checkers that run on every step. `repeats` is for custom state machines, whose clients may send equal
+ * values.
+ */
 export function stepCheckers(chain: TrueChain, repeats = false): Checker[] {
   const hasStore = !repeats || chain.state.runner.isKeyed();
   return [

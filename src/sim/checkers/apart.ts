@@ -32,7 +32,10 @@ export class ApartChecker implements Checker {
   /** The clusters that have decided something. */
   readonly founded: Set<string> = new Set();
 
-  /** `files` has the initial members that each node begins with. `createCheckers` returns the reference chain and the checkers of a cluster with these initial members. */
+  /**
+   * `files` has the initial members that each node begins with. `createCheckers` returns the reference chain and the
+   * checkers of a cluster with these initial members.
+   */
   constructor(
     files: ReadonlyMap<string, readonly string[]>,
     readonly createCheckers: (founders: readonly string[]) => { chain: TrueChain; checkers: readonly Checker[] },
@@ -51,7 +54,10 @@ export class ApartChecker implements Checker {
     this.#answers.set(event, this.#clusters.get(name)!);
   }
 
-  /** Returns the history of each cluster. A write that another one answered may have reached this one too, so its outcome is unknown. */
+  /**
+   * Returns the history of each cluster. A write that another one answered may have reached this one too, so its
+   * outcome is unknown.
+   */
   split(history: History): History[] {
     if (this.founded.size <= 1) return [history];
     const unknown = { return: null, outcome: { type: "unknown" } } as const;
@@ -85,7 +91,8 @@ export class ApartChecker implements Checker {
   announced(witness: Witness, effect: Effect, nowMs?: number): Violation | null {
     const { name } = witness;
     if (effect.kind === "caught_up") {
-      // Identify the cluster by the snapshot's member list if possible, because the sender may have lost its disk since it sent it.
+      // Identify the cluster by the snapshot's member list if possible, because the sender may have lost its disk since
+      // it sent it.
       const other = this.#origins.get(textOf(witness.snapshot.members)) ?? this.#clusters.get(effect.from)!;
       const own = this.#entered.get(name);
       if (own !== undefined && own !== other) {
@@ -110,7 +117,10 @@ export class ApartChecker implements Checker {
     return this.#check(name, (checker) => checker.survived?.(name, state));
   }
 
-  /** Records the node's cluster from a saved state, because it may crash after saving a decision or snapshot and before announcing it. */
+  /**
+   * Records the node's cluster from a saved state, because it may crash after saving a decision or snapshot and before
+   * announcing it.
+   */
   #assignCluster(name: string, { instanceNumber, snapshot }: NodeState): void {
     if (instanceNumber === 0) return;
     const cluster = this.#origins.get(textOf(snapshot.members)) ?? this.#clusters.get(name)!;

@@ -11,7 +11,10 @@ export class ChainChecker implements Checker {
 
   constructor(readonly chain: TrueChain) {}
 
-  /** Records the highest instance that the node has sent. That instance must be durable, so the node may never fall below it. */
+  /**
+   * Records the highest instance that the node has sent. That instance must be durable, so the node may never fall
+   * below it.
+   */
   sent(name: string, message: PeerMessage): null {
     if ("instanceNumber" in message) {
       this.#highestSent.set(name, Math.max(message.instanceNumber, this.#highestSent.get(name) ?? 0));

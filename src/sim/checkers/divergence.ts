@@ -21,7 +21,10 @@ export function repaired(snapshot: Snapshot): Snapshot {
   return { ...snapshot, members: { ...snapshot.members, removed: snapshot.members.removed.slice(1) } };
 }
 
-/** Checks that intact replicas have equal checksums, so that none is reported as different. Heartbeats of corrupt replicas are not passed to it. */
+/**
+ * Checks that intact replicas have equal checksums, so that none is reported as different. Heartbeats of corrupt
+ * replicas are not passed to it.
+ */
 export class ChecksumChecker implements Checker {
   readonly #first = new Map<number, { readonly name: string; readonly sum: number }>();
 

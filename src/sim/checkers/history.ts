@@ -49,8 +49,8 @@ export interface ChosenOutcome {
 }
 
 /**
- * The update was not and will not be applied. For a compare-and-set this means that the condition did not hold. Leave out updates that were
- * refused for another reason.
+ * The update was not and will not be applied. For a compare-and-set this means that the condition did not hold. Leave
+ * out updates that were refused for another reason.
  */
 export interface NotChosenOutcome {
   /** The kind of outcome. */
@@ -77,8 +77,8 @@ export interface UnknownOutcome {
 export type OperationOutcome = ChosenOutcome | NotChosenOutcome | ReadOutcome | UnknownOutcome;
 
 /**
- * An operation of a client. Both times use the same scale for all clients. Event numbers are better than milliseconds, because operations
- * with equal times count as concurrent.
+ * An operation of a client. Both times use the same scale for all clients. Event numbers are better than milliseconds,
+ * because operations with equal times count as concurrent.
  */
 export interface RecordedOperation {
   /** The client's number, used only in reports. */

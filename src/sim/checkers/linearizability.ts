@@ -1,7 +1,7 @@
 /**
- * Checks that clients cannot tell the cluster from a single server: all operations can be put in one order, in which each takes effect
- * between its call and its return, and every answer is right (Herlihy and Wing, "Linearizability: A Correctness Condition for Concurrent
- * Objects", 1990).
+ * Checks that clients cannot tell the cluster from a single server: all operations can be put in one order, in which
+ * each takes effect between its call and its return, and every answer is right (Herlihy and Wing, "Linearizability: A
+ * Correctness Condition for Concurrent Objects", 1990).
  *
  * @module
  */
@@ -13,13 +13,17 @@ import { couldExplain, precedes, search, seesOneValue, type Step, toSteps } from
 /** The history has no valid linearization. */
 export interface LinearizabilityViolation {
   readonly verdict: "VIOLATION";
-  /** The broken rule. `order`: no order explains all answers. `instances`: a later operation reports an earlier instance. */
+  /**
+   * The broken rule. `order`: no order explains all answers. `instances`: a later operation reports an earlier
+   * instance.
+   */
   readonly rule: "order" | "instances";
   /**
    * A small part of the history that shows the violation, in the order of the calls:
    *
    * - It is a violation by itself, and stays one if other operations are added.
-   * - It contains the updates that could have written what an operation saw, unless another operation of the part lies between them.
+   * - It contains the updates that could have written what an operation saw, unless another operation of the part lies
+   *   between them.
    * - No single operation can be left out, unless the search has reached its limit. Another part may be smaller.
    *
    * For the rule `instances` it is the two operations.
@@ -35,16 +39,16 @@ export type LinearizabilityVerdict =
   | { readonly verdict: "UNKNOWN"; readonly states: number };
 
 /**
- * Checks a history. There are no values at the start. An update with an unknown outcome may take effect at any time after its call, or
- * never. Known instance numbers must grow with time, too.
+ * Checks a history. There are no values at the start. An update with an unknown outcome may take effect at any time
+ * after its call, or never. Known instance numbers must grow with time, too.
  *
  * Each key is checked separately. This is enough, because a history is linearizable if those of all its objects are.
  *
  * @param history The operations, in any order.
- * @param maxStates How many states to visit for each value. Each takes some microseconds and up to a few hundred bytes. The search for the
- * smallest offending part may visit ten times as many.
- * @throws {RangeError} If a record contradicts itself: it returns before its call, has an outcome but no time of return, or an outcome of
- * another kind of operation.
+ * @param maxStates How many states to visit for each value. Each takes some microseconds and up to a few hundred bytes.
+ * The search for the smallest offending part may visit ten times as many.
+ * @throws {RangeError} If a record contradicts itself: it returns before its call, has an outcome but no time of
+ * return, or an outcome of another kind of operation.
  */
 export function checkLinearizability(history: History, maxStates: number = 100_000): LinearizabilityVerdict {
   const verdicts: LinearizabilityVerdict[] = [];
@@ -99,11 +103,11 @@ function smallestPart(steps: readonly Step[], maxStates: number): readonly Step[
 }
 
 /**
- * Returns whether the part contains every update that could have written what a step in it saw. Then a valid order of the whole history
- * would also give one for the part. So if the part has none, the whole history has none.
+ * Returns whether the part contains every update that could have written what a step in it saw. Then a valid order of
+ * the whole history would also give one for the part. So if the part has none, the whole history has none.
  *
- * An update may be missing if a step of the part lies between it and the reader, because that step saw or set another value. But one writer
- * of each value must remain. Otherwise the value would seem to come from nowhere.
+ * An update may be missing if a step of the part lies between it and the reader, because that step saw or set another
+ * value. But one writer of each value must remain. Otherwise the value would seem to come from nowhere.
  */
 function isClosed(part: readonly Step[], writers: ReadonlyMap<Step, readonly Step[]>): boolean {
   const held = new Set(part);
@@ -117,8 +121,8 @@ function isClosed(part: readonly Step[], writers: ReadonlyMap<Step, readonly Ste
 }
 
 /**
- * Finds two operations, one after the other, with instance numbers that contradict this order. An update needs a later instance than
- * everything seen before its call, and a read must not have an earlier one.
+ * Finds two operations, one after the other, with instance numbers that contradict this order. An update needs a later
+ * instance than everything seen before its call, and a read must not have an earlier one.
  */
 function findInstanceViolation(steps: readonly Step[]): [RecordedOperation, RecordedOperation] | undefined {
   const numbered = steps.flatMap((step) => {

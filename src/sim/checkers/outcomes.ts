@@ -7,7 +7,10 @@ import type { Checker, Witness } from "./checker.ts";
 export class OutcomeChecker implements Checker {
   /** The session tag of each request for an update. */
   readonly #tags = new Map<string, string>();
-  /** By tag: the instance that applied the update, or `null` if it failed there or was refused for good, and who says so. */
+  /**
+   * By tag: the instance that applied the update, or `null` if it failed there or was refused for good, and who says
+   * so.
+   */
   readonly #outcomes = new Map<string, { readonly appliedAt: number | null; readonly source: string }>();
 
   requested(request: ClientRequest): void {

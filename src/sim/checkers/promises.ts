@@ -69,8 +69,8 @@ export class RollbackChecker implements Checker {
 }
 
 /**
- * Checks that nobody votes in instance 0 of a cluster that starts bootstrapped. Storms lose too few disks for such a vote to do visible
- * harm, so no other checker would notice it.
+ * Checks that nobody votes in instance 0 of a cluster that starts bootstrapped. Storms lose too few disks for such a
+ * vote to do visible harm, so no other checker would notice it.
  */
 export class RebootstrapChecker implements Checker {
   #hasLostMajority = false;

@@ -19,8 +19,8 @@ interface Observed {
 }
 
 /**
- * A watcher must be able to resume after a crash: the disk has the whole history, and the history reaches every waiting watcher.
- * The checker waits on each node as the HTTP API does, which sends no message and so leaves the run as it is.
+ * A watcher must be able to resume after a crash: the disk has the whole history, and the history reaches every waiting
+ * watcher. The checker waits on each node as the HTTP API does, which sends no message and so leaves the run as it is.
  */
 export class ResumptionChecker implements Checker {
   readonly #observed = new Map<string, Observed>();

@@ -35,7 +35,8 @@ export class StoreChecker implements Checker {
 
   requested(request: ClientRequest, atMs: number): void {
     const { requestId } = request;
-    // Track only `advance` and requests whose ID begins with "+". The others are from `SimClient`, which has its own checkers.
+    // Track only `advance` and requests whose ID begins with "+". The others are from `SimClient`, which has its own
+    // checkers.
     if (this.#sent.has(requestId) || !(requestId.startsWith("+") || request.operation === "advance")) return;
     this.#sent.set(requestId, { request, atMs, fromInstance: this.#revealed });
     if (request.operation === "propose") this.#requestIds.set(String(request.update.session), requestId);
@@ -51,7 +52,8 @@ export class StoreChecker implements Checker {
         ? violation("a transaction was chosen before protocol version 3")
         : null;
     }
-    // Skip what the model cannot predict: a machine with `initial` has no store, and an upgrade postpones the rest of its entry.
+    // Skip what the model cannot predict: a machine with `initial` has no store, and an upgrade postpones the rest of
+    // its entry.
     if (before.runs && (!this.chain.state.runner.isKeyed(before.runs.version) || entry.machineVersion)) return null;
     let model = modelOf(before);
     for (const [position, { update, applied, isNew, expired, result = "" }] of results.entries()) {

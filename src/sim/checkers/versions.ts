@@ -41,7 +41,10 @@ export class VersionChecker implements Checker {
     return { kind: "chain", message };
   }
 
-  /** Checks that an initial member that was not yet admitted at an upgrade is admitted only if it supports the new version. */
+  /**
+   * Checks that an initial member that was not yet admitted at an upgrade is admitted only if it supports the new
+   * version.
+   */
   #checkAdmissions(entry: Entry, instanceNumber: number): Violation | null {
     const version = entry.members && this.chain.before(instanceNumber)?.version;
     const old = entry.members?.find(({ kind, name, instead }) =>

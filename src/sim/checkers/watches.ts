@@ -7,8 +7,8 @@ import type { Checker } from "./checker.ts";
 import type { TrueChain } from "./true_chain.ts";
 
 /**
- * Each answer to `changes` must hold exactly what the true chain has changed in its range. A watcher continues where its last answer has
- * ended, so its whole stream is then right, whichever nodes it asks.
+ * Each answer to `changes` must hold exactly what the true chain has changed in its range. A watcher continues where
+ * its last answer has ended, so its whole stream is then right, whichever nodes it asks.
  */
 export class WatchChecker implements Checker {
   readonly #requests = new Map<string, ChangesRequest>();

@@ -58,7 +58,8 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   } catch (error) {
     if (!(error instanceof Interruption)) throw error;
   }
-  // Report a broken rule as a liveness violation, because a replay runs the drills again only for violations of that kind.
+  // Report a broken rule as a liveness violation, because a replay runs the drills again only for violations of that
+  // kind.
   const violation = world.violation as Violation | null;
   if (violation?.rule !== undefined) world.violation = { ...violation, kind: "liveness" };
 }

@@ -1,4 +1,5 @@
-// The fault `corruption`. It follows the liveness phase, because a replica that withdraws in a storm could take the last quorum with it.
+// The fault `corruption`. It follows the liveness phase, because a replica that withdraws in a storm could take the
+// last quorum with it.
 import { corrupted, isCorrupt } from "../checkers/divergence.ts";
 import type { Datagram } from "../world/datagram.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
@@ -10,7 +11,10 @@ const RULE = "a replica that differs from a majority withdraws until its state f
 /** Time limit for the verdict, in sync intervals. */
 const VERDICT_INTERVALS = 15;
 
-/** Corrupts one replica of a healthy cluster, checks that it withdraws also after a restart, and replaces its state file. */
+/**
+ * Corrupts one replica of a healthy cluster, checks that it withdraws also after a restart, and replaces its state
+ * file.
+ */
 export function corruptOneReplica(drill: Drill): void {
   const { world, driver, driver: { hosts } } = drill;
   const host = hosts[world.events % hosts.length]!;
@@ -18,7 +22,8 @@ export function corruptOneReplica(drill: Drill): void {
   if (hosts.length < 3 || !victim!.state.rules.checksumsWholeState) return;
   const intervalMs = host.options.settings.syncIntervalMs;
   victim!.state.restore(corrupted(victim!.state.save()));
-  // Move on to a new instance: each gets only one checksum, and the current one may have been computed before the damage.
+  // Move on to a new instance: each gets only one checksum, and the current one may have been computed before the
+  // damage.
   driver.write();
   // A removal that the storm has requested may still be chosen.
   const hasRetired = () => hosts.some(({ retired }) => retired);

@@ -13,7 +13,8 @@ export function fillDisks(drill: Drill): void {
   const first = names[0]!;
   const { state: { quota = 0 }, settings } = drill.node(first)!;
   if (quota < FREE_BYTES) return;
-  // First delete the large value of the fault `links`. It and its segments would not fit on the small disks of this drill.
+  // First delete the large value of the fault `links`. It and its segments would not fit on the small disks of this
+  // drill.
   drill.transact(first, { op: "delete", key: "large" });
   drill.wait(settings.syncIntervalMs);
   const disks = names.map((name) => world.hosts.get(name)!.segments);

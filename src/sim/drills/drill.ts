@@ -35,8 +35,8 @@ export interface Driver {
 export class Interruption extends Error {}
 
 /**
- * Scripts one ordinary event on a cluster that has recovered from its storm. The network is reliable here, so a drill can demand results
- * and deadlines that random faults would excuse.
+ * Scripts one ordinary event on a cluster that has recovered from its storm. The network is reliable here, so a drill
+ * can demand results and deadlines that random faults would excuse.
  */
 export class Drill {
   /** The node whose links are slow, if any. */

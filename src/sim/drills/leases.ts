@@ -10,7 +10,8 @@ export function pauseMajority(drill: Drill): void {
   const lease = "paused";
   const ttlMs = 2000;
   const roundTripMs = (name: string) => drill.node(name)!.heartbeats.roundTrips.quorumMs;
-  // Skip the drill if the storm has raised a node's round-trip estimate. It would take a pause this short for a slow decision.
+  // Skip the drill if the storm has raised a node's round-trip estimate. It would take a pause this short for a slow
+  // decision.
   if (names.some((name) => isRaisedByStorm(roundTripMs(name), ttlMs / 100, MAX_ROUND_TRIP_MS))) return;
   if (drill.transact(names[0]!, { op: "grant", lease, ttlMs })?.outcome !== "chosen") return;
   drill.wait(ttlMs / 10);
@@ -26,7 +27,10 @@ export function pauseMajority(drill: Drill): void {
   );
 }
 
-/** Restarts the members in turn, each more often than a lease lasts. That lease must end, and so must all those of the storm. */
+/**
+ * Restarts the members in turn, each more often than a lease lasts. That lease must end, and so must all those of the
+ * storm.
+ */
 export function restartInTurn(drill: Drill): void {
   const { names, world } = drill;
   const ttlMs = 4000;

@@ -2,7 +2,10 @@
 import { isRaisedByStorm } from "../storms/timeout_allowance.ts";
 import type { Drill } from "./drill.ts";
 
-/** A follower's takeover timer lasts up to ten retransmission timeouts, its last wait for the leader five, and its round one. */
+/**
+ * A follower's takeover timer lasts up to ten retransmission timeouts, its last wait for the leader five, and its round
+ * one.
+ */
 const TAKEOVER_TIMEOUTS = 16;
 /** A third of `takeoverMs`, which applies when nothing has been acknowledged. */
 const WATCH_LIMIT_MS = 1000;
@@ -32,7 +35,8 @@ export function operateDistantNode(drill: Drill): void {
   const rule = "an operator's request succeeds through any node that serves writes";
   drill.slowNode = distant;
   underLoad(drill, near, () => {
-    // Skip the drill for a strategy that neither forwards nor redirects, because it starves every request of a distant node.
+    // Skip the drill for a strategy that neither forwards nor redirects, because it starves every request of a distant
+    // node.
     const node = drill.node(distant)!;
     if (!("forwardsTo" in node || node.leaseStatus().mode === "master")) return;
     const instanceNumber = drill.node(near)!.instanceNumber + 1_000_000;

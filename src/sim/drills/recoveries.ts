@@ -26,7 +26,10 @@ export function startWithoutMostDisks(drill: Drill): void {
   for (const node of running) drill.step({ kind: "restart", node });
 }
 
-/** Restarts the other nodes beside a recovered copy of the first: at another address, as an exercise, and then at its own. */
+/**
+ * Restarts the other nodes beside a recovered copy of the first: at another address, as an exercise, and then at its
+ * own.
+ */
 export function recoverOneNode(drill: Drill): void {
   const { names, names: [node = ""], world } = drill;
   // Datagrams are routed by name, so an empty node outside the cluster would join the copy, whatever its address.

@@ -5,8 +5,8 @@ import type { Drill } from "./drill.ts";
 const MAX_SESSIONS = 20;
 
 /**
- * Fills the session table, brings a session in through the reserve for renewals, and reuses it for a write. The client also asks a node
- * that has missed the renewal. `OutcomeChecker` judges the answers.
+ * Fills the session table, brings a session in through the reserve for renewals, and reuses it for a write. The client
+ * also asks a node that has missed the renewal. `OutcomeChecker` judges the answers.
  */
 export function reuseRenewalSession(drill: Drill): void {
   const { names } = drill;

@@ -19,7 +19,10 @@ export const RULES = {
   arrives: "while TCP is blocked, large messages travel in datagrams",
 } as const;
 
-/** Writes a large value between small ones, then two more while a node is down, one of them with TCP blocked. That node then catches up. */
+/**
+ * Writes a large value between small ones, then two more while a node is down, one of them with TCP blocked. That node
+ * then catches up.
+ */
 export function useSlowLinks(drill: Drill): void {
   const { names, world } = drill;
   const { options, settings, sizes, state: { quota = 0 } } = drill.node(names[0]!)!;

@@ -1,15 +1,21 @@
-// A drill of catching up under continuous writes. The liveness phase cannot test that, because any transfer outlasts its few writes.
+// A drill of catching up under continuous writes. The liveness phase cannot test that, because any transfer outlasts
+// its few writes.
 import type { Step } from "../../node/state/store/steps.ts";
 import type { Drill } from "./drill.ts";
 
 /** An upper bound on the weight of a short new key, including its share of an instance's overhead. */
 const KEY_WEIGHT = 200;
 const MISSED_WRITES = 6;
-/** A page holds 1.5 times as many keys as a write adds, so a correct node needs about a third of this number of pages. */
+/**
+ * A page holds 1.5 times as many keys as a write adds, so a correct node needs about a third of this number of pages.
+ */
 const MAX_PAGES = 40;
 const PAGE_LIMIT_MS = 10_000;
 
-/** Restarts a node that has missed some writes. With each page that it gets, one write appends nearly a slice of new keys. */
+/**
+ * Restarts a node that has missed some writes. With each page that it gets, one write appends nearly a slice of new
+ * keys.
+ */
 export function catchUpUnderLoad(drill: Drill): void {
   const { names } = drill;
   const writer = names[0]!;

@@ -13,10 +13,12 @@ import type { Plan, Span } from "./fault_profile.ts";
  * - `corruption`: after the cluster has recovered, the state of one replica changes.
  * - `disks`: other programs take the free disk space for a while, and finally new keys fill small disks.
  * - `files`: configurations temporarily disagree about the initial members.
- * - `hosts`: disks are cloned, nodes move, a node of an earlier cluster returns, or a majority is lost. Some storms have this anyway.
+ * - `hosts`: disks are cloned, nodes move, a node of an earlier cluster returns, or a majority is lost. Some storms
+ *   have this anyway.
  * - `links`: uplinks are slow and have queues, TCP is blocked for a while, and some values are large.
  * - `load`: the network is fast, and faults strike while one node gets a stream of writes and reads.
- * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a stream of writes.
+ * - `log`: hosts keep change logs with tiny segments, as in some storms anyway, and crash or lose their disks in a
+ *   stream of writes.
  * - `operator`: instances are skipped, lease windows differ, volumes are left out, and the wrong member is removed.
  * - `store`: further clients use transactions, prefix reads and key leases.
  * - `versions`: nodes start at protocol version 1, are upgraded, and are sometimes downgraded.

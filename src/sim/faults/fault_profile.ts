@@ -53,11 +53,17 @@ interface NodeFault<Kind> {
 
 /** A fault that ends after a while. */
 export type Fault =
-  /** A clone of the first node takes the other named peers and clients from it. `move` and `lose_majority` hit all named nodes. */
+  /**
+   * A clone of the first node takes the other named peers and clients from it. `move` and `lose_majority` hit all named
+   * nodes.
+   */
   | NodeFault<"clone" | "stray" | "move" | "lose_majority">
   | NodeFault<"crash" | "stop" | "pause" | "suspend" | "disk" | "rot" | "spoil" | "put_back" | "wipe" | "remove">
   | { readonly kind: "cut"; readonly connections: readonly (readonly [string, string])[]; readonly forMs: number }
-  /** An operator's action on the first node. `unmount` spares only that node; `remove_wrong` wipes the second one before. */
+  /**
+   * An operator's action on the first node. `unmount` spares only that node; `remove_wrong` wipes the second one
+   * before.
+   */
   | NodeFault<"skip" | "unmount" | "remove_wrong">
   /** Installs another release, with `forMs` of downtime. */
   | NodeFault<"install"> & { readonly program: Program }
@@ -146,7 +152,8 @@ export function drawChurn(
     if (highChurn && fromMs === 0 && index === 0) {
       return { atMs: random.wait(20), fault: { kind: "remove", names: [random.pick(nodes)], forMs: stormMs } };
     }
-    // Half of these faults come soon after the fork, because the nodes quickly leave the state that the search has forked from.
+    // Half of these faults come soon after the fork, because the nodes quickly leave the state that the search has
+    // forked from.
     const isSoon = random.chance(0.5);
     const atMs = isSoon ? fromMs + random.wait(random.pick([5, 50, 500])) : random.between(fromMs, stormMs);
     const forMs = random.pick([1, 5, 50, 500, 4000]) * random.between(0.5, 1.5);

@@ -29,7 +29,10 @@ function currentState(host: Host): NodeState | null {
   return state?.snapshot.clusterId === EARLIER_CLUSTER ? null : state;
 }
 
-/** Returns the reference chain. While configurations may bootstrap separate clusters there is none, and any disk may be the only record. */
+/**
+ * Returns the reference chain. While configurations may bootstrap separate clusters there is none, and any disk may be
+ * the only record.
+ */
 export function chainOf({ options: { apart, chain } }: World): TrueChain | undefined {
   return apart === undefined ? chain : apart.commonChain;
 }
@@ -59,7 +62,10 @@ function activeMemberLists(world: World): readonly MemberList[] {
   return known.length === 0 ? [[]] : known.sort((a, b) => a[0] - b[0]).map(([, members]) => members);
 }
 
-/** Whether the disk records every member's storage ID, including its own at its address. A rolled-back or cloned disk counts as lost. */
+/**
+ * Whether the disk records every member's storage ID, including its own at its address. A rolled-back or cloned disk
+ * counts as lost.
+ */
 function isSettled(host: Host): boolean {
   if (isRolledBack(host) || host.isCloned) return false;
   const state = durableState(host);
@@ -109,7 +115,8 @@ function mayBootstrap(host: Host): boolean {
  */
 export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   if (chainOf(world) === undefined) return false;
-  // Keep the disk of a cloned node: `ApartChecker` tracks one cluster per name, and the empty host could join another than its clone.
+  // Keep the disk of a cloned node: `ApartChecker` tracks one cluster per name, and the empty host could join another
+  // than its clone.
   if (world.options.apart && world.twins.get(name)?.event.kind === "clone") return false;
   const hosts = [...world.hosts.values()];
   const bootstrapping = hosts.filter((host) => host.name === name ? !host.joins : mayBootstrap(host));
@@ -128,7 +135,10 @@ export function mayLoseDisk(name: string, world: World, leaving: ReadonlySet<str
   });
 }
 
-/** Whether the host's disk may be cloned. The clone may end up with the seat, so the cluster must tolerate losing that disk. */
+/**
+ * Whether the host's disk may be cloned. The clone may end up with the seat, so the cluster must tolerate losing that
+ * disk.
+ */
 export function mayCopyDisk(name: string, world: World, leaving: ReadonlySet<string>): boolean {
   const host = world.hosts.get(name)!;
   return isSettled(host) && durableState(host)!.snapshot.clusterId !== undefined && mayLoseDisk(name, world, leaving);

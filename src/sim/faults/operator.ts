@@ -55,7 +55,10 @@ export function operate(
   return [{ kind: "crash", node: other }, { kind: "wipe", node: other }, ...requests];
 }
 
-/** Returns the events that give all volumes back. They also drop the join requests of the empty nodes: two late ones would look like a live node. */
+/**
+ * Returns the events that give all volumes back. They also drop the join requests of the empty nodes: two late ones
+ * would look like a live node.
+ */
 export function remount(world: World): WorldEvent[] {
   const hosts = [...world.hosts.values()];
   const empty = hosts.filter(({ volume }) => volume !== null);

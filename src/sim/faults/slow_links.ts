@@ -1,4 +1,5 @@
-// The fault `links`: uplinks have a bandwidth and a queue, a firewall blocks TCP for a while, and some values are large.
+// The fault `links`: uplinks have a bandwidth and a queue, a firewall blocks TCP for a while, and some values are
+// large.
 import { Random } from "../../machine/random.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
@@ -9,8 +10,8 @@ import type { Planned } from "../world/events.ts";
 
 const WRITES = 8;
 /**
- * Value sizes that cover the three ways to travel: in a plain accept, in a streamed accept, and ahead of the accept. None fits in the tiny
- * store of the fault `store`, so none can fill it.
+ * Value sizes that cover the three ways to travel: in a plain accept, in a streamed accept, and ahead of the accept.
+ * None fits in the tiny store of the fault `store`, so none can fill it.
  */
 const VALUE_UNITS = [2100, 3500, 3500, 20_000, 20_000, 70_000];
 /** Texts to pad values with. They test that chunks survive JSON escapes and a cut through a surrogate pair. */

@@ -1,4 +1,5 @@
-// The fault `load`: on a fast network, one node gets a stream of requests while a fault strikes. Only such load activates `Thrifty`.
+// The fault `load`: on a fast network, one node gets a stream of requests while a fault strikes. Only such load
+// activates `Thrifty`.
 import { Random } from "../../machine/random.ts";
 import { NODE_TIMEOUT_MS } from "../world/client.ts";
 import type { WorldEvent } from "../world/events.ts";

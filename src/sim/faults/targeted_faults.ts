@@ -50,7 +50,9 @@ export class LeaseTargeting {
   #lossyUntilMs = new Map<string, number>();
   /** Receives no prepare or accept during the first lease window, so it learns the master from snapshots. */
   #spectator: string | null;
-  /** Receives only promises and late votes for a while, so the others complete its election and learn its lease first. */
+  /**
+   * Receives only promises and late votes for a while, so the others complete its election and learn its lease first.
+   */
   readonly #laggard: { readonly name: string; readonly votesAtMs: number } | null;
   #known = new Map<string, { readonly holder: string; readonly untilMs: number } | null>();
 

@@ -46,7 +46,10 @@ export class Moves {
     readonly wipes: readonly number[];
   }[];
 
-  /** Registers each node's restart, tick, timer and wipe moves. Moves that deliver a message are registered later, by `deliver`. */
+  /**
+   * Registers each node's restart, tick, timer and wipe moves. Moves that deliver a message are registered later, by
+   * `deliver`.
+   */
   constructor(readonly model: Model) {
     const { nodes, bounds: { numbers, losses, ticks } } = model;
     this.ofNodes = nodes.map((node) => ({

@@ -43,7 +43,9 @@ class NoHeartbeats extends Heartbeats {
 /** The time-based quorum check is disabled, because the search decides who proposes. */
 const PARTS = { Heartbeats: NoHeartbeats, QuorumCheck: DisabledQuorumCheck, Bootstrap: SingleClusterBootstrap };
 
-/** Lets the search decide when a node proposes. This covers every order in which clients and timers could trigger it. */
+/**
+ * Lets the search decide when a node proposes. This covers every order in which clients and timers could trigger it.
+ */
 export function SearchDriven<B extends Constructor<ReplicatedValue & Resolving>>(Base: B, plan: Plan): B {
   const { bootstraps = false, bounds: { numbers, instances } } = plan;
   const end = bootstraps ? instances : 1 + instances;

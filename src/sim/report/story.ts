@@ -136,7 +136,9 @@ export function tellStory(plot: Plot, style: Style = PLAIN_STYLE): string[] {
   return lines;
 }
 
-/** Says what was lost, and where each node is when the liveness phase gives up. That shows what a strategy left undone. */
+/**
+ * Says what was lost, and where each node is when the liveness phase gives up. That shows what a strategy left undone.
+ */
 function describeStall(schedule: Schedule, subject: Subject): { lost: string[]; stuck: string[] } {
   const replay = new Replay(schedule, subject);
   for (const event of schedule.events) replay.step(event);
@@ -151,7 +153,10 @@ function describeStall(schedule: Schedule, subject: Subject): { lost: string[]; 
   return { lost, stuck: ["The nodes are stuck like this:", ...lines] };
 }
 
-/** Lists the last lost messages. Heartbeats and the like are sent again anyway, so they appear only if nothing else was lost. */
+/**
+ * Lists the last lost messages. Heartbeats and the like are sent again anyway, so they appear only if nothing else was
+ * lost.
+ */
 function describeLosses(letters: readonly Letter[]): string[] {
   const ofRounds = letters.filter(({ type }) => ROUND_TYPES.includes(type));
   const listed = ofRounds.length > 0 ? ofRounds : letters;

@@ -1,11 +1,12 @@
 /**
- * A run as JSON Lines: one JSON object per line, names in snake_case, times in milliseconds of true time. The same seed gives the same
- * bytes. Proposal IDs and entries look as they do in datagrams.
+ * A run as JSON Lines: one JSON object per line, names in snake_case, times in milliseconds of true time. The same seed
+ * gives the same bytes. Proposal IDs and entries look as they do in datagrams.
  *
- * The first line says what was run:
+ * The first line says what was run (the examples are wrapped here):
  *
  * ```json
- * {"trace":1,"seed":7,"bug":null,"chance":[[0,7]],"founded":true,"nodes":[{"node":"A","joins":false,"clock_rate":1.01,"clock_offset_ms":5}]}
+ * {"trace":1,"seed":7,"bug":null,"chance":[[0,7]],"founded":true,
+ *  "nodes":[{"node":"A","joins":false,"clock_rate":1.01,"clock_offset_ms":5}]}
  * ```
  *
  * - `trace`: the version of this schema;
@@ -24,16 +25,17 @@
  * Then comes a line for each event, in order:
  *
  * ```json
- * {"event":3,"at_ms":0.8,"kind":"deliver","datagram":{"from":"A","to":"B","type":"prepare","text":"{...}","sent_at":2},"nodes":{}}
+ * {"event":3,"at_ms":0.8,"kind":"deliver",
+ *  "datagram":{"from":"A","to":"B","type":"prepare","text":"{...}","sent_at":2},"nodes":{}}
  * ```
  *
  * - `event`: its number, from 1;
- * - `kind`: what happened, with the keys of `WorldEvent`: `deliver`, `duplicate` and `drop` have a `datagram`, the others name a `node`, a
- *   `client`, or both ends of a connection;
- * - `datagram`: `text` is what is on the wire, `sent_at` the event that sent it, 0 for the start; `again`, beside it: the same
- *   datagram arrives once more later, and no event says that it was duplicated;
- * - `nodes`: the nodes that the event has changed, each with its durable state as it has it in memory (`instance_number`, `members`,
- *   `machine`, `promised_id`, `accepted_id`, `accepted_value`), or null if it is down.
+ * - `kind`: what happened, with the keys of `WorldEvent`: `deliver`, `duplicate` and `drop` have a `datagram`, the
+ *   others name a `node`, a `client`, or both ends of a connection;
+ * - `datagram`: `text` is what is on the wire, `sent_at` the event that sent it, 0 for the start; `again`, beside it:
+ *   the same datagram arrives once more later, and no event says that it was duplicated;
+ * - `nodes`: the nodes that the event has changed, each with its durable state as it has it in memory
+ *   (`instance_number`, `members`, `machine`, `promised_id`, `accepted_id`, `accepted_value`), or null if it is down.
  *
  * The last line gives the verdict:
  *

@@ -1,5 +1,5 @@
-// A run as plain data, without its random numbers. Datagrams are identified by their properties, not by number. So the events can be played
-// on another cluster, for example without a bug.
+// A run as plain data, without its random numbers. Datagrams are identified by their properties, not by number. So the
+// events can be played on another cluster, for example without a bug.
 import type { Cluster } from "../world/cluster.ts";
 import type { Datagram } from "../world/datagram.ts";
 import type { Violation, WorldEvent } from "../world/events.ts";

@@ -1,5 +1,5 @@
-// Shortens a run to the few events that break a rule. It uses delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
-// Failure-Inducing Input", 2002), after some larger simplifications.
+// Shortens a run to the few events that break a rule. It uses delta debugging (Zeller and Hildebrandt, "Simplifying and
+// Isolating Failure-Inducing Input", 2002), after some larger simplifications.
 import type { Violation } from "../world/events.ts";
 import { replay } from "./replay.ts";
 import type { Schedule } from "./schedule.ts";
@@ -30,8 +30,8 @@ const PAIRS_UP_TO = 40;
 /**
  * Shortens a recorded run; returns `null` if the replay does not show the violation. The result is deterministic.
  *
- * `maxReplayedEvents` limits the work. When it is reached, the result so far is returned. With a `control`, which has no bug, a shorter
- * run counts only if the control survives it.
+ * `maxReplayedEvents` limits the work. When it is reached, the result so far is returned. With a `control`, which has
+ * no bug, a shorter run counts only if the control survives it.
  */
 export function shrink(
   recorded: Schedule,

@@ -28,8 +28,8 @@ export function clientForEachCall(schedule: Schedule): Schedule | null {
 }
 
 /**
- * Makes requests arrive immediately. Variants: at the last arrival of each request, at the first, at each of them, or at each of them from
- * a new client.
+ * Makes requests arrive immediately. Variants: at the last arrival of each request, at the first, at each of them, or
+ * at each of them from a new client.
  */
 export function callOnArrival(which: "last" | "first" | "each" | "apart"): (schedule: Schedule) => Schedule | null {
   return (schedule) => {

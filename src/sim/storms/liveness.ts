@@ -138,7 +138,8 @@ export class LivenessPhase implements Scheduler {
     const endMs = world.nowMs + limitMs / slowest;
     let lastEvent = world.events + limitEvents;
     while (world.violation === null && !condition()) {
-      // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still applies.
+      // A moved node waits until its old process counts as stopped. That is no livelock, and the time limit still
+      // applies.
       for (const { node } of world.hosts.values()) {
         if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
@@ -228,13 +229,16 @@ export class LivenessPhase implements Scheduler {
       this.#step({ kind: "crash", node });
       this.#step({ kind: "configure", node, founders });
     }
-    // A node that has voted keeps its wrong list. Only a heartbeat shows that its file was corrected, and release 0.1 has none.
+    // A node that has voted keeps its wrong list. Only a heartbeat shows that its file was corrected, and release 0.1
+    // has none.
     const keepsWrongList = ({ node }: Host): boolean =>
       node !== null && node.state.members.names.join() !== founders.join();
     if (this.world.options.apart?.founded.size === 0) this.#upgradeAll(keepsWrongList);
   }
 
-  /** Installs the newest release everywhere if some host needs that: by default, once the protocol upgrade has begun. */
+  /**
+   * Installs the newest release everywhere if some host needs that: by default, once the protocol upgrade has begun.
+   */
   #upgradeAll(isNeededBy: (host: Host) => boolean = needsNewest): void {
     const hosts = [...this.world.hosts.values()];
     const old = hosts.filter(({ program }) => program === "first");
@@ -255,8 +259,8 @@ export class LivenessPhase implements Scheduler {
     const mayStay = lost.length > 0 && this.subject.losesForGood !== false &&
       [...world.hosts.values()].every(({ program }) => program === "newest");
     this.#connected = mayStay ? connectedMajority(world) : null;
-    // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough. The same holds for
-    // a node that follows an earlier cluster while the live cluster has no ID yet.
+    // A node that has restarted or moved needs a majority to confirm it, so a link to the proposer is not enough. The
+    // same holds for a node that follows an earlier cluster while the live cluster has no ID yet.
     const needsMajority = ({ node }: Host) =>
       node?.voter.status === "recovering" ||
       (node?.identity.isSearching && node.state.clusterId !== undefined &&
@@ -323,7 +327,10 @@ export class LivenessPhase implements Scheduler {
     }
   }
 
-  /** Returns whether all nodes can vote in the same instance. It stops a state machine's timers, which may never let them rest. */
+  /**
+   * Returns whether all nodes can vote in the same instance. It stops a state machine's timers, which may never let
+   * them rest.
+   */
   #converged(): boolean {
     for (const { node } of this.subject.createMachine ? this.world.hosts.values() : []) {
       if (node !== null) node.proposals[HOLDS] ??= () => false;

@@ -18,7 +18,9 @@ const TTLS_MS = [30, 300, 2000];
 /** Draws an update when it is due, so that it can refer to the state at that time. `null` stands for a prefix read. */
 type Draw = (store: Store | null) => Omit<Update, "session"> | null;
 
-/** Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them. */
+/**
+ * Sends transactions, prefix reads, watches and lease operations without waiting for answers. The checkers judge them.
+ */
 export class StoreWorkload {
   #random = new Random(0);
   #watchRandom = new Random(0);
@@ -68,7 +70,9 @@ export class StoreWorkload {
     }
   }
 
-  /** Sends a request for changes to one node, starting near the position of another, which may be ahead of it or behind. */
+  /**
+   * Sends a request for changes to one node, starting near the position of another, which may be ahead of it or behind.
+   */
   #watch(atMs: number): void {
     const random = this.#watchRandom;
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);

@@ -44,7 +44,10 @@ const BOOTSTRAPPED_RATE = 0.7;
 /** Fraction of storms with the fault `store` whose session table is soon full. */
 const CROWDED_RATE = 0.2;
 
-/** Fraction of storms whose hosts keep change logs without the fault `log`. A custom class of hosts may expect whole states. */
+/**
+ * Fraction of storms whose hosts keep change logs without the fault `log`. A custom class of hosts may expect whole
+ * states.
+ */
 const LOG_RATE = 0.4;
 
 const CLIENTS = 4;
@@ -92,7 +95,8 @@ export class Storm implements Scheduler {
     const joining = subject.joining ?? Number(subject.nodes === undefined && this.#random.chance(JOIN_RATE));
     this.nodes = ["A", "B", "C", "D", "E", "F", "G", "H"].slice(0, initialCount + joining);
     this.#profile = subject.aimed ? drawMildProfile(this.#random) : drawProfile(this.#random);
-    // `load` needs a fast network, so only some seeds get it. The other kinds of faults need their share of bad networks.
+    // `load` needs a fast network, so only some seeds get it. The other kinds of faults need their share of bad
+    // networks.
     this.#hasLoad = !subject.createMachine && subject.faults?.[genes.seed % subject.faults.length] === "load";
     if (this.#hasLoad) this.#profile = drawFastProfile(this.#random);
     this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;

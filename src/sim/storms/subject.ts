@@ -19,7 +19,10 @@ export interface Subject {
   readonly lateVotes?: "at random" | "for one node";
   /** Whether every storm has many lost disks and changes of members. */
   readonly restless?: boolean;
-  /** Whether to run without rollback detection and faults of whole hosts, unless `faults` asks for them. They would hide planted bugs. */
+  /**
+   * Whether to run without rollback detection and faults of whole hosts, unless `faults` asks for them. They would hide
+   * planted bugs.
+   */
   readonly bare?: boolean;
   /**
    * With the fault `store`: whether the session table is soon full. By default the seed decides.
@@ -48,7 +51,10 @@ export interface Subject {
   readonly founded?: boolean;
   /** Creates the state machine. The default is `Values`. */
   readonly createMachine?: () => StateMachine;
-  /** Generates a command for the state machine in the given state: its collections, if it is keyed. By default clients write numbers. */
+  /**
+   * Generates a command for the state machine in the given state: its collections, if it is keyed. By default clients
+   * write numbers.
+   */
   readonly sample?: (random: () => number, state: unknown, version?: number) => string;
   /** Throws if the state violates an invariant of this version of the state machine. */
   readonly check?: (state: unknown, version?: number) => void;
@@ -59,7 +65,8 @@ export interface Subject {
    */
   readonly describeError?: (error: unknown) => string;
   /**
-   * Interrupts a call of the state machine at its time limit. Returns whether the call ended by itself before the limit.
+   * Interrupts a call of the state machine at its time limit. Returns whether the call ended by itself before the
+   * limit.
    *
    * @internal
    */

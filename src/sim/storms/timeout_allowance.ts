@@ -12,7 +12,9 @@ export const MAX_TIMEOUT_MS: number = STORM_SETTINGS.retransmitMaxMs;
 /** The estimate of the round trip that leads to that timeout. */
 export const MAX_ROUND_TRIP_MS: number = 0.8 * MAX_TIMEOUT_MS;
 
-/** How many retransmission timeouts a node needs to notice a lost quorum: three unanswered requests, plus their jitter. */
+/**
+ * How many retransmission timeouts a node needs to notice a lost quorum: three unanswered requests, plus their jitter.
+ */
 const RESENDS_TO_NOTICE = 4;
 
 /** Returns how much longer than usual these running nodes may take to notice that they reach no quorum. */

@@ -17,7 +17,9 @@ export class Bandwidth {
 
   constructor(public bytesPerMs: number, private readonly queueMs: number = 200) {}
 
-  /** Like `delayMs`, for a datagram. Clients are on another network, so their requests and responses are not delayed. */
+  /**
+   * Like `delayMs`, for a datagram. Clients are on another network, so their requests and responses are not delayed.
+   */
   delayOf({ from, to, content }: Datagram, nowMs: number): number | null {
     return content.kind === "peer" ? this.delayMs(from, to, content.message, nowMs) : 0;
   }

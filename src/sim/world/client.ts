@@ -140,7 +140,8 @@ export class SimClient {
   }
 
   #proposed(operation: ClientOperation, { outcome, instanceNumber, text }: ProposedResult, now: number): void {
-    // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full table or disk.
+    // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full table or
+    // disk.
     if (outcome === "unknown" || text?.startsWith(NO_ROOM) || text?.includes(" short of disk space")) {
       this.#session = null;
       return this.#finish({ type: "unknown" }, null);

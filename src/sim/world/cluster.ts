@@ -142,7 +142,10 @@ export function worldOf(
   };
 }
 
-/** Real durations would make a storm irreproducible. Instead, every third call counts as slow, so that nodes share its output. */
+/**
+ * Real durations would make a storm irreproducible. Instead, every third call counts as slow, so that nodes share its
+ * output.
+ */
 function simulatedDurations({ endsInTime }: Subject): NonNullable<NodeOptions["runWithin"]> {
   let calls = 0;
   return (limitMs, run) => {

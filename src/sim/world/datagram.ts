@@ -22,8 +22,8 @@ export class Datagram {
   #sent: string | null = null;
 
   /**
-   * `id` is its number in this world. `from` and `to` are names of nodes or addresses of clients. `type` is the type of a message, or
-   * `requests` or `responses`.
+   * `id` is its number in this world. `from` and `to` are names of nodes or addresses of clients. `type` is the type of
+   * a message, or `requests` or `responses`.
    */
   constructor(
     readonly id: number,

@@ -1,4 +1,5 @@
-// The simulated disk. A save overwrites copies of the state, as in the real file. A crash may lose or tear what is not durable yet.
+// The simulated disk. A save overwrites copies of the state, as in the real file. A crash may lose or tear what is not
+// durable yet.
 import { newestSave, pairOf } from "../../node/replica/state_copies.ts";
 import type { Random } from "../../machine/random.ts";
 
@@ -128,7 +129,10 @@ export class SimDisk {
     this.#durable = new Save(text.slice(0, at) + flipped + text.slice(at + 1));
   }
 
-  /** Damages one copy of the newest state. Returns `false` if a copy is damaged already, which lasts until a start rewrites the file. */
+  /**
+   * Damages one copy of the newest state. Returns `false` if a copy is damaged already, which lasts until a start
+   * rewrites the file.
+   */
   spoil(): boolean {
     if (this.#isSpoiled || this.rotten) return false;
     const place = this.#copies.findIndex((copy) => copy?.save === this.#lastSave);

@@ -5,7 +5,10 @@ interface Entry<T> {
   readonly item: T;
 }
 
-/** Returns items in the order of their time. Items with the same time are returned in the order in which they were added. */
+/**
+ * Returns items in the order of their time. Items with the same time are returned in the order in which they were
+ * added.
+ */
 export class EventQueue<T> {
   #heap: Entry<T>[] = [];
   #count = 0;

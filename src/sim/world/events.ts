@@ -56,7 +56,10 @@ export type WorldEvent =
   | { readonly kind: "configure"; readonly node: string; readonly founders: readonly string[] }
   /** A stopped node gets a new address. */
   | { readonly kind: "move"; readonly node: string }
-  /** A copy of a node's disk starts at another address. The peers and clients in `alone` reach only the copy, and those in `shared` both. */
+  /**
+   * A copy of a node's disk starts at another address. The peers and clients in `alone` reach only the copy, and those
+   * in `shared` both.
+   */
   | {
     readonly kind: "clone";
     readonly node: string;

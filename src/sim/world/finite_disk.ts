@@ -20,12 +20,18 @@ interface Host {
 /** How long another program takes the free space of a disk, or leaves it alone. */
 const PERIOD_MS = 300;
 
-/** Returns the options for the node of a host with a finite disk. It gets its own sizes, because measurements change them. */
+/**
+ * Returns the options for the node of a host with a finite disk. It gets its own sizes, because measurements change
+ * them.
+ */
 export function finiteDisk(host: Host): Pick<NodeOptions, "sizes" | "measureRoom"> {
   return { sizes: { ...host.options.sizes ?? DEFAULT_SIZES }, measureRoom: () => measureDisk(host) };
 }
 
-/** Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no room for growth half of the time. */
+/**
+ * Measures a simulated disk as a server does. Until `sharedUntilMs`, another program leaves no room for growth half of
+ * the time.
+ */
 function measureDisk({ node, segments, options }: Host): { resource: string; spareWeight: number } {
   const nowMs = options.trueNow();
   const ownBytes = segments.bytes;

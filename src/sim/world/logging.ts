@@ -50,8 +50,8 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
 }
 
 /**
- * Returns sizes that grow with the store. A user's commands may write thousands of items, whose transfer in tiny pieces would look like a
- * livelock.
+ * Returns sizes that grow with the store. A user's commands may write thousands of items, whose transfer in tiny pieces
+ * would look like a livelock.
  */
 export function growingSizes(sizes: Sizes, weight: () => number): Sizes {
   const grown = (name: "slice" | "segment" | "tail") => ({

@@ -64,7 +64,10 @@ export class Observer {
     host.retired = true;
   }
 
-  /** Makes the checkers forget a cloned node's promises and instances. They track one disk per name, and its two disks differ. */
+  /**
+   * Makes the checkers forget a cloned node's promises and instances. They track one disk per name, and its two disks
+   * differ.
+   */
   #forgetIfCloned(name: string): void {
     if (this.hosts.get(name)!.isCloned) this.check((checker) => checker.lost?.(name));
   }

@@ -18,8 +18,8 @@ import {
 export type Program = "first" | "newest";
 
 /**
- * Returns whether a node at this protocol version may skip the rollback check, because a peer may be too old to answer. Only the hosts of a
- * storm with old releases name their program.
+ * Returns whether a node at this protocol version may skip the rollback check, because a peer may be too old to answer.
+ * Only the hosts of a storm with old releases name their program.
  */
 export function maySkipRollbackCheck(hosts: readonly { readonly program?: Program }[], version: number): boolean {
   return version === 1 && hosts.some(({ program }) => program !== undefined);

@@ -10,7 +10,8 @@ const MAX_STATE_BYTES = 2000;
 
 /** Gives the state a small store, and with `crowded` a session table that grows like a server's but is soon full. */
 export function withSmallLimits(state: ChainState, crowded: boolean): ChainState {
-  // The store is small in every protocol version. If an upgrade lowered the limit, it could leave the store full for good.
+  // The store is small in every protocol version. If an upgrade lowered the limit, it could leave the store full for
+  // good.
   const shrink = (rules: Rules): Rules => (
     { ...rules, maxStateBytes: MAX_STATE_BYTES, ...(crowded && rules.hasTransactions && CROWDED) }
   );

@@ -25,7 +25,9 @@ export class Timers {
     return timer !== undefined;
   }
 
-  /** Postpones a node's timers after a suspension, because they use the monotonic clock, which stood still meanwhile. */
+  /**
+   * Postpones a node's timers after a suspension, because they use the monotonic clock, which stood still meanwhile.
+   */
   delay(node: string, sleptMs: number): void {
     if (sleptMs === 0) return;
     for (const [name, { dueMs, fire }] of this.of(node)) this.set(node, name, dueMs + sleptMs, fire);

@@ -9,12 +9,18 @@ import { Host } from "./host.ts";
 /** The ID of the earlier cluster. The checkers follow only the live one. */
 export const EARLIER_CLUSTER = "earlier";
 
-/** Runs beside the host of the same name, and receives its messages. Its saves are immediate, and it has no faults of its own. */
+/**
+ * Runs beside the host of the same name, and receives its messages. Its saves are immediate, and it has no faults of
+ * its own.
+ */
 export class Twin {
   /** The twin's own host, at another address. */
   readonly host: Host;
 
-  /** `outside` performs the effects of the original host. `announce` receives the twin's announcements, such as its decisions. */
+  /**
+   * `outside` performs the effects of the original host. `announce` receives the twin's announcements, such as its
+   * decisions.
+   */
   constructor(
     readonly event: Extract<WorldEvent, { kind: "clone" | "stray" }>,
     original: Host,
@@ -56,8 +62,8 @@ export class Twin {
 }
 
 /**
- * Returns the state of a node that was cut off in the middle of a proposal, which it will try to finish. With `recoveredAt`, it is
- * the only member, has that address, and names the original's cluster as its predecessor.
+ * Returns the state of a node that was cut off in the middle of a proposal, which it will try to finish. With
+ * `recoveredAt`, it is the only member, has that address, and names the original's cluster as its predecessor.
  */
 function earlierState(
   { name, founders, options, node }: Host,

@@ -21,7 +21,8 @@ const MAX_IMMEDIATE_DELIVERIES = 1000;
 /**
  * A simulated cluster with its network, disks and clients. Only `step` makes something happen.
  *
- * The nodes are the real classes with the real effect loop. Saved states and some of the datagrams use the real formats.
+ * The nodes are the real classes with the real effect loop. Saved states and some of the datagrams use the real
+ * formats.
  */
 export class World {
   /** The time, in milliseconds. */

@@ -38,7 +38,10 @@ export interface WorldOptions {
   readonly shortcuts?: ReadonlySet<Shortcut>;
 }
 
-/** Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat, `fetch` and `slice` in a transfer. */
+/**
+ * Returns a message's type in schedules: `welcome` for the reply to a `join`, `hello` for a heartbeat, `fetch` and
+ * `slice` in a transfer.
+ */
 export function typeOf(message: PeerMessage): string {
   if (message.type === "sync" && message.hello !== undefined) return "hello";
   if (message.type === "sync" && message.flow !== undefined) return Object.keys(message.flow)[0]!;

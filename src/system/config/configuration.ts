@@ -72,8 +72,9 @@ export const builtInConfiguration: ClusterConfiguration = {
 };
 
 /**
- * Loads the file given with `--config`, or `$PAXOS_CONFIG`, or `paxos.json` in the current directory. Without any, reads the
- * PAXOS_* variables, or else returns the built-in configuration. Throws a `ConfigurationError` if the source cannot be used.
+ * Loads the file given with `--config`, or `$PAXOS_CONFIG`, or `paxos.json` in the current directory. Without any,
+ * reads the PAXOS_* variables, or else returns the built-in configuration. Throws a `ConfigurationError` if the source
+ * cannot be used.
  */
 export function loadConfiguration(options: LoadOptions = {}): ClusterConfiguration {
   const { configFile, env = platform.env, readFile = readBytes } = options;
@@ -111,7 +112,10 @@ export function currentNodes({ source, cluster }: ClusterConfiguration): Record<
   return current?.cluster === cluster ? Object.fromEntries(current.nodes) : {};
 }
 
-/** Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of `source`. */
+/**
+ * Parses a configuration, allowing comments and trailing commas. Relative paths are resolved against the directory of
+ * `source`.
+ */
 export function parseConfiguration(text: string, source: string, options: LoadOptions = {}): ClusterConfiguration {
   return validate(parseJson(text, source), options);
 }
@@ -175,8 +179,8 @@ export function nodeAddress(configuration: ClusterConfiguration, name: string): 
 }
 
 /**
- * Returns the default directory for state on this platform. `os` is like `Deno.build.os`. Throws a `ConfigurationError` if an environment
- * variable is missing.
+ * Returns the default directory for state on this platform. `os` is like `Deno.build.os`. Throws a `ConfigurationError`
+ * if an environment variable is missing.
  */
 export function defaultStateDir(os: string, env: Environment): string {
   if (os === "windows") return `${fromEnv(env, "LOCALAPPDATA")}\\paxos`;

@@ -36,7 +36,10 @@ export function variableOf(key: string): string {
   return `PAXOS_${key.replace(/-|(?=[A-Z])/g, "_").toUpperCase()}`;
 }
 
-/** Returns the variable's name and, for a credential's `_FILE` variable, also the name under which it may be given by value. */
+/**
+ * Returns the variable's name and, for a credential's `_FILE` variable, also the name under which it may be given by
+ * value.
+ */
 export function formsOf(variable: string): string[] {
   return [variable, ...BY_VALUE.filter((name) => variable === `${name}_FILE`)];
 }

@@ -12,11 +12,17 @@ export interface JsonDocument {
   readonly source: string;
   /** Paths of duplicate keys, such as `nodes.A`. */
   readonly repeated: ReadonlySet<string>;
-  /** Returns where the key is, such as `paxos.json:7`. For a missing key, this is the line of the object that should have it. */
+  /**
+   * Returns where the key is, such as `paxos.json:7`. For a missing key, this is the line of the object that should
+   * have it.
+   */
   locate(path: string): string;
 }
 
-/** Parses a JSON document with comments and trailing commas. Throws a `ConfigurationError` that names the line if it is invalid. */
+/**
+ * Parses a JSON document with comments and trailing commas. Throws a `ConfigurationError` that names the line if it is
+ * invalid.
+ */
 export function parseJson(text: string, source: string): JsonDocument {
   let value: unknown;
   try {

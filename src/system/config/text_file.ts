@@ -4,7 +4,9 @@ import { platform } from "../platform/platform.ts";
 
 export const MAX_FILE_BYTES = 4_000_000;
 
-/** Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`. */
+/**
+ * Reads a text file. Throws a `ConfigurationError` that calls it `what`, such as "the backup", and ends with `advice`.
+ */
 export function readText(path: string, what: string, advice: string, maxBytes: number = MAX_FILE_BYTES): string {
   return explained(`${what} ${path}`, advice, () => decodeText(readBytes(path, maxBytes), path));
 }
@@ -19,7 +21,9 @@ export function explained<T>(subject: string, advice: string, run: () => T): T {
   }
 }
 
-/** Reads a file, or throws if it exceeds `maxBytes`. Pipes and devices have no size, so they are read up to the limit. */
+/**
+ * Reads a file, or throws if it exceeds `maxBytes`. Pipes and devices have no size, so they are read up to the limit.
+ */
 export function readBytes(path: string, maxBytes: number = MAX_FILE_BYTES): Uint8Array {
   const file = platform.openSync(path);
   try {

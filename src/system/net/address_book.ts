@@ -11,7 +11,10 @@ interface Source {
   atMs: number;
 }
 
-/** Routes to a peer's most recent source address. While the peer is silent, also resolves and tries its configured addresses. */
+/**
+ * Routes to a peer's most recent source address. While the peer is silent, also resolves and tries its configured
+ * addresses.
+ */
 export class AddressBook {
   /** Observed source addresses by node, newest first. */
   #sources = new Map<string, readonly Source[]>();

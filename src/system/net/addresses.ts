@@ -42,7 +42,10 @@ export function isIpv6(ip: string): boolean {
   return ip.includes(":");
 }
 
-/** Returns whether listening on every address has failed because the kernel has no IPv6, so that 0.0.0.0 is every address. */
+/**
+ * Returns whether listening on every address has failed because the kernel has no IPv6, so that 0.0.0.0 is every
+ * address.
+ */
 export function lacksIpv6(hostname: string, error: unknown): boolean {
   return hostname === "::" && osCode(error) === "EAFNOSUPPORT";
 }

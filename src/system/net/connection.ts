@@ -67,7 +67,9 @@ export class Connection {
     return this.#partialBytes > 0;
   }
 
-  /** Sends a line. It may get lost if the connection breaks. If the buffer is full, it waits as long as it `isWanted`. */
+  /**
+   * Sends a line. It may get lost if the connection breaks. If the buffer is full, it waits as long as it `isWanted`.
+   */
   async send(line: Uint8Array, isWanted?: () => boolean): Promise<void> {
     if (this.#isClosed) return;
     // Clients do not retransmit on an open connection, so a response is never dropped without closing it.

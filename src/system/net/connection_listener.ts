@@ -15,8 +15,8 @@ export const BACKLOG = 4096;
 /** How long a new connection is safe from eviction. */
 const GRACE_MS = 50;
 /**
- * Deno completes 128 operations eagerly per event loop turn. An accept beyond that would queue behind all busy connections and delay new
- * clients by seconds.
+ * Deno completes 128 operations eagerly per event loop turn. An accept beyond that would queue behind all busy
+ * connections and delay new clients by seconds.
  */
 export const ACCEPTS_PER_TURN = 16;
 /** File descriptors to keep free after hitting the process limit. */

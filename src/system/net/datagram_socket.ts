@@ -27,8 +27,8 @@ export function isTooLarge(error: unknown): boolean {
 }
 
 /**
- * Windows fails a receive if an earlier datagram found no receiver (`WSAECONNRESET`) or ran out of hops (`WSAENETRESET`), and if this one
- * is larger than the buffer. The socket still works.
+ * Windows fails a receive if an earlier datagram found no receiver (`WSAECONNRESET`) or ran out of hops
+ * (`WSAENETRESET`), and if this one is larger than the buffer. The socket still works.
  */
 function isTransient(error: unknown): boolean {
   return isNamed(error, "ConnectionReset") || String(error).includes("(os error 10052)") || isTooLarge(error);
@@ -79,7 +79,8 @@ export function lazySocket(address: Pick<Deno.NetAddr, "hostname" | "port">): Da
 }
 
 /**
- * Calls `received` for each datagram until the socket is closed. The bytes are only valid during the call, because the buffer is reused.
+ * Calls `received` for each datagram until the socket is closed. The bytes are only valid during the call, because the
+ * buffer is reused.
  */
 export async function receiveAll(
   socket: DatagramSocket,

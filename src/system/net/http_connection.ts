@@ -1,4 +1,5 @@
-// The client side of HTTP/1.1 (RFC 9112). An outcome depends on whether a request has left, and how often, which `fetch` does not tell.
+// The client side of HTTP/1.1 (RFC 9112). An outcome depends on whether a request has left, and how often, which
+// `fetch` does not tell.
 import { concat, encodeText } from "../platform/bytes.ts";
 import type { ByteStream } from "../platform/platform.ts";
 

@@ -1,5 +1,5 @@
-// `Deno.listenTls` cannot change its certificate. `node:tls` gets no socket of its own here: in Deno 2.9 it would read without
-// backpressure, and its server would stop accepting for good after EMFILE.
+// `Deno.listenTls` cannot change its certificate. `node:tls` gets no socket of its own here: in Deno 2.9 it would read
+// without backpressure, and its server would stop accepting for good after EMFILE.
 import type { SecureContext } from "node:tls";
 import type { ByteStream } from "../platform/platform.ts";
 

@@ -11,8 +11,8 @@ export function systemEnv(clocks: Clocks = SYSTEM_CLOCKS): Required<Env> {
 }
 
 /**
- * Clocks that are frozen during a node's step, as in the simulator, because a step reads the time dozens of times. They are sampled after
- * the inputs arrive and before anything is sent, which is all that leases require.
+ * Clocks that are frozen during a node's step, as in the simulator, because a step reads the time dozens of times. They
+ * are sampled after the inputs arrive and before anything is sent, which is all that leases require.
  */
 export class StepClocks implements Clocks {
   #isFrozen = false;

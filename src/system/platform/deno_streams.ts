@@ -64,7 +64,9 @@ const MIN_BUFFER_BYTES = 512;
 const MAX_GROWN_BYTES = 8_000_000;
 let grownBytes = 0;
 
-/** Reads into a buffer that grows on demand. Deno's streams hold 64 kB per connection, too much for thousands of them. */
+/**
+ * Reads into a buffer that grows on demand. Deno's streams hold 64 kB per connection, too much for thousands of them.
+ */
 async function* readChunks(connection: Deno.Conn): AsyncGenerator<Uint8Array> {
   let buffer = new Uint8Array(MIN_BUFFER_BYTES);
   try {

@@ -5,7 +5,9 @@ import { platform } from "./platform.ts";
 export class ReportedError extends Error {
   /** The name of the class. */
   override readonly name: string = this.constructor.name;
-  /** The exit code of the program: 1 for a definite failure, 2 for a problem with the arguments or the configuration. */
+  /**
+   * The exit code of the program: 1 for a definite failure, 2 for a problem with the arguments or the configuration.
+   */
   readonly exitCode: number = 1;
 }
 
@@ -34,18 +36,27 @@ const NAMES_BY_CODE: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: "AddrNotAvailable",
 };
 
-/** Returns whether the error belongs to one of these Deno classes. It compares names, because other runtimes do not have the classes. */
+/**
+ * Returns whether the error belongs to one of these Deno classes. It compares names, because other runtimes do not have
+ * the classes.
+ */
 export function isNamed(error: unknown, ...names: readonly string[]): boolean {
   return names.includes(NAMES_BY_CODE[osCode(error) ?? ""] ?? Object(error).name);
 }
 
-/** Returns the code of a system error, such as `ENOSPC`; `null` if there is none. Under Jest, it is no instance of `Error`. */
+/**
+ * Returns the code of a system error, such as `ENOSPC`; `null` if there is none. Under Jest, it is no instance of
+ * `Error`.
+ */
 export function osCode(error: unknown): string | null {
   const { code } = Object(error);
   return typeof code === "string" ? code : null;
 }
 
-/** Returns the reason of a system error, without the call and the path that the runtime adds, or the full stop of Windows. */
+/**
+ * Returns the reason of a system error, without the call and the path that the runtime adds, or the full stop of
+ * Windows.
+ */
 export function osReason(error: unknown): string {
   const code = osCode(error);
   const message = error instanceof Error ? error.message : String(error);
@@ -56,8 +67,8 @@ export function osReason(error: unknown): string {
 }
 
 /**
- * Recognizes ENFILE and EMFILE by number too, because Deno does not give every such error a code. Windows has ERROR_TOO_MANY_OPEN_FILES and
- * WSAEMFILE instead, and uses 23 and 24 for other errors.
+ * Recognizes ENFILE and EMFILE by number too, because Deno does not give every such error a code. Windows has
+ * ERROR_TOO_MANY_OPEN_FILES and WSAEMFILE instead, and uses 23 and 24 for other errors.
  */
 export function isOutOfDescriptors(error: unknown, os: string = platform.os): boolean {
   if (/^E[MN]FILE$/.test(osCode(error) ?? "")) return true;

@@ -1,4 +1,5 @@
-// File locks, which Node.js lacks. They conflict with those of Deno, and end when the file is closed or the process dies.
+// File locks, which Node.js lacks. They conflict with those of Deno, and end when the file is closed or the process
+// dies.
 import { spawnSync } from "node:child_process";
 import { closeSync, constants, openSync } from "node:fs";
 import process from "node:process";
@@ -8,7 +9,9 @@ import { osCode } from "./errors.ts";
 const LOCK_FLAGS =
   ({ darwin: 0x20 | constants.O_NONBLOCK, win32: 0x1000_0000 } as Record<string, number>)[process.platform];
 
-/** Returns a descriptor that holds an exclusive lock on the file; `null` if another does. Throws if no lock is possible. */
+/**
+ * Returns a descriptor that holds an exclusive lock on the file; `null` if another does. Throws if no lock is possible.
+ */
 export function openLocked(path: string): number | null {
   const fd = tryOpenLocked(path);
   if (fd === null) return null;

@@ -26,7 +26,8 @@ export const platform: Platform = {
   listen: (address) => new NodeSocket({ transport: "udp", ...address }),
   connect: connectWithNode,
   async connectTls({ hostname: host, port }, signal, ca) {
-    // Deno runs this module as CommonJS. Its `node:tls` accepts a forged version 1 certificate that names a trusted issuer.
+    // Deno runs this module as CommonJS. Its `node:tls` accepts a forged version 1 certificate that names a trusted
+    // issuer.
     if ("Deno" in globalThis) return await connectTls({ hostname: host, port }, signal, ca);
     const { connect } = await import("node:tls");
     const { isIP } = await import("node:net");
@@ -96,7 +97,8 @@ class NodeSocket implements DatagramSocket {
   /** Binding is asynchronous. Until it completes, `addr` is the requested address. */
   constructor(public addr: Deno.NetAddr) {
     const family = addr.hostname.includes(":") ? 6 : 4;
-    // All addresses are numeric. The usual lookup would hold a datagram back until after a blocking save, or lose it at `close`.
+    // All addresses are numeric. The usual lookup would hold a datagram back until after a blocking save, or lose it at
+    // `close`.
     const socket = dgram.createSocket({ type: `udp${family}`, lookup: (host, _, done) => done(null, host, family) });
     socket.on("listening", () => this.addr = { ...addr, port: socket.address().port });
     socket.on("message", (bytes, { address, port }) => {

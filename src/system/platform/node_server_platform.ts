@@ -11,7 +11,10 @@ import { files } from "./node_files.ts";
 import { Inbox, streamOf } from "./node_platform.ts";
 import type { ByteStream, ServerPlatform, TcpListener } from "./runtime.ts";
 
-/** Node.js accepts at once, so a waiting connection takes a descriptor. Only this many may wait once descriptors have run out. */
+/**
+ * Node.js accepts at once, so a waiting connection takes a descriptor. Only this many may wait once descriptors have
+ * run out.
+ */
 const FEW_WAITING = 64;
 
 export const serverPlatform: ServerPlatform = {
@@ -68,7 +71,9 @@ function listenTcp({ hostname: host, port }: Pick<Deno.NetAddr, "hostname" | "po
   };
 }
 
-/** Node.js drops connections silently when descriptors run out. The node must know, to free some for the application. */
+/**
+ * Node.js drops connections silently when descriptors run out. The node must know, to free some for the application.
+ */
 function lackOfDescriptors(): Error | null {
   try {
     closeSync(openSync(devNull, "r"));

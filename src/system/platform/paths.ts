@@ -1,6 +1,8 @@
-// The only file that uses @std/path. Its types are written by hand, because the tasks use an untyped copy of the package.
+// The only file that uses @std/path. Its types are written by hand, because the tasks use an untyped copy of the
+// package.
 //
-// Every command loads this file. The package root would add a Node module, and `@std/path/posix` three times as many files.
+// Every command loads this file. The package root would add a Node module, and `@std/path/posix` three times as many
+// files.
 import { dirname as posixDirname } from "@std/path/posix/dirname";
 import { fromFileUrl as posixFromFileUrl } from "@std/path/posix/from-file-url";
 import { isAbsolute as posixIsAbsolute } from "@std/path/posix/is-absolute";

@@ -1,7 +1,8 @@
-// The functions that Deno, Node and Bun provide in different ways. The rest of the client does not depend on the runtime.
+// The functions that Deno, Node and Bun provide in different ways. The rest of the client does not depend on the
+// runtime.
 //
-// Deno can also use the modules of Node. But a UDP round trip takes 50 us with its own socket and 150 us with `node:dgram`, and loading
-// `node:fs` doubles the start-up time of a command.
+// Deno can also use the modules of Node. But a UDP round trip takes 50 us with its own socket and 150 us with
+// `node:dgram`, and loading `node:fs` doubles the start-up time of a command.
 import { connectTls, streamOf } from "./deno_streams.ts";
 import { type Platform, startTimeout } from "./runtime.ts";
 
@@ -13,7 +14,8 @@ const ONE_SHOT_TIMERS = 50;
 export const platform: Platform = "Deno" in globalThis ? await denoPlatform() : await nodePlatform();
 
 async function denoPlatform(): Promise<Platform> {
-  // Deno has its own sockets only with --unstable-net. Without the flag the function does not exist, although its type says so.
+  // Deno has its own sockets only with --unstable-net. Without the flag the function does not exist, although its type
+  // says so.
   const hasSockets = typeof Deno.listenDatagram === "function";
   const listenAsNode = hasSockets ? null : (await nodePlatform()).listen;
   let timers = 0;

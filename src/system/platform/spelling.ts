@@ -11,7 +11,10 @@ export function editDistance(typed: string, meant: string): number {
   return row.at(-1)!;
 }
 
-/** Suggests the words that `typed` most likely misspells or abbreviates, if any. Ignores case and leading dashes. Each is shown after `prefix`. */
+/**
+ * Suggests the words that `typed` most likely misspells or abbreviates, if any. Ignores case and leading dashes. Each
+ * is shown after `prefix`.
+ */
 export function didYouMean(typed: string, words: readonly string[], prefix = ""): string | undefined {
   const [text = "", ...known] = [typed, ...words].map((word) => word.replace(/^-+/, "").toLowerCase());
   // An abbreviation ranks between the word itself and a slip.
@@ -30,7 +33,9 @@ export function slipsBetween(typed: string, meant: string): number {
   return typed !== meant && sorted(typed) === sorted(meant) ? 1 : editDistance(typed, meant);
 }
 
-/** Returns a sentence to append if a name differs only in case. Other similar names, such as n1 and n2, are no slips. */
+/**
+ * Returns a sentence to append if a name differs only in case. Other similar names, such as n1 and n2, are no slips.
+ */
 export function caseHint(typed: string, names: readonly string[]): string | undefined {
   const meant = names.find((name) => name.toLowerCase() === typed.toLowerCase());
   return meant && ` Did you mean ${meant}?`;

@@ -20,8 +20,8 @@ interface Timer {
 /**
  * Named timers. Setting a timer again replaces it.
  *
- * A busy node sets and cancels several timers per entry and few of them fire, so they share one system timer, which is rescheduled only
- * for an earlier deadline.
+ * A busy node sets and cancels several timers per entry and few of them fire, so they share one system timer, which is
+ * rescheduled only for an earlier deadline.
  */
 export class Timers {
   readonly #timers = new Map<string, Timer>();

@@ -235,7 +235,10 @@ export class Descendants implements AsyncDisposable {
     return found;
   }
 
-  /** Returns what can be signalled without a scan: the known processes, or as negative numbers the groups that they lead. */
+  /**
+   * Returns what can be signalled without a scan: the known processes, or as negative numbers the groups that they
+   * lead.
+   */
   #knownTargets(): number[] {
     const pids = this.#lineage.known.map(([pid]) => pid).filter((pid) => pid !== Deno.pid);
     return pids.flatMap((pid) => [-pid, pid].find((target) => signalProcess(target, 0)) ?? []);

@@ -4,8 +4,9 @@ import type { ListedProcess } from "./process_list.ts";
 export type KnownProcesses = readonly (readonly [pid: number, started: number | null])[];
 
 /**
- * Decides which listed processes descend from some known ones, without I/O. Parents alone do not tell, since orphans get
- * a new one. So it remembers what it has found, and includes each process group and session that one of those created.
+ * Decides which listed processes descend from some known ones, without I/O. Parents alone do not tell, since orphans
+ * get a new one. So it remembers what it has found, and includes each process group and session that one of those
+ * created.
  */
 export class Lineage {
   readonly #known: Map<number, number | null>;
@@ -55,7 +56,9 @@ export class Lineage {
   }
 }
 
-/** Returns the processes of orphaned sessions. A session is not orphaned if the parent of its leader is in the list too. */
+/**
+ * Returns the processes of orphaned sessions. A session is not orphaned if the parent of its leader is in the list too.
+ */
 export function inOrphanedSessions(processes: readonly ListedProcess[]): ListedProcess[] {
   const pids = new Set(processes.map(({ pid }) => pid));
   const leaders = processes.filter(({ pid, parent, session }) => pid === session && pids.has(parent));

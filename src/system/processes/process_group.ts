@@ -11,7 +11,10 @@ export function signalProcess(pid: number, signal: Deno.Signal | 0): boolean {
   }
 }
 
-/** Signals the group of a child that was spawned with `detached`, even after its exit. Returns whether anybody is left in it. */
+/**
+ * Signals the group of a child that was spawned with `detached`, even after its exit. Returns whether anybody is left
+ * in it.
+ */
 export function signalGroup(leaderPid: number, signal: Deno.Signal | 0): boolean {
   return signalProcess(-leaderPid, signal);
 }

@@ -12,7 +12,9 @@ export interface ListedProcess {
 }
 
 const HAS_PROC = Deno.build.os === "linux";
-/** The fields of proc_pid_stat(5). A name may contain any character, but is too short to imitate the numbers after it. */
+/**
+ * The fields of proc_pid_stat(5). A name may contain any character, but is too short to imitate the numbers after it.
+ */
 const STAT = /^(\d+) \((.{0,64}?)\) (\S) (\d+) (-?\d+) (-?\d+) (?:-?\d+ ){13}(\d+) \d+ (\d+) /gms;
 const PS_ROW = /^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +(\w+ \w+ +\d+ [\d:]+ \d+) +(.*)$/gm;
 

@@ -14,8 +14,8 @@ import {
 import { decodeProbe, decodeSigned, encodeProbe, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
 
 /**
- * A message's format and secret fingerprint, such as `chacha-3f2a9c01`. A response uses the protection of its request, because the client
- * may support no other.
+ * A message's format and secret fingerprint, such as `chacha-3f2a9c01`. A response uses the protection of its request,
+ * because the client may support no other.
  */
 export type Protection = string;
 

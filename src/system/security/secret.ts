@@ -49,7 +49,9 @@ export function newSecret(): string {
   return `${toHex(crypto.getRandomValues(new Uint8Array(32)))}\n`;
 }
 
-/** Describes usable secrets that are probably mistakes. Refusing or normalizing them would lock out a running cluster. */
+/**
+ * Describes usable secrets that are probably mistakes. Refusing or normalizing them would lock out a running cluster.
+ */
 export function secretWarnings(path: string | undefined, files: SecretFiles = platform): string[] {
   if (path === undefined) return [];
   // Whoever loads the file reports why it is unusable.

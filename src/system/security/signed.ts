@@ -32,8 +32,8 @@ export function decodeSigned(bytes: Uint8Array): SignedMessage | null {
   return { sender, tag: bytes.subarray(senderEnd + 1, tagEnd), payload: bytes.subarray(tagEnd + 1) };
 }
 
-// Detects nodes of 0.1 (protocol version 1). A probe wraps an encrypted message in a malformed request: those nodes refuse the request, while
-// newer ones unwrap the message and never send a refusal.
+// Detects nodes of 0.1 (protocol version 1). A probe wraps an encrypted message in a malformed request: those nodes
+// refuse the request, while newer ones unwrap the message and never send a refusal.
 
 const PROBE_PREFIX = encoder.encode('{"sealed":"');
 const QUOTE = '"'.charCodeAt(0);

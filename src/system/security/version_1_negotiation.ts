@@ -2,15 +2,17 @@ import { isSigned, type MessageSecurity, PLAIN, type Protection } from "./messag
 
 export interface OutgoingMessage {
   readonly bytes: Uint8Array;
-  /** The same message wrapped in a probe, to send over UDP instead while the node's support for encryption is unknown. */
+  /**
+   * The same message wrapped in a probe, to send over UDP instead while the node's support for encryption is unknown.
+   */
   readonly question: Uint8Array | null;
 }
 
 const EMPTY = new Uint8Array();
 
 /**
- * Compatibility with nodes of 0.1 (protocol version 1), which read only signed plaintext. A node gets plaintext only after its authenticated
- * refusal of a fresh probe, so dropping or replaying messages cannot force a downgrade.
+ * Compatibility with nodes of 0.1 (protocol version 1), which read only signed plaintext. A node gets plaintext only
+ * after its authenticated refusal of a fresh probe, so dropping or replaying messages cannot force a downgrade.
  */
 export class CipherNegotiation {
   readonly #encrypting = new Set<string>();
@@ -18,7 +20,9 @@ export class CipherNegotiation {
   readonly #signing = new Map<string, number>();
   readonly #probeIds = new Map<string, string>();
 
-  /** `signedMs` is how long a downgrade lasts. `allEncrypt` returns whether every node is known to support encryption. */
+  /**
+   * `signedMs` is how long a downgrade lasts. `allEncrypt` returns whether every node is known to support encryption.
+   */
   constructor(
     readonly seal: MessageSecurity,
     readonly signedMs: number = Infinity,

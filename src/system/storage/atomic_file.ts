@@ -40,8 +40,8 @@ export function explained(verb: string, path: string, error: unknown): unknown {
 }
 
 /**
- * Runs every step, and ignores their failures. Only for releasing what no longer matters on disk: an error would skip the other steps,
- * hide an earlier error, or report finished work as failed.
+ * Runs every step, and ignores their failures. Only for releasing what no longer matters on disk: an error would skip
+ * the other steps, hide an earlier error, or report finished work as failed.
  */
 export function cleanUp(...steps: readonly (() => void)[]): void {
   // The system frees descriptors and locks at exit, and the next start removes temporary files.
@@ -92,8 +92,8 @@ export function temporaryPath(path: string): string {
 }
 
 /**
- * Replaces the content of the file (mode 0600), and returns when it is durable. Throws a `StateError` if any step fails. The old content
- * stays until the rename. The caller must hold the lock.
+ * Replaces the content of the file (mode 0600), and returns when it is durable. Throws a `StateError` if any step
+ * fails. The old content stays until the rename. The caller must hold the lock.
  */
 export function writeAtomically(machine: Machine, path: string, bytes: Uint8Array, chunkBytes?: number): void {
   const { files } = machine;
@@ -114,8 +114,8 @@ export function writeAtomically(machine: Machine, path: string, bytes: Uint8Arra
 }
 
 /**
- * Creates a file like `writeAtomically`, without blocking. `encode` runs in a later turn of the event loop, so that its time does not add
- * to the caller's. After a failure, the temporary file remains.
+ * Creates a file like `writeAtomically`, without blocking. `encode` runs in a later turn of the event loop, so that its
+ * time does not add to the caller's. After a failure, the temporary file remains.
  */
 export async function writeInBackground(machine: Machine, path: string, encode: () => Uint8Array): Promise<void> {
   const { files, os } = machine;
@@ -163,7 +163,9 @@ export function makeDirectory(machine: Machine, path: string): void {
   }
 }
 
-/** Chowns a new file to its directory's owner, so that running a node once as root does not lock out the service user. */
+/**
+ * Chowns a new file to its directory's owner, so that running a node once as root does not lock out the service user.
+ */
 export function inheritOwner({ files }: Machine, path: string): void {
   if (files.chownSync === undefined) return;
   const [created, parent] = [path, dirname(path)].map((at) => files.statSync(at) as Deno.FileInfo);

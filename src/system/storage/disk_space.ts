@@ -5,7 +5,9 @@ import { FROM_END } from "../platform/file_system.ts";
 import { closing, inheritOwner, type Machine, writeAll } from "./atomic_file.ts";
 import { sparePath } from "./spare_file.ts";
 
-/** The reserve is as large as the node's other files within these bounds, and takes at most this share of a small disk. */
+/**
+ * The reserve is as large as the node's other files within these bounds, and takes at most this share of a small disk.
+ */
 const RESERVE = { minBytes: 8_000_000, maxBytes: 32_000_000, share: 0.2 };
 /** How many bytes one call adds to the reserve file. It is limited, because writing blocks the node. */
 const STEP_BYTES = 2_000_000;
@@ -40,7 +42,10 @@ export function releaseReserve({ files }: Machine, statePath: string, released: 
   }
 }
 
-/** Measures the files of a node, and keeps a reserve file, whose space lets it go on when another program has filled the disk. */
+/**
+ * Measures the files of a node, and keeps a reserve file, whose space lets it go on when another program has filled the
+ * disk.
+ */
 export class OwnFiles {
   /** The sizes of the segments by name. They never change. */
   #segments = new Map<string, number>();

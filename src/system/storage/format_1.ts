@@ -1,4 +1,5 @@
-// Migrates state files of format 1, which predates release 0.1. They are directly in the state directory, because clusters had no names.
+// Migrates state files of format 1, which predates release 0.1. They are directly in the state directory, because
+// clusters had no names.
 import { Buffer } from "node:buffer";
 import { ignoreErrors } from "../platform/errors.ts";
 import type { Entry, SessionTag } from "../../node/state/entry.ts";
@@ -42,8 +43,9 @@ interface Update {
 }
 
 /**
- * Converts a format 1 file in place, then moves it to `path`. `fresh` is the state of a new node. Does nothing if the node has already
- * run at `path`, because its promises there are newer. Returns a warning if the file belongs to another cluster.
+ * Converts a format 1 file in place, then moves it to `path`. `fresh` is the state of a new node. Does nothing if the
+ * node has already run at `path`, because its promises there are newer. Returns a warning if the file belongs to
+ * another cluster.
  */
 export function upgradeFormat1(
   stateDir: string,
@@ -80,7 +82,10 @@ export function upgradeFormat1(
   }
 }
 
-/** Converts an intact format 1 file without a configuration, so its members have no addresses. Returns `null` for other content. */
+/**
+ * Converts an intact format 1 file without a configuration, so its members have no addresses. Returns `null` for other
+ * content.
+ */
 export function readFormat1(bytes: Uint8Array): { name: string; state: NodeState } | null {
   const content = parse(bytes);
   if (content === null) return null;
@@ -104,7 +109,8 @@ function parse(bytes: Uint8Array): Format1 | null {
     return trailer !== undefined && checksumOf(Buffer.from(text.slice(0, -trailer.length), "utf16le")) === sum;
   };
   if (isIntact(text)) return JSON.parse(text);
-  // A node that was killed left two slots, and the newest intact one wins. A truncated file has no slot boundary in its middle.
+  // A node that was killed left two slots, and the newest intact one wins. A truncated file has no slot boundary in its
+  // middle.
   const middle = bytes.length / 2;
   const boundary = new TextDecoder().decode(bytes.subarray(middle - 1, middle + 8));
   if (!Number.isInteger(Math.log2(middle)) || !/^\n|\{"save":$/.test(boundary)) return null;

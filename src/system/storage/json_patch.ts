@@ -1,11 +1,12 @@
 // Structural diffs of immutable JSON data. Parts that both sides share by reference are skipped without being read.
 // Key order is preserved, because a state machine can observe it and replicas must stay identical.
 //
-// Under a quota, the snapshot has no keys. Only without one, as in state format 4 of release 0.3, are all rows compared at every save.
+// Under a quota, the snapshot has no keys. Only without one, as in state format 4 of release 0.3, are all rows compared
+// at every save.
 
 /**
- * `[value]` replaces a value. The patch of an object maps keys to their patches, or to `null` to delete them. The patch of an array maps
- * old indexes to `[deleteCount, ...insertedItems]`.
+ * `[value]` replaces a value. The patch of an object maps keys to their patches, or to `null` to delete them. The patch
+ * of an array maps old indexes to `[deleteCount, ...insertedItems]`.
  */
 export type Patch = readonly unknown[] | { readonly [key: string]: Patch | null };
 
@@ -15,8 +16,8 @@ type Fields = Record<string, unknown>;
 const MAX_DEPTH = 32;
 
 /**
- * Returns the patch from `before` to `after` as JSON; `null` if they are equal. It builds the text itself, because `JSON.stringify` takes
- * twice as long for everything inside an object with integer keys.
+ * Returns the patch from `before` to `after` as JSON; `null` if they are equal. It builds the text itself, because
+ * `JSON.stringify` takes twice as long for everything inside an object with integer keys.
  */
 export function diff(before: unknown, after: unknown, depth = 0): string | null {
   if (before === after) return null;
@@ -38,7 +39,10 @@ export function diff(before: unknown, after: unknown, depth = 0): string | null 
   return patchOf(changes);
 }
 
-/** The same for a queue, which loses items at the front and gains others at the back. Those in between must be shared, and are not read. */
+/**
+ * The same for a queue, which loses items at the front and gains others at the back. Those in between must be shared,
+ * and are not read.
+ */
 export function diffQueues(before: readonly unknown[], after: readonly unknown[]): string | null {
   const dropped = before.indexOf(after[0]);
   const kept = before.length - dropped;
@@ -110,7 +114,8 @@ function commonLength(before: readonly unknown[], from: number, after: readonly 
   const limit = Math.min(before.length - from, after.length - to);
   for (let count = 0; count < limit; count++) {
     const old = before[from + count], item = after[to + count];
-    // `===` reads each shared item to rule out NaN, which is a cache miss per row. `Object.is` compares only the references.
+    // `===` reads each shared item to rule out NaN, which is a cache miss per row. `Object.is` compares only the
+    // references.
     if (!Object.is(old, item) && !equal(old, item)) return count;
   }
   return limit;

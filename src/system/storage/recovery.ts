@@ -30,7 +30,9 @@ export interface Survivor
   readonly segments?: () => Iterable<Segment>;
 }
 
-/** Names the directory in which segments are collected, so that a repeated recovery finds those of an interrupted one. */
+/**
+ * Names the directory in which segments are collected, so that a repeated recovery finds those of an interrupted one.
+ */
 const UNFINISHED = "recovering";
 
 /** The only member of the new cluster. The others join it with empty disks. */
@@ -53,7 +55,8 @@ const MAX_PREDECESSORS = 8;
 /** Returns the clusters that end with this recovery, the latest first. */
 function predecessorsOf(survivor: Survivor, replaced: readonly Survivor[]): Predecessor[] {
   const lineOf = ({ instanceNumber, snapshot: { clusterId, members }, acceptor, predecessors = [] }: Survivor) => {
-    // A repeated recovery reads the file that the first one wrote. Such unused clusters must not push out the real ones.
+    // A repeated recovery reads the file that the first one wrote. Such unused clusters must not push out the real
+    // ones.
     const isUnused = predecessors.length > 0 && members.members.every(({ since }) => since === instanceNumber - 1) &&
       members.members.length === 1;
     const reached = acceptor?.acceptedValue ? instanceAfter(acceptor.acceptedValue, instanceNumber) : instanceNumber;
@@ -64,7 +67,10 @@ function predecessorsOf(survivor: Survivor, replaced: readonly Survivor[]): Pred
   return [...found].slice(0, MAX_PREDECESSORS);
 }
 
-/** Returns the first state of a new cluster. It shares no ID with the old one, so no old node can vote in it or overwrite it. */
+/**
+ * Returns the first state of a new cluster. It shares no ID with the old one, so no old node can vote in it or
+ * overwrite it.
+ */
 export function recoveredState(survivor: Survivor, member: FirstMember): NodeState {
   const { name, address, nowMs, above = 0, replaced = [], random = Math.random } = member;
   // Holders need time to find the new cluster, so key leases start their lifetimes again.
@@ -81,7 +87,8 @@ export function recoveredState(survivor: Survivor, member: FirstMember): NodeSta
   const members = { members: [{ name, address, memory: storageId, since: instanceNumber - 1 }], removed: [] };
   const predecessors = predecessorsOf(survivor, replaced);
   const identity = rulesOf(snapshot.version ?? 1).hasClusterId && { clusterId: randomId({ random }) };
-  // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new cluster.
+  // The survivor's last vote may have completed a write that a client saw succeed. Paxos finishes it in the new
+  // cluster.
   const { initial, updates, outputs, now, shortage } = accepted ?? {};
   const lastVote = {
     ...(initial && { initial }),
@@ -112,8 +119,9 @@ export interface StateFiles {
 }
 
 /**
- * Saves the new state, and sets the old files of all nodes aside so that they cannot revive the old cluster. Returns their new paths.
- * They keep their segments. Throws a `StateError` before any change if one of the nodes is running. After a crash it can be repeated.
+ * Saves the new state, and sets the old files of all nodes aside so that they cannot revive the old cluster. Returns
+ * their new paths. They keep their segments. Throws a `StateError` before any change if one of the nodes is running.
+ * After a crash it can be repeated.
  */
 export function installState(state: NodeState, files: StateFiles, segments: Iterable<Segment> = []): string[] {
   const { stateDir, cluster, name, others = [], machine = REAL_HOST } = files;

@@ -7,7 +7,9 @@ import { closing, inheritOwner, openFile, readIfExists, step, syncDirectory, wri
 import { segmentDirectory } from "./segment_files.ts";
 import { nameBeforeRecovery, type StateStore } from "./state_store.ts";
 
-/** Its name has the storage ID, so it does not hinder a new state file, and applies again if the old one is put back. */
+/**
+ * Its name has the storage ID, so it does not hinder a new state file, and applies again if the old one is put back.
+ */
 export class ReplacementMarker {
   readonly #path: string;
 

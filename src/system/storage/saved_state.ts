@@ -15,8 +15,9 @@ import { newestText } from "./state_slots.ts";
 import { adviceFor, REAL_HOST, type StateStore } from "./state_store.ts";
 
 /**
- * Reads a state file of any format without locking or changing it; `null` if it does not exist. Throws `StateDamage` if it is unusable or
- * does not belong to `expected`, and the OS error if it is unreadable. Format 1 records neither a cluster name nor addresses.
+ * Reads a state file of any format without locking or changing it; `null` if it does not exist. Throws `StateDamage` if
+ * it is unusable or does not belong to `expected`, and the OS error if it is unreadable. Format 1 records neither a
+ * cluster name nor addresses.
  */
 export function readState(path: string, expected?: Owner): { state: NodeState; owner: Owner } | null {
   const bytes = absentAsNull(() => REAL_HOST.files.readFileSync(path));
@@ -31,8 +32,8 @@ export function readState(path: string, expected?: Owner): { state: NodeState; o
 }
 
 /**
- * Loads the state of a node; `null` if it has none. A removed member that joins again also starts from nothing, because its old promises no
- * longer matter. Throws a `ReportedError` if the state cannot be used.
+ * Loads the state of a node; `null` if it has none. A removed member that joins again also starts from nothing, because
+ * its old promises no longer matter. Throws a `ReportedError` if the state cannot be used.
  */
 export function savedState(store: StateStore, owner: Owner, joins: boolean, log?: ChangeLog): NodeState | null {
   const text = store.load();
@@ -53,7 +54,10 @@ export function savedState(store: StateStore, owner: Owner, joins: boolean, log?
 /** The size from which loading a store takes long enough to be reported. */
 const SLOW_LOAD_BYTES = 10_000_000;
 
-/** Describes the store that a state file names, if loading it takes a while; otherwise, and for an unusable file, `null`. */
+/**
+ * Describes the store that a state file names, if loading it takes a while; otherwise, and for an unusable file,
+ * `null`.
+ */
 export function largeStoreOf(path: string): string | null {
   const { keys = 0, bytes = 0 } = ignoreErrors(() => readState(path))?.state.snapshot.digest ?? {};
   return bytes < SLOW_LOAD_BYTES ? null : `${keys} keys (${formatBytes(bytes)})`;

@@ -1,6 +1,6 @@
 /**
- * A buffer that is used again and again. A new one that is needed for a while would stay until the next major garbage collection, and
- * bring that collection forward.
+ * A buffer that is used again and again. A new one that is needed for a while would stay until the next major garbage
+ * collection, and bring that collection forward.
  */
 export class Scratch {
   #buffer = new Uint8Array();

@@ -37,11 +37,17 @@ export function segmentDirectory(statePath: string, id: string): string {
   return `${statePath.replace(/\.json(\.[^/\\]*)?$/, "")}.${encodeURIComponent(id.toWellFormed())}.log`;
 }
 
-/** The segments of one node, next to its state file. To do more than `read`, hold the node's lock until `close` has resolved. */
+/**
+ * The segments of one node, next to its state file. To do more than `read`, hold the node's lock until `close` has
+ * resolved.
+ */
 export class SegmentStore implements SegmentFiles {
   /** Called when the reserve file was deleted because the disk is full. */
   reserveReleased: () => void = () => {};
-  /** How much free space the disk lacks. A write waits until the pending deletions have freed that much, or have all finished. */
+  /**
+   * How much free space the disk lacks. A write waits until the pending deletions have freed that much, or have all
+   * finished.
+   */
   missingBytes = 0;
   /** The paths of the segments that must exist. */
   readonly #paths = new Set<string>();
@@ -148,8 +154,8 @@ export class SegmentStore implements SegmentFiles {
   }
 
   /**
-   * Looks for some segments, and now and then checks one in the background and rewrites its damaged copy. Call it regularly. Throws a
-   * `StateError` if a segment is lost, because the node could not start again.
+   * Looks for some segments, and now and then checks one in the background and rewrites its damaged copy. Call it
+   * regularly. Throws a `StateError` if a segment is lost, because the node could not start again.
    */
   verify(): void {
     if (this.#failure !== null) throw this.#failure;
@@ -178,7 +184,10 @@ export class SegmentStore implements SegmentFiles {
     this.#reserve = null;
   }
 
-  /** Returns the last deletion that a write must wait for. Waiting for all would stall the node after a large store was emptied. */
+  /**
+   * Returns the last deletion that a write must wait for. Waiting for all would stall the node after a large store was
+   * emptied.
+   */
   #neededDeletion(): Promise<unknown> | undefined {
     let freedBytes = 0;
     if (this.missingBytes === 0) return undefined;

@@ -1,5 +1,5 @@
-// The content of a segment file: two equal halves, each a line with a length and a checksum, the segment as JSON, and padding.
-// This module does no I/O.
+// The content of a segment file: two equal halves, each a line with a length and a checksum, the segment as JSON, and
+// padding. This module does no I/O.
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
 import type { Segment } from "../../node/replica/log/segment.ts";
@@ -55,7 +55,10 @@ function fileOf(body: Uint8Array, scratch: Scratch): Uint8Array {
   return file.copyWithin(half, 0, half);
 }
 
-/** The second copy is searched for, because a file that has lost its last padding or has grown no longer has it in the middle. */
+/**
+ * The second copy is searched for, because a file that has lost its last padding or has grown no longer has it in the
+ * middle.
+ */
 function intactBody(file: Uint8Array): Uint8Array | null {
   for (let start = 0; start < file.length; start += BLOCK_BYTES) {
     const match = HEADER.exec(String.fromCharCode(...file.subarray(start, start + MAX_HEADER_BYTES)));

@@ -1,4 +1,5 @@
-// Checks a state file of format 4 or 5 against what was written to it, with a bounded amount of reading per call, and repairs a slot.
+// Checks a state file of format 4 or 5 against what was written to it, with a bounded amount of reading per call, and
+// repairs a slot.
 import * as zlib from "node:zlib";
 import { COPIES, pairOf } from "../../node/replica/state_copies.ts";
 import { FROM_END } from "../platform/file_system.ts";
@@ -45,8 +46,8 @@ function hasTrailer(file: OpenedFile, log: StateLog, slot: number): boolean {
 }
 
 /**
- * Copies a slot to the other one of its pair, after a save that reached only one. Startup deletes the segments that this save has dropped,
- * so damage to that slot must not bring the previous save back.
+ * Copies a slot to the other one of its pair, after a save that reached only one. Startup deletes the segments that
+ * this save has dropped, so damage to that slot must not bring the previous save back.
  */
 export function mirrorSlot(machine: Machine, path: string, bytes: Uint8Array, slot: number): void {
   const slotBytes = bytes.length / COPIES;

@@ -4,7 +4,10 @@ import { dirname } from "../platform/paths.ts";
 import type { OpenedFile } from "../platform/file_system.ts";
 import { cleanUp, closing, inheritOwner, type Machine, step, syncDirectory, writeAll, writeAt } from "./atomic_file.ts";
 
-/** Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page by page. */
+/**
+ * Linux caches a large write in large folios, and each later append would dirty a whole one. So a log is created page
+ * by page.
+ */
 export const PAGE_BYTES = 4096;
 /** How many bytes are written between two turns of the event loop. */
 const STEP_BYTES = 1 << 20;
@@ -25,7 +28,10 @@ export function blankSlots(slotBytes: number, start: Uint8Array): Uint8Array {
   return file;
 }
 
-/** A blank file that can replace the state file. If it cannot be made, a later save creates the file itself and reports the error. */
+/**
+ * A blank file that can replace the state file. If it cannot be made, a later save creates the file itself and reports
+ * the error.
+ */
 export class SpareFile {
   /** Resolves once the file is ready or discarded. */
   readonly finished: Promise<void>;

@@ -1,7 +1,8 @@
-// Encodes the saves of state formats 4 and 5, in which each slot holds a checkpoint and a log of patches. This module does no I/O.
+// Encodes the saves of state formats 4 and 5, in which each slot holds a checkpoint and a log of patches. This module
+// does no I/O.
 //
-// The log records how the state changed, not the entries that changed it: replaying entries would need the state machine, and would give
-// another result once its code has been edited.
+// The log records how the state changed, not the entries that changed it: replaying entries would need the state
+// machine, and would give another result once its code has been edited.
 import { Buffer } from "node:buffer";
 import * as zlib from "node:zlib";
 import type { LogState } from "../../node/replica/log/segment.ts";
@@ -12,10 +13,14 @@ import { Scratch } from "./scratch.ts";
 import { logPreamble, logTrailer, MAX_HEADER_BYTES } from "./state_slots.ts";
 
 const SMALLEST_LOG_SLOT_BYTES = 32_768;
-/** The last block of a slot is never overwritten, which distinguishes an incomplete copy of the file from a torn write. */
+/**
+ * The last block of a slot is never overwritten, which distinguishes an incomplete copy of the file from a torn write.
+ */
 const RESERVED_BYTES = 4096;
 const SPACE = 0x20;
-/** One save overwrites this much of an older log with spaces. Overwriting megabytes at once would be a noticeable pause. */
+/**
+ * One save overwrites this much of an older log with spaces. Overwriting megabytes at once would be a noticeable pause.
+ */
 const BLANKS = new Uint8Array(32_768).fill(SPACE);
 /** A larger file is prepared when a checkpoint of twice the size, or of this many bytes more, would need it. */
 const MAX_HEADROOM_BYTES = 600_000;
@@ -41,7 +46,10 @@ export interface Pair {
 /** Tracks the content of one file, and computes the writes for each save. */
 export class StateLog {
   readonly pairs: Pair[] = [];
-  /** The slot size that the last checkpoint calls for. If it is larger than this file's, there is time to prepare another. */
+  /**
+   * The slot size that the last checkpoint calls for. If it is larger than this file's, there is time to prepare
+   * another.
+   */
   wantedSlotBytes = 0;
   #snapshot: unknown;
   #log: LogState | undefined;
@@ -52,8 +60,8 @@ export class StateLog {
   private constructor(readonly owner: Owner, readonly slotBytes: number, private readonly format: number) {}
 
   /**
-   * Returns the log of a new file, and what each of its blank slots begins with: the state as save 0. The slots have `spareSlotBytes` if
-   * that is enough. Otherwise `savesSpace` makes them as small as possible.
+   * Returns the log of a new file, and what each of its blank slots begins with: the state as save 0. The slots have
+   * `spareSlotBytes` if that is enough. Otherwise `savesSpace` makes them as small as possible.
    */
   static create(
     state: NodeState,
@@ -85,7 +93,10 @@ export class StateLog {
     return writes;
   }
 
-  /** Returns the writes that begin this log in a pair with unknown content. `state` must be the one that it was created with. */
+  /**
+   * Returns the writes that begin this log in a pair with unknown content. `state` must be the one that it was created
+   * with.
+   */
   takeOver(save: number, state: NodeState): SlotWrite[] {
     this.pairs[save % 2] = { ...this.pairs[save % 2]!, staleEnd: this.slotBytes - RESERVED_BYTES };
     return this.#restart(save, encodeText(`${encodeState(state, this.owner)}\n`));
@@ -102,7 +113,8 @@ export class StateLog {
       const needed = slotBytesFor(bytes);
       if (needed > this.slotBytes || 4 * needed < this.slotBytes) return null;
     } else {
-      // The tail of the change log grows and shrinks all the time, so the file grows early, and shrinks only at startup.
+      // The tail of the change log grows and shrinks all the time, so the file grows early, and shrinks only at
+      // startup.
       if (bytes + 2 * RESERVED_BYTES > this.slotBytes) return null;
       this.wantedSlotBytes = slotBytesFor(bytes + Math.min(bytes, MAX_HEADROOM_BYTES));
     }
@@ -136,7 +148,10 @@ export class StateLog {
     return isLastPart ? [write] : [write, { offset: staleEnd, bytes: BLANKS }];
   }
 
-  /** Fields outside the snapshot and the change log are compared as text, because a strategy may add its own and mutate them. */
+  /**
+   * Fields outside the snapshot and the change log are compared as text, because a strategy may add its own and mutate
+   * them.
+   */
   #patchTo(state: NodeState): Uint8Array {
     const { snapshot, log } = state;
     const fields = new Map<string, string>();

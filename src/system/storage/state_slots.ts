@@ -1,11 +1,12 @@
 // The state file's layout: four slots of equal size, each holding a complete state. This module does no I/O.
 //
-// A slot is a header line, `{"save":NUMBER,"bytes":LENGTH,"checksum":"..."}`, the state as JSON, padding spaces and a newline.
-// In formats 4 and 5, the header covers only a stub, which makes 0.1 and 0.2 report a newer format instead of damage. The stub is followed by
-// a checkpoint, one patch per line, and a trailer that has the shape of a header and covers everything before it.
-// `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
+// A slot is a header line, `{"save":NUMBER,"bytes":LENGTH,"checksum":"..."}`, the state as JSON, padding spaces and a
+// newline. In formats 4 and 5, the header covers only a stub, which makes 0.1 and 0.2 report a newer format instead of
+// damage. The stub is followed by a checkpoint, one patch per line, and a trailer that has the shape of a header and
+// covers everything before it. `state_copies.ts` decides which slots a save overwrites and which one recovery uses.
 //
-// Release 0.1 writes two slots and reads only the first slot of each half, so the layouts are compatible in both directions.
+// Release 0.1 writes two slots and reads only the first slot of each half, so the layouts are compatible in both
+// directions.
 import * as zlib from "node:zlib";
 import { COPIES, newestSave } from "../../node/replica/state_copies.ts";
 import { applyPatch, type Patch } from "./json_patch.ts";
@@ -17,7 +18,9 @@ export const SMALLEST_SLOT_BYTES = 4096;
 const SPACE = 0x20;
 const NEWLINE = 0x0a;
 const TAB = 0x09;
-/** The tab marks a slot as one of four. Otherwise half of a format 2 file would pass for a whole file with two slots. */
+/**
+ * The tab marks a slot as one of four. Otherwise half of a format 2 file would pass for a whole file with two slots.
+ */
 const SLOT_END = [TAB, NEWLINE];
 const LOG_STUB = /^\{"format":4,"slotBytes":(\d+)\}$/;
 const TRAILER_INITIAL = "save".charCodeAt(0);
@@ -26,7 +29,9 @@ const encoder = new TextEncoder();
 export const MAX_HEADER_BYTES = 80;
 const HEADER = /^\{"save":(\d{1,16}),"bytes":(\d{1,9}),"checksum":"[0-9a-f]{8}"\}/;
 
-/** Encodes slots of one size into a reused buffer. Only formats 2 and 3 (protocol versions 1 and 2) write whole slots. */
+/**
+ * Encodes slots of one size into a reused buffer. Only formats 2 and 3 (protocol versions 1 and 2) write whole slots.
+ */
 export class SlotBuffer {
   readonly bytes: Uint8Array;
   /** The first line of that slot. */
@@ -81,7 +86,10 @@ export function logTrailer(save: number, bytes: number, sum: number): string {
   return checksumLine(save, bytes, (numbers) => zlib.crc32(numbers, sum));
 }
 
-/** Returns the newest state in a file, or a description of the damage. `loneSlot` is set if only that slot has the newest log. */
+/**
+ * Returns the newest state in a file, or a description of the damage. `loneSlot` is set if only that slot has the
+ * newest log.
+ */
 export function newestText(file: Uint8Array): { text: string; loneSlot?: number } | { damage: string } {
   const slot = newestSlot(file);
   if ("damage" in slot) return slot;
@@ -102,7 +110,10 @@ interface Slot {
   readonly fileSizes: readonly number[];
 }
 
-/** Returns the slot with the newest save, the indexes of its copies, and whether any other is corrupt or has lost a write. */
+/**
+ * Returns the slot with the newest save, the indexes of its copies, and whether any other is corrupt or has lost a
+ * write.
+ */
 export function newestSlot(file: Uint8Array): Slot & { indexes: number[]; isDegraded: boolean } | { damage: string } {
   const halfBytes = file.length / 2;
   const wrongSize = { damage: `it has an invalid size of ${file.length} bytes` };

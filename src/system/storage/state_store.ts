@@ -46,10 +46,11 @@ export function statePath(stateDir: string, cluster: string, name: string): stri
 }
 
 /**
- * Loads and saves the state of one node. The lock file next to it, `<NODE>.lock`, is held while the node runs. It is never renamed or
- * deleted, because a lock belongs to the inode.
+ * Loads and saves the state of one node. The lock file next to it, `<NODE>.lock`, is held while the node runs. It is
+ * never renamed or deleted, because a lock belongs to the inode.
  *
- * The first save replaces the file atomically. Later saves write to a pair of slots in place, until the slots need another size.
+ * The first save replaces the file atomically. Later saves write to a pair of slots in place, until the slots need
+ * another size.
  */
 export class StateStore {
   /** Set while the disk is nearly full: the file then grows only as far as it must. */
@@ -69,8 +70,8 @@ export class StateStore {
   private constructor(readonly path: string, readonly machine: Machine, readonly lock: OpenedFile) {}
 
   /**
-   * Creates the directory (mode 0700), takes the lock, and removes the temporary files of an interrupted save. Throws a `StateError` if
-   * another process holds the lock or a step fails.
+   * Creates the directory (mode 0700), takes the lock, and removes the temporary files of an interrupted save. Throws a
+   * `StateError` if another process holds the lock or a step fails.
    */
   static open(path: string, machine: Machine = REAL_HOST): StateStore {
     makeDirectory(machine, dirname(path));
@@ -94,7 +95,9 @@ export class StateStore {
     }
   }
 
-  /** Returns the saved text; `null` if there is none. Throws a `StateError` if the file is damaged or cannot be read. */
+  /**
+   * Returns the saved text; `null` if there is none. Throws a `StateError` if the file is damaged or cannot be read.
+   */
   load(): string | null {
     const { path, machine } = this;
     const bytes = readIfExists(machine, path);
@@ -110,7 +113,10 @@ export class StateStore {
     return newest.text;
   }
 
-  /** Saves the state durably, in the format of its protocol version. After a `StateError` the node must stop without sending anything. */
+  /**
+   * Saves the state durably, in the format of its protocol version. After a `StateError` the node must stop without
+   * sending anything.
+   */
   saveState(state: NodeState, owner: Owner): void {
     if (formatOf(state) < LOG_FORMAT) return this.save(encodeState(state, owner));
     const log = this.#content;
@@ -144,12 +150,17 @@ export class StateStore {
     }
   }
 
-  /** Retry only if the temporary file could not be written. After a failure past the rename, it is unknown which file is durable. */
+  /**
+   * Retry only if the temporary file could not be written. After a failure past the rename, it is unknown which file is
+   * durable.
+   */
   #mayRetry(error: unknown): boolean {
     return isDiskFull(error) && String(error).includes(temporaryPath(this.path));
   }
 
-  /** Saves to both pairs of the existing file in turn, which takes no space. Returns `false` if the state does not fit. */
+  /**
+   * Saves to both pairs of the existing file in turn, which takes no space. Returns `false` if the state does not fit.
+   */
   #reuseFile(state: NodeState, owner: Owner): boolean {
     const bytes = readIfExists(this.machine, this.path) ?? new Uint8Array();
     const newest = newestSlot(bytes);
@@ -190,8 +201,8 @@ export class StateStore {
   }
 
   /**
-   * Mirrors the last save into the other half of the file, for a downgrade to 0.1. That release reads only the first slot of each half,
-   * and would load a stale state if the newer slot were corrupt.
+   * Mirrors the last save into the other half of the file, for a downgrade to 0.1. That release reads only the first
+   * slot of each half, and would load a stale state if the newer slot were corrupt.
    */
   copy(): void {
     const content = this.#content;
@@ -201,8 +212,9 @@ export class StateStore {
   }
 
   /**
-   * Throws a `StateError` if the file no longer holds what was saved last. This process still has the old file open, and would not notice
-   * that it was deleted, unmounted or replaced. A log is read whole only if a bounded check finds something wrong.
+   * Throws a `StateError` if the file no longer holds what was saved last. This process still has the old file open,
+   * and would not notice that it was deleted, unmounted or replaced. A log is read whole only if a bounded check finds
+   * something wrong.
    */
   verify(): void {
     const { path, machine } = this;

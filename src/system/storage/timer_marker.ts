@@ -1,5 +1,5 @@
-// A file that names the timer which a node is running. A timer that ends the process, as by exhausting its memory, would otherwise do so
-// again after every restart, on every node.
+// A file that names the timer which a node is running. A timer that ends the process, as by exhausting its memory,
+// would otherwise do so again after every restart, on every node.
 import { ignoreErrors } from "../platform/errors.ts";
 import { FROM_START, type OpenedFile } from "../platform/file_system.ts";
 import { serverPlatform } from "../platform/server_platform.ts";

@@ -1,4 +1,5 @@
-// Tests the grader with mutants of the correct answers. Fails unless those that meet all goals are exactly the ones in survivors.ts.
+// Tests the grader with mutants of the correct answers. Fails unless those that meet all goals are exactly the ones in
+// survivors.ts.
 //
 //   deno task fault mutants [EXERCISE_NAME...]
 import { EXERCISES } from "../../../src/learn/exercises/catalog.ts";

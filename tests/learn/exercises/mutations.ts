@@ -1,7 +1,9 @@
 // Makes every small change of a few kinds to an answer. Patterns suffice, because the answers are short and formatted.
 
 export interface Mutant {
-  /** The function and the change, such as "start: `+` to `-`". It has no line number, so that other edits keep it valid. */
+  /**
+   * The function and the change, such as "start: `+` to `-`". It has no line number, so that other edits keep it valid.
+   */
   readonly name: string;
   readonly source: string;
 }

@@ -21,7 +21,9 @@ const ARGUMENTS = [
 
 const executablePath = hasPermissions ? PLACES.find(isFile) : undefined;
 
-/** Opening a page from source takes a second, so by default only the tests in tests/long do. The others get a bundle. */
+/**
+ * Opening a page from source takes a second, so by default only the tests in tests/long do. The others get a bundle.
+ */
 const IS_SOAK = hasPermissions && Deno.mainModule.startsWith(import.meta.resolve("../../long/"));
 
 export interface LabPage {

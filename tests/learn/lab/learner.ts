@@ -60,7 +60,10 @@ export async function caption(page: Page): Promise<string> {
   return (await page.textContent(".caption .text"))!;
 }
 
-/** Makes every pause of the page end at once, so that it draws each moment without waiting. Not for the endless start page. */
+/**
+ * Makes every pause of the page end at once, so that it draws each moment without waiting. Not for the endless start
+ * page.
+ */
 export async function removePauses(page: Page): Promise<void> {
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.evaluate(() => {
@@ -122,7 +125,9 @@ function measureFaults(page: Page): Promise<string[]> {
   });
 }
 
-/** Returns how many pixels of the question, or of the feedback on its answer, are off the screen or behind the buttons. */
+/**
+ * Returns how many pixels of the question, or of the feedback on its answer, are off the screen or behind the buttons.
+ */
 export function hiddenPixels(page: Page): Promise<number> {
   return page.evaluate(async () => {
     await new Promise(requestAnimationFrame);
@@ -146,8 +151,8 @@ async function deliver(page: Page, name: string, press: Press): Promise<void> {
 }
 
 /**
- * Plays the open lesson to its end, always picking answer number `choice`, and checks the layout and the focus at every stop.
- * With choice 0 or 1 the student fights the duel; otherwise an exercise is left to "Show me".
+ * Plays the open lesson to its end, always picking answer number `choice`, and checks the layout and the focus at every
+ * stop. With choice 0 or 1 the student fights the duel; otherwise an exercise is left to "Show me".
  */
 export async function finishLesson(
   page: Page,

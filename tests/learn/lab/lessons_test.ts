@@ -11,7 +11,9 @@ import { summarize } from "./summarize.ts";
 
 const SEEDS = 4;
 
-/** Per lesson, the node states at the start of each step, and the counts above the diagram if a caption relies on them. */
+/**
+ * Per lesson, the node states at the start of each step, and the counts above the diagram if a caption relies on them.
+ */
 const EXPECTED: readonly (readonly string[])[] = [
   ["A -, B -", "A tea!, B coffee!", "A -, B -", "A -, B no power"],
   ["A -, B -, C -", "A no power, B tea!, C tea!", "A no power, B tea!, C tea!", "A tea!, B tea!, C tea!"],

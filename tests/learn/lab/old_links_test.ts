@@ -8,7 +8,10 @@ import { summarize } from "./summarize.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-/** From free play: C is switched off, and A has tea chosen. The first is from ed101d4, the second from the later releases. */
+/**
+ * From free play: C is switched off, and A has tea chosen. The first is from ed101d4, the second from the later
+ * releases.
+ */
 const RUNS = [
   "dM49DsIwDAXgu7zZAz9iyYZgYOEEiMG0RkSYtIpdEKpyd5QWsTE-2_qeR5hzdoQRqWvFENYEE2kRloQ8qCCkQZXwYHPJCFdWE8LlfeDU_qJp99pHu9t3Ugjm0hvCaUScNfajISwI3EyF91gBNJntBpr6EbADwfhZP5ilQrOw-i-wKgiNRkk-7bteMnvsUr3yd1_hV44uIDxZh5pdGOVXu0UptNycywcAAP__AwA",
   "dM49DsIwDAXgu7zZAz9iyYZgYOEEiMG0RkSYtIpdEKpyd5QWsTE-2_qeR5hzdoQRqWvFENYEE2kRloQ8qCCkQZXwYHPJCFdWE8LlfeDU_qJp99pHu9t3Ugjm0hvCaUScNfajISwI3EyF91gBNJntBpr6EbADwfhZP5ilQrOw-i-wKgiNRkk-7bteMnvsUr3yd1_hV44uIDxZh5pdGOVXu0UptNqcywcAAP__AwA",
@@ -78,7 +81,8 @@ const SUBJECTS: Record<string, string> = {
 
 Deno.test("runs that earlier releases have shared end as they did, on ready-made nodes", async () => {
   const [first, later] = await Promise.all(RUNS.map(decodeRun));
-  // A link counts automatic events, and nodes have greeted each other since cc7f528. So the first one opens a little early.
+  // A link counts automatic events, and nodes have greeted each other since cc7f528. So the first one opens a little
+  // early.
   first!.until(() => first!.isIdle);
   for (const run of [first!, later!]) assertEquals(summarize(run.last), "A tea!, B tea!, C no power");
   const { start, last } = await decodeRun(MASTER_RUN);

@@ -1,4 +1,5 @@
-// A machine for storms: it uses real randomness, the host's clock and timers, and notices a timer that runs twice, early or never.
+// A machine for storms: it uses real randomness, the host's clock and timers, and notices a timer that runs twice,
+// early or never.
 import { collection, defineMachine } from "@paxos/paxos/machine";
 import { randomInt } from "node:crypto";
 

@@ -114,7 +114,10 @@ Deno.test("a snapshot with a full session table and state fits the message size 
   assert((jsonBytes(state.saveContent()) + MAX_STATE_BYTES + 60_000) * 4 / 3 < MAX_LINE_BYTES);
 });
 
-/** Sends copies of updates through a tiny table that drops sessions at any time. Returns which rules were broken, and what was seen. */
+/**
+ * Sends copies of updates through a tiny table that drops sessions at any time. Returns which rules were broken, and
+ * what was seen.
+ */
 function storms(restored: (state: SessionsState) => SessionsState): string[] {
   const seen = new Set<string>();
   for (let seed = 0; seed < 200; seed++) {

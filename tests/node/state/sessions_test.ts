@@ -11,7 +11,10 @@ function update(value: string, sequence: number, openedAt = 0, id = "s"): Update
   return { value, session: [openedAt, id, sequence] };
 }
 
-/** Applies an update and returns `applied N`, `rejected N` or `expired`, where N is the instance that first processed it. */
+/**
+ * Applies an update and returns `applied N`, `rejected N` or `expired`, where N is the instance that first processed
+ * it.
+ */
 function apply(state: ChainState, instanceNumber: number, update: Update): string {
   const result = state.applyUpdates([update], instanceNumber)[0]!;
   if (result.expired) return "expired";

@@ -1,4 +1,5 @@
-// Golden traces, one line per event. A difference is a protocol change: review it, then accept it with `deno test -A -u`.
+// Golden traces, one line per event. A difference is a protocol change: review it, then accept it with
+// `deno test -A -u`.
 import { MasterNode } from "../../../src/mod.ts";
 import { assert } from "../../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";

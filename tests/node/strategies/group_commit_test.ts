@@ -12,7 +12,10 @@ function local(nodeClass: typeof FollowingNode | typeof MasterNode = FollowingNo
   return cluster;
 }
 
-/** Runs for a while, and returns the number of entries, their mean number of updates, and how often something was traced per entry. */
+/**
+ * Runs for a while, and returns the number of entries, their mean number of updates, and how often something was traced
+ * per entry.
+ */
 function observe(cluster: VirtualCluster, ms: number) {
   const { size } = cluster.chain;
   cluster.trace.length = 0;

@@ -1,4 +1,5 @@
-// `deno task fault consul [PARTITIONS]`: runs every real client in both modes, and measures Patroni's failover. Needs root.
+// `deno task fault consul [PARTITIONS]`: runs every real client in both modes, and measures Patroni's failover. Needs
+// root.
 import { HttpCluster } from "../http/service.ts";
 import { SCENARIOS } from "./clients.ts";
 import { patroniFaults } from "./patroni.ts";

@@ -149,7 +149,10 @@ export async function transcript(urls: readonly string[], seed: number, length: 
 type Pair = { Verb?: string; Key: string; Value: string | null; ModifyIndex?: number };
 type Result = { KV: Pair };
 
-/** For a write that changes nothing, Consul 1.7.3 returns an index that the key never gets. Later releases return the key's. */
+/**
+ * For a write that changes nothing, Consul 1.7.3 returns an index that the key never gets. Later releases return the
+ * key's.
+ */
 function maskUnchanged(operations: readonly Result[], before: readonly Pair[], results: readonly Result[]): void {
   for (const { KV: { Verb, Key, Value } } of operations) {
     const isSame = before.some((old) => old.Key === Key && (old.Value ?? "") === Value);
@@ -167,7 +170,9 @@ function bodyOf({ status, json, text, index }: Answer, request: string): unknown
   return json?.Results ?? json ?? text;
 }
 
-/** What the cluster routes say about node A. The sizes and addresses of two clusters differ, but not how they relate. */
+/**
+ * What the cluster routes say about node A. The sizes and addresses of two clusters differ, but not how they relate.
+ */
 export async function clusterFacts(url: string): Promise<unknown> {
   const get = async (path: string) => (await ask(url, "GET", path)).json;
   const [leader, peers, members, { Config, Member, Stats }, datacenters] = await Promise.all(

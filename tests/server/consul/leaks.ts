@@ -5,7 +5,10 @@ import { HANG_MS, sleep } from "../../support/until.ts";
 /** Other programs on the host can cause this, and it rightly fails `/healthz` and `status`. */
 export const SLOW_DISK = /the disk of node \w is slow.*/;
 
-/** A leak grows and ends in this many steps, and waits for the node after each. A burst would delay its probes of its peers. */
+/**
+ * A leak grows and ends in this many steps, and waits for the node after each. A burst would delay its probes of its
+ * peers.
+ */
 const STEPS = 100;
 
 export interface SocketLeak {

@@ -1,5 +1,5 @@
-// `deno task fault lock [--partitions N] [--master]`: cuts off the host on which `consul lock` holds its lock. Needs root.
-// It fails if two holders run together or no successor starts. A partition takes about a minute.
+// `deno task fault lock [--partitions N] [--master]`: cuts off the host on which `consul lock` holds its lock. Needs
+// root. It fails if two holders run together or no successor starts. A partition takes about a minute.
 import { parseArgs } from "@std/cli/parse-args";
 import { assert } from "../../assert.ts";
 import { type HostProcess, Hosts } from "../../network/hosts.ts";

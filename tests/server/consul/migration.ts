@@ -1,4 +1,5 @@
-// Moves random keys from a real Consul and a real etcd into real nodes, and rolls a bad change back under a running service:
+// Moves random keys from a real Consul and a real etcd into real nodes, and rolls a bad change back under a running
+// service:
 //
 //   deno task fault migration [KEYS]
 import { LocalCluster } from "../../../src/cli/shared/local_cluster.ts";

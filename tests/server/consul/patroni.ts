@@ -32,7 +32,9 @@ interface Term {
   lastMs: number;
 }
 
-/** Runs a rolling restart of paxos, the partitions, a switchover and a crash. Returns the partitions' failover times. */
+/**
+ * Runs a rolling restart of paxos, the partitions, a switchover and a crash. Returns the partitions' failover times.
+ */
 export async function patroniFaults(
   isMaster: boolean,
   partitions: number,

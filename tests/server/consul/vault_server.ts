@@ -5,7 +5,9 @@ import { guideConfiguration, Programs, until } from "./programs.ts";
 
 const LIFETIME_MS = 900_000;
 const REQUEST_MS = 60_000;
-/** A takeover needs up to 50 s. On a busy host, a stalled node can add a grace period to the session and the lock delay. */
+/**
+ * A takeover needs up to 50 s. On a busy host, a stalled node can add a grace period to the session and the lock delay.
+ */
 const ROLE_MS = 180_000;
 const ROLES: Readonly<Record<number, string>> = { 200: "active", 429: "standby", 501: "new", 503: "sealed" };
 
@@ -43,7 +45,10 @@ export class VaultServer implements AsyncDisposable {
     return { status: response.status, text: await response.text() };
   }
 
-  /** Returns the JSON of a request that must succeed. Like Vault's own client, it retries a 500, which a busy host can cause. */
+  /**
+   * Returns the JSON of a request that must succeed. Like Vault's own client, it retries a 500, which a busy host can
+   * cause.
+   */
   // deno-lint-ignore no-explicit-any
   async call(method: string, path: string, body?: object, retries = 2): Promise<any> {
     const { status, text } = await this.request(method, path, body);

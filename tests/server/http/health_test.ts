@@ -79,7 +79,10 @@ Deno.test("a stall fails /healthz and /readyz with its reason, but not /livez", 
   assertEquals(answers[2]!.body, "updates wait\n");
 });
 
-/** A node that is fetching changes until `transferMs`, on a fake clock. As on a real node, only a probe finds the peers' votes. */
+/**
+ * A node that is fetching changes until `transferMs`, on a fake clock. As on a real node, only a probe finds the peers'
+ * votes.
+ */
 async function fetching(transferMs: number, voters = ["A", "B", "C"], onSleep = (_: { members: object[] }) => {}) {
   const healthy = await healthOf({ B: "votes", C: "votes" }).status();
   const seen = { nowMs: 0, probes: 0 };

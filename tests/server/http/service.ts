@@ -33,7 +33,10 @@ export function pollsOf(
   return { client, reads, name: node.name, node, polls, shares, quorum, stopping };
 }
 
-/** The nodes share the test's event loop. With real clocks, they would take a busy test for a pause, and refuse its writes. */
+/**
+ * The nodes share the test's event loop. With real clocks, they would take a busy test for a pause, and refuse its
+ * writes.
+ */
 const STOPPED_CLOCKS = { monotonicMs: () => 0, wallMs: () => 0 };
 
 /** Three nodes in this process, each with its HTTP service. */

@@ -24,7 +24,10 @@ const SingleObject = defineMachine({
   sample: () => ["sell"],
 });
 
-/** Each version has its own price, and its upgrade rewrites every ticket. So a lost, repeated or partial upgrade breaks `check`. */
+/**
+ * Each version has its own price, and its upgrade rewrites every ticket. So a lost, repeated or partial upgrade breaks
+ * `check`.
+ */
 function tickets(version: number, previous?: MachineClass, everyNode = false): MachineClass {
   return defineMachine({
     name: "tickets",

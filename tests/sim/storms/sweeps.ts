@@ -1,4 +1,5 @@
-// Runs `paxos sim` once for each fault kind, in one process, because compiling the simulator takes as long as 50 storms:
+// Runs `paxos sim` once for each fault kind, in one process, because compiling the simulator takes as long as 50
+// storms:
 //
 //   sweeps.ts KIND... -- OPTION...
 import { run } from "../../../src/cli/run.ts";

@@ -8,7 +8,10 @@ import { temporaryDirectory } from "../../../src/system/storage/temporary_direct
 import { assertEquals, assertThrows } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 
-/** Makes these calls fail on all files until it is disposed of. Like close(2), a failed close still frees the descriptor. */
+/**
+ * Makes these calls fail on all files until it is disposed of. Like close(2), a failed close still frees the
+ * descriptor.
+ */
 function failing(...calls: readonly ("close" | "unlockSync")[]): Disposable {
   const { prototype } = Deno.FsFile;
   const { close, unlockSync } = prototype;

@@ -1,4 +1,5 @@
-// An in-memory file system with directories and asynchronous calls, which can show what a power cut would leave at any moment.
+// An in-memory file system with directories and asynchronous calls, which can show what a power cut would leave at any
+// moment.
 import type { FileSystem, OpenedFile, OpenMode } from "../../../src/system/storage/atomic_file.ts";
 
 /** Contents are never changed in place, so that disks can share them. */
@@ -45,7 +46,9 @@ export class CrashDisk implements FileSystem {
     inode.bytes = inode.synced = change(inode.bytes.slice());
   }
 
-  /** Returns the disk after a power cut. Each unsynced sector and directory entry survives with the probability `luck`. */
+  /**
+   * Returns the disk after a power cut. Each unsynced sector and directory entry survives with the probability `luck`.
+   */
   afterPowerCut(luck: number): CrashDisk {
     const entries = new Map(this.#durable);
     for (const relink of this.#unsynced) if (this.random() < luck) apply(entries, relink);

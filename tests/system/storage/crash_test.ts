@@ -130,7 +130,10 @@ async function record(host: LoggedHost, run: Scenario, calls = new Set<string>()
   return [...moments, [host.disk.afterKill(), host.allowed]];
 }
 
-/** Cuts the power at every call. At one in `restartsEvery`, it also kills the node, and cuts the power at every call of its restart. */
+/**
+ * Cuts the power at every call. At one in `restartsEvery`, it also kills the node, and cuts the power at every call of
+ * its restart.
+ */
 async function searchCrashes(disk: CrashDisk, run: Scenario, restartsEvery: number, calls?: Set<string>) {
   const cutPower = (disk: CrashDisk, allowed: Allowed, lucks: readonly number[]) => {
     for (const luck of lucks) load(new LoggedHost(damageCopies(disk.afterPowerCut(luck)), allowed));

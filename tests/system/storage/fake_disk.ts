@@ -68,8 +68,8 @@ export class FakeDisk implements FileSystem {
   }
 
   /**
-   * Yields a disk for each way in which a file's unsynced sectors can be written, lost or torn. With `parts`, also yields each result
-   * with a bit flipped in each of that many equal parts.
+   * Yields a disk for each way in which a file's unsynced sectors can be written, lost or torn. With `parts`, also
+   * yields each result with a bit flipped in each of that many equal parts.
    */
   *afterPowerFailures(keepsNames: boolean, path: string, parts = 0): Generator<FakeDisk> {
     const inode = (keepsNames ? this.#names : this.#durableNames).get(path);

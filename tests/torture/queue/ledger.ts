@@ -97,8 +97,9 @@ export class Ledger {
   }
 
   /**
-   * Call it once the queue is empty. An unknown `add` has happened if its jobs have appeared. An unknown `finish` has happened if it
-   * was for the last attempt, and the job has not ended otherwise. That leaves no tolerance: the queue's totals must match exactly.
+   * Call it once the queue is empty. An unknown `add` has happened if its jobs have appeared. An unknown `finish` has
+   * happened if it was for the last attempt, and the job has not ended otherwise. That leaves no tolerance: the queue's
+   * totals must match exactly.
    */
   audit(totals: Totals): { counts: Record<string, number>; violations: string[] } {
     const counts = { added: 0, finished: 0, failed: 0, addedByUnknown: 0, finishedByUnknown: 0, attempts: 0 };

@@ -2,8 +2,8 @@ import { assertEquals } from "../../assert.ts";
 import { Ledger } from "./ledger.ts";
 
 /**
- * Events of the job "task 0", the queue's totals (added, finished, failed), and the rules that are broken. A digit is the attempt.
- * `?` means unknown, `!` not chosen, `-` a rejected receipt, and `*` another ID.
+ * Events of the job "task 0", the queue's totals (added, finished, failed), and the rules that are broken. A digit is
+ * the attempt. `?` means unknown, `!` not chosen, `-` a rejected receipt, and `*` another ID.
  */
 const HISTORIES: readonly [events: string, totals: [number, number, number], ...rules: string[]][] = [
   ["add take1 finish1", [1, 1, 0]],

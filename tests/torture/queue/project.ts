@@ -1,4 +1,5 @@
-// A user's project, set up as in guides/install.md. Its files reach the checkout only through the package's entry points.
+// A user's project, set up as in guides/install.md. Its files reach the checkout only through the package's entry
+// points.
 import { relative } from "node:path";
 import { V8_FLAGS } from "../../../src/cli/shared/self.ts";
 import importMap from "../../../src/npm_import_map.json" with { type: "json" };

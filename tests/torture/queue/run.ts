@@ -3,14 +3,15 @@
  *
  *   deno task fault queue [--jobs 1000000] [--master] [--node-js] [--bug loses|repeats]
  *
- * Nodes and clients run in a temporary project that links to the checkout. Under load, the leader, a follower and all nodes are
- * killed, a node is wiped, and the machine is upgraded one node at a time. Workers abandon some jobs, and finish others late.
+ * Nodes and clients run in a temporary project that links to the checkout. Under load, the leader, a follower and all
+ * nodes are killed, a node is wiped, and the machine is upgraded one node at a time. Workers abandon some jobs, and
+ * finish others late.
  *
- * With `--node-js`, the project has only the npm package of the last commit. The clients run on Node.js, and so do the nodes, each
- * embedded in a program.
+ * With `--node-js`, the project has only the npm package of the last commit. The clients run on Node.js, and so do the
+ * nodes, each embedded in a program.
  *
- * Fails if a job is lost or completed twice, if replicas differ, if a node exits by itself, or if the writes, the watch or the
- * election beside the queue go wrong. `--bug` upgrades to a faulty machine, so the run must fail.
+ * Fails if a job is lost or completed twice, if replicas differ, if a node exits by itself, or if the writes, the watch
+ * or the election beside the queue go wrong. `--bug` upgrades to a faulty machine, so the run must fail.
  *
  * @module
  */

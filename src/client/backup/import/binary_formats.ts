@@ -12,7 +12,8 @@ export function binaryProblem(start: Uint8Array): string | null {
   const content = (isCompressed ? decompressed(start) : Buffer.from(start)).toString("latin1", 0, 20);
   // A tar archive begins with the name of its first file.
   if (content.startsWith("meta.json\0")) return snapshotOf("Consul", "consul kv export");
-  // The magic number of a bbolt database follows the page header. The advice uses double quotes, because Windows' cmd keeps single ones.
+  // The magic number of a bbolt database follows the page header. The advice uses double quotes, because Windows' cmd
+  // keeps single ones.
   if (content.startsWith("\xed\xda\x0c\xed", 16)) return snapshotOf("etcd", 'etcdctl get --prefix "" -w json');
   return isCompressed ? "is compressed. Pipe it through gunzip, and name the file -." : null;
 }

@@ -57,7 +57,10 @@ export class Collector {
     if (++this.#warnings <= MAX_WARNINGS) this.options.warn(`warning: ${this.#locate(line)}: ${text}`);
   }
 
-  /** Warns that text may have been lost. The first such warning is shown even beyond `MAX_WARNINGS`, because it blocks `--delete`. */
+  /**
+   * Warns that text may have been lost. The first such warning is shown even beyond `MAX_WARNINGS`, because it blocks
+   * `--delete`.
+   */
   warnOfLoss(line: number, text: string): void {
     if (this.#hasLostText) return this.warn(line, text);
     this.#hasLostText = true;

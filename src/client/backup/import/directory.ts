@@ -6,7 +6,10 @@ import { MAX_UPDATE_BYTES } from "../../../node/state/limits.ts";
 import type { OnProgress } from "../item.ts";
 import type { Collector } from "./collector.ts";
 
-/** Names of files that version control, editors and file managers leave behind, or that Kubernetes puts beside a ConfigMap's files. */
+/**
+ * Names of files that version control, editors and file managers leave behind, or that Kubernetes puts beside a
+ * ConfigMap's files.
+ */
 const IGNORED_NAME = /^\.|~$|^#.*#$|^~\$|^(Thumbs\.db|desktop\.ini|__MACOSX)$|:Zone\.Identifier$/i;
 
 /** Follows symbolic links. */

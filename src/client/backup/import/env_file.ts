@@ -1,6 +1,6 @@
-// Reads a .env file. There is no standard, so it accepts what Node's dotenv, python-dotenv and Docker Compose read alike;
-// tests/long/env_tools_test.ts runs them. The parsers of the runtime and of @std guess, and skip what they cannot read.
-// No message shows a value, because these files hold secrets.
+// Reads a .env file. There is no standard, so it accepts what Node's dotenv, python-dotenv and Docker Compose read
+// alike; tests/long/env_tools_test.ts runs them. The parsers of the runtime and of @std guess, and skip what they
+// cannot read. No message shows a value, because these files hold secrets.
 import type { Collector } from "./collector.ts";
 
 /** The maximum size of a file, and also of all its variable expansions together. */
@@ -78,7 +78,10 @@ class EnvFile {
     for (const [name, { line, value }] of this.#values) this.keys.add(line, name, value);
   }
 
-  /** Refuses a file that is not .env with one error, not one per line. Otherwise a list of words would even pass for an empty file. */
+  /**
+   * Refuses a file that is not .env with one error, not one per line. Otherwise a list of words would even pass for an
+   * empty file.
+   */
   #refuseOtherFormat(): void {
     const lines = this.lines.map((text) => text.trimStart());
     const isContent = (text: string) => text !== "" && !text.startsWith("#");
@@ -123,7 +126,8 @@ class EnvFile {
     }
     if (!isQuoted) return text.replace(VARIABLE, (found) => this.#expand(found, text));
     const escapes = Array.from(text.replaceAll("\\r\\n", "\\n").matchAll(ESCAPE), ([found]) => found[1]).join("");
-    // Refuse escapes that programs read differently. Next to an unknown escape, as in "\\nas\reports", `\\` may mean two backslashes.
+    // Refuse escapes that programs read differently. Next to an unknown escape, as in "\\nas\reports", `\\` may mean
+    // two backslashes.
     if (/[abftv0']/.test(escapes) || (/[^n"\\$]/.test(escapes) && /["\\$]/.test(escapes))) {
       throw new BadValue("has a \\ that is no escape in some programs: use single quotes", text);
     }
@@ -175,13 +179,16 @@ class EnvFile {
     // The literal value ends before a comment, but not at a quote that opens an inner string, as in "{"a": " #b"}".
     const literalEnd = first.search(new RegExp(String.raw`${quote}\s*$|(?<![:=,[] ?)${quote}\s+#`));
     if (literalEnd === -1) throw new BadValue(problem);
-    // The value is one such as "C:\dir\" or "{"a": 1}". Resume after its first line. That stays linear, because the search for a closing
-    // quote ends at the next opening one.
+    // The value is one such as "C:\dir\" or "{"a": 1}". Resume after its first line. That stays linear, because the
+    // search for a closing quote ends at the next opening one.
     this.#line = line;
     throw new BadValue(problem, first.slice(0, literalEnd));
   }
 
-  /** Expands a variable from earlier lines of the file only, because the importing shell's environment is not the application's. */
+  /**
+   * Expands a variable from earlier lines of the file only, because the importing shell's environment is not the
+   * application's.
+   */
   #expand(variable: string, within: string): string {
     const earlier = variable.endsWith("}") ? this.#values.get(variable.slice(2, -1)) : undefined;
     if (earlier === undefined || this.options.literal) {

@@ -7,7 +7,9 @@ import type { Collector } from "./collector.ts";
 const CONSUL = 'use the output of `consul kv export`, or for other JSON an object, such as {"key": "value"}';
 const ETCD = "use the output of `etcdctl get --prefix PREFIX -w json`";
 
-/** Also reads Consul's HTTP answers, whose names have capitals. `isGuess` is set unless the user has named the format. */
+/**
+ * Also reads Consul's HTTP answers, whose names have capitals. `isGuess` is set unless the user has named the format.
+ */
 export function readConsul(scanner: JsonScanner, keys: Collector, isGuess: boolean): void {
   for (const entry of entriesOf(scanner, keys, CONSUL)) {
     const key = entry.text("key")!;
@@ -73,7 +75,9 @@ function* entriesOf(scanner: JsonScanner, keys: Collector, advice: string): Gene
   }
 }
 
-/** One object of the list. Its fields are kept as JSON text, because its 64-bit numbers would lose precision if parsed. */
+/**
+ * One object of the list. Its fields are kept as JSON text, because its 64-bit numbers would lose precision if parsed.
+ */
 class Entry {
   readonly #fields = new Map<string, string>();
 

@@ -45,7 +45,10 @@ class YamlFile {
     }
   }
 
-  /** Appends the node as JSON, followed by `separator`. A comma after the last element is fine, because the scanner allows it. */
+  /**
+   * Appends the node as JSON, followed by `separator`. A comma after the last element is fine, because the scanner
+   * allows it.
+   */
   #write(written: YamlNode, separator: string): void {
     const node = this.#resolve(written);
     if (node instanceof Object) this.#written.add(node);
@@ -96,7 +99,8 @@ class YamlFile {
     if (alias === null) return node;
     // Measure the target without the aliases inside it. Those are counted when they are resolved.
     const json = JSON.stringify(alias.target, (_, inner) => aliasOf(inner) ? null : inner);
-    // The parser also yields an empty map or list if an anchor has no value, or has text or brackets on a later line. Refuse those.
+    // The parser also yields an empty map or list if an anchor has no value, or has text or brackets on a later line.
+    // Refuse those.
     if ((json === "{}" || json === "[]") && !this.#written.has(alias.target)) {
       this.keys.refuse(alias.line, "the anchor of this alias has no value on its line: write the value here");
     }

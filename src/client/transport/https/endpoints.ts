@@ -20,7 +20,10 @@ export interface Endpoint {
   probe?: AbortController;
 }
 
-/** Knows which URLs work, and which node is at each. Until one has answered, the URLs stand in for the names of the nodes. */
+/**
+ * Knows which URLs work, and which node is at each. Until one has answered, the URLs stand in for the names of the
+ * nodes.
+ */
 export class Endpoints {
   readonly urls: readonly string[];
   readableKey: string | undefined;
@@ -28,7 +31,10 @@ export class Endpoints {
   readonly #all: readonly Endpoint[];
   readonly #credentials: Credentials;
   readonly #poster = new Poster();
-  /** Probes the failed addresses periodically. The timer also keeps the process alive while calls wait without a connection. */
+  /**
+   * Probes the failed addresses periodically. The timer also keeps the process alive while calls wait without a
+   * connection.
+   */
   readonly #probeTimer: ReturnType<typeof setInterval>;
   #isInUse = false;
 
@@ -71,7 +77,10 @@ export class Endpoints {
     return reasons.includes(undefined) ? null : reasons.join("; ");
   }
 
-  /** Prefers an address that responds, then the least tried, one that takes the token, the node's own, and the last to answer. */
+  /**
+   * Prefers an address that responds, then the least tried, one that takes the token, the node's own, and the last to
+   * answer.
+   */
   choose(node: string, tried: readonly Endpoint[]): Endpoint {
     this.#isInUse = true;
     const rank = (endpoint: Endpoint): number =>

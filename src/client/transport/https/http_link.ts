@@ -10,11 +10,17 @@ import type { Failure } from "./poster.ts";
 
 export { Endpoints };
 
-/** After this much unexpected silence, a request is also sent on another connection. The time doubles with each open one. */
+/**
+ * After this much unexpected silence, a request is also sent on another connection. The time doubles with each open
+ * one.
+ */
 const STALL_MS = 1000;
 /** How long an answer that is no longer needed may take. Cancelling it costs the connection, and so a TLS handshake. */
 const LINGER_MS = 250;
-/** How often to try before a refused token is final. A new token reaches the nodes one by one, and a load balancer hides their number. */
+/**
+ * How often to try before a refused token is final. A new token reaches the nodes one by one, and a load balancer hides
+ * their number.
+ */
 const MIN_TOKEN_TRIES = 4;
 const TOKEN_RETRY_MS = 50;
 
@@ -30,7 +36,10 @@ interface Delivery {
   arrivesUntilMs: number;
 }
 
-/** Reaches the nodes through `POST /rpc`. A failed HTTP request counts as a lost datagram, unless it was refused for good. */
+/**
+ * Reaches the nodes through `POST /rpc`. A failed HTTP request counts as a lost datagram, unless it was refused for
+ * good.
+ */
 export class HttpLink implements Link {
   readonly #deliveries = new Map<Pending, Delivery>();
   readonly #lanes = new Map<string, Lane>();
@@ -81,7 +90,10 @@ export class HttpLink implements Link {
     return this.#lanes.get(node)!;
   }
 
-  /** Whether the request's queue is advancing, or its response is arriving. A retransmission would then only add to the load. */
+  /**
+   * Whether the request's queue is advancing, or its response is arriving. A retransmission would then only add to the
+   * load.
+   */
   #isProgressing(pending: Pending): boolean {
     const { isQueued, arrivesUntilMs = 0 } = this.#deliveries.get(pending) ?? {};
     return isQueued ? this.#laneOf(pending.node).hasJustAnswered : performance.now() < arrivesUntilMs;
@@ -101,7 +113,8 @@ export class HttpLink implements Link {
       if (!this.#deliveries.has(pending)) return null;
       this.#countCopies(pending, 1);
       delivery.dueMs = performance.now() + usualMs + patienceMs;
-      // Limit a long poll to the time that its call has left. Otherwise it would have to be cancelled, which costs the connection.
+      // Limit a long poll to the time that its call has left. Otherwise it would have to be cancelled, which costs the
+      // connection.
       const leftMs = Math.max(Math.ceil(pending.deadlineMs - performance.now()), 1);
       const limit = isLongPoll(request) && "timeoutMs" in request && { timeoutMs: Math.min(request.timeoutMs, leftMs) };
       return JSON.stringify({ ...withClusterId(pending, exchange.options), ...limit });
@@ -125,7 +138,8 @@ export class HttpLink implements Link {
     if ("via" in result) this.#laneOf(node).answered();
     if (!this.#deliveries.has(pending)) return;
     if ("kind" in result) {
-      // Count this copy as not applied only if any node would refuse it, because a proxy may have repeated it on another node.
+      // Count this copy as not applied only if any node would refuse it, because a proxy may have repeated it on
+      // another node.
       if (isAboutRequest(result)) this.#countCopies(pending, -1);
       const isFinal = isAboutRequest(result) ||
         (result.kind === "unauthorized" && delivery.tried.length >= Math.max(endpoints.urls.length, MIN_TOKEN_TRIES));
@@ -141,7 +155,10 @@ export class HttpLink implements Link {
     }
   }
 
-  /** Converts an HTTP refusal to a result. If an earlier copy may have reached a node, the outcome is unknown: the token may have been valid then. */
+  /**
+   * Converts an HTTP refusal to a result. If an earlier copy may have reached a node, the outcome is unknown: the token
+   * may have been valid then.
+   */
   #refusal(pending: Pending, { kind, reason }: Failure): ClientResult {
     const cause = kind === "unauthorized" ? "denied" : kind;
     if (this.#countCopies(pending, 0) === 0) return { result: "refused", reason, cause };
@@ -161,7 +178,9 @@ export class HttpLink implements Link {
 const MAX_ACTIVE = 32;
 const RECENT_ANSWER_MS = 250;
 
-/** Limits the open requests for one node. Each node has its own lane, so that a silent one cannot block the failover. */
+/**
+ * Limits the open requests for one node. Each node has its own lane, so that a silent one cannot block the failover.
+ */
 class Lane {
   #active = 0;
   #answeredAtMs = 0;

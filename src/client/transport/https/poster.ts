@@ -111,7 +111,8 @@ function failureOf(url: string, error: Error, ca: string | undefined): Failure {
   if (isNamed(error, "NotCapable")) return { kind: "misconfigured", reason: `Deno does not allow this: ${text}` };
   if (/CERT_|certificate\b/.test(code + text)) {
     const issuer = ca ? "that the CA file has its issuer" : "name its issuer with caFile or --ca-file";
-    // `openssl req -x509` marks its certificate as a CA. Deno's `node:tls` would accept that, but is unsafe: see node_platform.ts.
+    // `openssl req -x509` marks its certificate as a CA. Deno's `node:tls` would accept that, but is unsafe: see
+    // node_platform.ts.
     const advice = /CaUsedAsEndEntity/.test(text)
       ? "a node's certificate must not be marked as a CA, so make it with openssl's -addext basicConstraints=CA:FALSE"
       : `check its names and dates, and ${issuer}`;

@@ -13,7 +13,10 @@ const ROUND_MS = 10_000;
 const CALM_DECISIONS = 100;
 const CALM_ROUNDS = 12;
 const LAST_ROUND = ROUNDS + CALM_ROUNDS;
-/** Higher than the limit of "recovers in time", so that only a backoff that has grown exceeds it, and not a long first wait. */
+/**
+ * Higher than the limit of "recovers in time", so that only a backoff that has grown exceeds it, and not a long first
+ * wait.
+ */
 const LIMIT_MS = 750;
 
 /** C prepares while the node is cut off, and crashes. So the node's next prepare is refused once. */
@@ -81,7 +84,9 @@ function attempts({ events }: Run): Attempt[] {
   return found;
 }
 
-/** Whether the runs differ in any wait, comparing the same attempt of the node with the same role in the same scenario. */
+/**
+ * Whether the runs differ in any wait, comparing the same attempt of the node with the same role in the same scenario.
+ */
 function waitsDiffer(runs: readonly Run[]): boolean {
   const waits = runs.flatMap((run) =>
     run.requests.slice(0, 2).flatMap(({ node }, role) => {
@@ -94,8 +99,8 @@ function waitsDiffer(runs: readonly Run[]): boolean {
 }
 
 /**
- * Repeats a refusal and a long duel, with other random numbers and other nodes. Any difference in the waits meets the goal, so an answer may
- * begin with a fixed wait, or break the tie by the nodes' names.
+ * Repeats a refusal and a long duel, with other random numbers and other nodes. Any difference in the waits meets the
+ * goal, so an answer may begin with a fixed wait, or break the tie by the nodes' names.
  */
 export const VARIES_BACKOFF: GoalDefinition = {
   name: "varies its backoff",

@@ -36,7 +36,10 @@ function leaseStorm(random: Random, untilMs: number): Plan {
   return { ...plan, steps, clockRates: clockRates(random) };
 }
 
-/** The master is cut off, so it cannot hear of its successor. Meanwhile the others may forget its lease, or never learn of it. */
+/**
+ * The master is cut off, so it cannot hear of its successor. Meanwhile the others may forget its lease, or never learn
+ * of it.
+ */
 function masterCutOff(random: Random): Plan {
   const cutMs = ELECTED_MS + random.below(LEASE_MS);
   const steps = [isolate(MASTER, cutMs, 3 * LEASE_MS)];
@@ -80,8 +83,8 @@ function returnsDuringCutOff(others: readonly string[]): Step[][] {
 }
 
 /**
- * Plans in which a follower learns a write just before the master's last lease ends. The chain then asks the follower for an entry at once,
- * so it must not propose a lease too early, even if its own timer would fire later.
+ * Plans in which a follower learns a write just before the master's last lease ends. The chain then asks the follower
+ * for an entry at once, so it must not propose a lease too early, even if its own timer would fire later.
  */
 function lateWrites(others: readonly string[]): Step[][] {
   // The accept is for a renewal, and the follower has learned that 5 ms later.

@@ -25,7 +25,10 @@ const TAKEOVER_MS = 5000;
 const IDLE_FROM_MS = 20_000;
 const idleSendings = (run: Run) => sentSince(run, IDLE_FROM_MS).filter(({ type }) => type !== "sync");
 
-/** Returns the time since A's crash. That is 0 if A never sent the accept that triggers the crash, as with a wrong answer. */
+/**
+ * Returns the time since A's crash. That is 0 if A never sent the accept that triggers the crash, as with a wrong
+ * answer.
+ */
 const sinceCrash = ({ nowMs, events }: Run) => nowMs - (events.find(({ kind }) => kind === "crash")?.atMs ?? nowMs);
 
 /** With C down, A needs every message to and from B. */

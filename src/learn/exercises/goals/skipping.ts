@@ -13,7 +13,8 @@ const roundTrips = ({ requests }: Run) =>
   Math.max(...requests.slice(1).map(({ tookMs }) => tookMs ?? Infinity)) / ROUND_TRIP_MS;
 
 export const SKIPPING_GOALS: readonly Goal[] = forParts(WITH_SKIPPING, [
-  // This goal comes first: the most common mistake, copying the promises unchanged, starves clients but never chooses two values.
+  // This goal comes first: the most common mistake, copying the promises unchanged, starves clients but never chooses
+  // two values.
   finishes("What a promise reported belongs to the instance in which it was given."),
   safe(1500, "Only promises that were really given can be carried into the next instance.", FIVE_NODES),
   {

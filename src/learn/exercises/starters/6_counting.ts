@@ -1,9 +1,9 @@
 // deno-lint-ignore-file no-unused-vars verbatim-module-syntax
 // Exercise 6: counting promises and votes. Grade it with: paxos exercise 6
 //
-// A proposer may send its accept when a quorum has promised its ID, and a value is chosen when a quorum has accepted one
-// proposal. As it stands, this class counts messages. But the network duplicates and reorders them, acceptors answer a
-// repeated question again, and a reply can arrive long after its proposal was given up.
+// A proposer may send its accept when a quorum has promised its ID, and a value is chosen when a quorum has accepted
+// one proposal. As it stands, this class counts messages. But the network duplicates and reorders them, acceptors
+// answer a repeated question again, and a reply can arrive long after its proposal was given up.
 //
 // There are up to seven nodes. Each makes a new counter for every instance, and after a crash. Its own acceptor's
 // replies arrive like the others.

@@ -25,7 +25,10 @@ export interface ChartEvent {
   readonly atMs: number;
   /** Where it happens. For a message, this is the receiver. */
   readonly node: string;
-  /** `step` is an event that the diagram needs only as the origin of a message, or for its note. `wait` ends a long silence. */
+  /**
+   * `step` is an event that the diagram needs only as the origin of a message, or for its note. `wait` ends a long
+   * silence.
+   */
   readonly kind: "message" | "request" | "timer" | "crash" | "restart" | "step" | "wait";
   readonly message?: ChartMessage;
   /** A few words beside the lane, such as "learns tea"; may be empty. */
@@ -49,7 +52,9 @@ export interface Chart {
   readonly events: readonly ChartEvent[];
 }
 
-/** Returns whether the event is only a faint message that changes nothing. These lie too close together to be clicked. */
+/**
+ * Returns whether the event is only a faint message that changes nothing. These lie too close together to be clicked.
+ */
 export function isMinor({ message, note }: ChartEvent): boolean {
   return message?.label === "" && note === "";
 }

@@ -49,7 +49,10 @@ export function cornersOf({ x, y, width, height, angle }: Omit<Label, "role" | "
   });
 }
 
-/** Returns whether two convex shapes overlap. They are apart exactly if a line parallel to one of their edges separates them. */
+/**
+ * Returns whether two convex shapes overlap. They are apart exactly if a line parallel to one of their edges separates
+ * them.
+ */
 export function collide(a: Shape, b: Shape): boolean {
   const isApart = (dx: number, dy: number) => {
     const [minA, maxA] = extent(a, dx, dy);

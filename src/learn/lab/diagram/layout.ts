@@ -1,4 +1,5 @@
-// Lays out a space-time diagram. Time runs down, one row per event. It is not to scale, because milliseconds and seconds matter alike.
+// Lays out a space-time diagram. Time runs down, one row per event. It is not to scale, because milliseconds and
+// seconds matter alike.
 import { type Chart, type ChartEvent, decisionOf, formatMs, isMinor, type LaneState } from "./chart.ts";
 import {
   collide,
@@ -47,7 +48,9 @@ const SYMBOL = 15;
 /** Where a label may sit on its arrow, the best place first. */
 const LABEL_POSITIONS_ON_ARROW = [0.5, 0.6, 0.4, 0.7, 0.3, 0.78, 0.22, 0.86];
 
-/** Places all events. A row moves down until its labels fit, so no two labels overlap and later events never move a row. */
+/**
+ * Places all events. A row moves down until its labels fit, so no two labels overlap and later events never move a row.
+ */
 export function layOut({ lanes, events }: Chart, width: number, measure: Measure): Layout {
   const sheet = new Sheet(lanes.map(({ node }) => node), width, measure);
   for (const event of events) sheet.add(event);
@@ -141,7 +144,8 @@ class Sheet {
     const shapes = [cornersOf({ x: x - short, y, width: size, height: size, angle: 0 })];
     const isFree = (shape: Shape) => this.#taken.hitBy(shape).length === 0;
     if (!isFree(shapes[0]!)) return false;
-    // Each label needs a possible place that the row's earlier labels cannot take. Otherwise moving the row down would never help.
+    // Each label needs a possible place that the row's earlier labels cannot take. Otherwise moving the row down would
+    // never help.
     const wishes = [
       note !== "" && this.#beside(note, row),
       chosen !== undefined && this.#across("chosen", decisionOf(event), [y, y + 11, y + 4 * LINE_HEIGHT]),

@@ -18,7 +18,9 @@ type Mark = Pick<ChartEvent, "kind" | "note">;
 /** A silence of this length at the end of a run gets a row. */
 const SILENCE_MS = 1000;
 
-/** Leaves out the moments that add nothing to a chart, such as the renewals of a lease. The first and the last remain. */
+/**
+ * Leaves out the moments that add nothing to a chart, such as the renewals of a lease. The first and the last remain.
+ */
 export function withoutIdle(moments: readonly Moment[], visibility: Visibility): Moment[] {
   const isBusy = ({ flights }: Moment) => flights.some((flight) => isCharted(flight, visibility));
   return moments.filter((moment, at) => {
@@ -36,8 +38,8 @@ export function withoutIdle(moments: readonly Moment[], visibility: Visibility):
 }
 
 /**
- * Charts what has happened after the first of these moments of a run. The ID of an event is the index of its moment. The nodes in
- * `covers` are hidden from when they first hold a value.
+ * Charts what has happened after the first of these moments of a run. The ID of an event is the index of its moment.
+ * The nodes in `covers` are hidden from when they first hold a value.
  */
 export function chartOfRun(moments: readonly Moment[], visibility: Visibility, covers: readonly string[] = []): Chart {
   const first = moments[0]!;
@@ -60,7 +62,10 @@ export function chartOfRun(moments: readonly Moment[], visibility: Visibility, c
   /** Each node as of its last save. A vote that is still being written counts for nothing. */
   const saved = new Map(first.nodes);
   const leaseAt = (moment: Moment, name: string) => visibility.leases ? holderAt(moment, name) : null;
-  /** Descriptions of expired leases. Their rows cannot be selected, so screen readers get them with the next event's description. */
+  /**
+   * Descriptions of expired leases. Their rows cannot be selected, so screen readers get them with the next event's
+   * description.
+   */
   const untold: string[] = [];
 
   const events: ChartEvent[] = [];
@@ -131,7 +136,8 @@ function tripsOf(moments: readonly Moment[], visibility: Visibility): Map<Moment
   const said = new Set<string>();
   for (const moment of moments.slice(1)) {
     const before = previous(moment);
-    // Judge by the links that were cut when the message was sent. The stage instead hides whatever is on a link that is cut now.
+    // Judge by the links that were cut when the message was sent. The stage instead hides whatever is on a link that is
+    // cut now.
     const isShown = (flight: Flight) =>
       isSeen(flight, { ...before, cuts: cutsAt.get(flight.sentBy) ?? before.cuts }, visibility);
     const trip = tripOf(moment, before, visibility, isShown);
@@ -173,7 +179,10 @@ function nodeOf(act: RunAct): string | null {
   return "node" in act ? act.node : "from" in act ? act.from : null;
 }
 
-/** Returns how to draw an event other than a message. Timers fire all the time, so only those that send something are marked. */
+/**
+ * Returns how to draw an event other than a message. Timers fire all the time, so only those that send something are
+ * marked.
+ */
 function markOf({ event, nodes, history, index }: Moment, before: Moment, sends: boolean): Mark | null {
   const { act } = event!;
   switch (act.kind) {

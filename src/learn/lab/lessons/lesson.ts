@@ -1,4 +1,5 @@
-// The parts of a lesson. They are plain data and small functions on the real run, so tests can play a lesson without a page.
+// The parts of a lesson. They are plain data and small functions on the real run, so tests can play a lesson without a
+// page.
 import type { Run } from "../model/run.ts";
 import type { Visibility } from "../model/visibility.ts";
 import type { Start } from "../model/start.ts";

@@ -50,8 +50,8 @@ function formatRange(first: number, last: number): string {
 }
 
 /**
- * Returns columns for the latest decisions, leaving one free for the open instance. Renewals of a lease share a column, or they would soon
- * push out every value.
+ * Returns columns for the latest decisions, leaving one free for the open instance. Renewals of a lease share a column,
+ * or they would soon push out every value.
  */
 function latestColumns(decided: readonly Pick<Decided, "instanceNumber" | "drink" | "lease">[]): Column[] {
   const columns: Column[] = [];

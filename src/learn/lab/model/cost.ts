@@ -8,7 +8,10 @@ interface Sent {
   readonly isLost: boolean;
 }
 
-/** Counts messages and round trips, in words. A phase of a proposal is a round trip once its first answer has reached the proposer. */
+/**
+ * Counts messages and round trips, in words. A phase of a proposal is a round trip once its first answer has reached
+ * the proposer.
+ */
 export function costOf(sent: readonly Sent[]): string {
   const inPhase2 = new Set<string>();
   const answered = new Set<string>();

@@ -34,7 +34,8 @@ export class Flights {
       datagram,
       message: read(datagram),
     }));
-    // Look at accepts first. A node may send a prepare and an accept in one step, and only the accept contains the value.
+    // Look at accepts first. A node may send a prepare and an accept in one step, and only the accept contains the
+    // value.
     for (const { datagram, message } of fresh) if (message?.type === "accept") this.#topicOf(datagram.from, message);
     for (const { datagram, message } of fresh) {
       const { id, from, to, type, text } = datagram;

@@ -9,12 +9,18 @@ const TEXTBOOK: readonly Strategy[] = ["Resolution", "Synchronization"];
 
 export const FREE_PLAY: Start = { ...CHAIN_START, strategies: TEXTBOOK };
 
-/** Returns the strategies to show as switched on. A server's node without a master skips phase 1 only under load, so that is omitted. */
+/**
+ * Returns the strategies to show as switched on. A server's node without a master skips phase 1 only under load, so
+ * that is omitted.
+ */
 export function switchedOn(start: Start): readonly Strategy[] {
   return strategiesOf(start) ?? (start.master ? STRATEGIES : TEXTBOOK);
 }
 
-/** Switches a strategy on or off. MasterLease switches all others on. Any planted bug is removed, because it has its own node class. */
+/**
+ * Switches a strategy on or off. MasterLease switches all others on. Any planted bug is removed, because it has its own
+ * node class.
+ */
 export function withStrategy(start: Start, strategy: Strategy, isOn: boolean): Start {
   const master = isOn && strategy === "MasterLease";
   const isKept = (name: Strategy) => name !== "MasterLease" && switchedOn(start).includes(name);
@@ -31,13 +37,17 @@ export function withRule(start: Start, rule: string | null): Start {
   return { ...start, rule, master, slowDisks, strategies: master ? STRATEGIES : TEXTBOOK };
 }
 
-/** Repeats the events up to moment `index` on other nodes. If their messages have too little in common, the new run is empty. */
+/**
+ * Repeats the events up to moment `index` on other nodes. If their messages have too little in common, the new run is
+ * empty.
+ */
 export function repeatWith(run: Run, index: number, start: Start): Run {
   const { master, nodes, slowDisks, model } = run.start;
   const isAlike = start.master === master && start.nodes === nodes && start.slowDisks === slowDisks &&
     start.model === model;
   if (!isAlike) return new Run(start);
-  // Mark all events as manual, so that a shared link lists each one. The new nodes would schedule different automatic events.
+  // Mark all events as manual, so that a shared link lists each one. The new nodes would schedule different automatic
+  // events.
   const events = run.events.slice(0, index).map((event) => ({ ...event, isAutomatic: false }));
   return new Run(start, run.isRecorded ? run.schedule : undefined).replay(events);
 }

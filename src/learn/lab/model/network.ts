@@ -8,7 +8,9 @@ const MIN_LATENCY_MS = 2;
 const JITTER_MS = 2;
 const SAVE_MS = 1;
 
-/** Schedules deliveries, saves and timers. It depends only on the world's state, so a run can resume from any moment. */
+/**
+ * Schedules deliveries, saves and timers. It depends only on the world's state, so a run can resume from any moment.
+ */
 export class Network {
   /** IDs of the messages that must not be delivered yet. */
   readonly held: Set<number> = new Set();

@@ -66,7 +66,10 @@ export function viewOf(host: Host, timers: ReadonlyMap<string, unknown>, off: st
   };
 }
 
-/** Continues the chain that a node had before an event. `skippable` are the decisions so far, if the event is a snapshot's arrival. */
+/**
+ * Continues the chain that a node had before an event. `skippable` are the decisions so far, if the event is a
+ * snapshot's arrival.
+ */
 export function chainAfter(
   before: NodeView | undefined,
   { state, trouble, instanceNumber: reached }: NodeView,

@@ -60,8 +60,8 @@ class Votes {
 }
 
 /**
- * A run of the real classes in the simulator. It grows by one event at a time, and continues after a violation so that users can see the
- * result.
+ * A run of the real classes in the simulator. It grows by one event at a time, and continues after a violation so that
+ * users can see the result.
  */
 export class Run {
   /** The state after each event. Moment 0 is the start. */
@@ -152,7 +152,10 @@ export class Run {
     }
   }
 
-  /** Runs until the condition holds. Throws after `limit` events, so that a lesson cannot describe something that did not happen. */
+  /**
+   * Runs until the condition holds. Throws after `limit` events, so that a lesson cannot describe something that did
+   * not happen.
+   */
   until(test: (moment: Moment) => boolean, limit = 400): void {
     for (let count = 0; !test(this.last); count++) {
       if (count === limit || this.next() === null) {

@@ -37,13 +37,18 @@ export interface Start {
   readonly model?: string;
   /** The last of the `PARTS` that the nodes have, in the lessons that add them one by one. */
   readonly upTo?: keyof typeof PARTS;
-  /** The strategies that are switched on in free play. Without this and `upTo`, the nodes are those of `paxos serve`. */
+  /**
+   * The strategies that are switched on in free play. Without this and `upTo`, the nodes are those of `paxos serve`.
+   */
   readonly strategies?: readonly Strategy[];
   /** The number of the first proposal, if it is not 1. */
   readonly firstNumber?: number;
 }
 
-/** A node without strategies. The bare chain would never propose, so this class prepares once per instance, like the starter file. */
+/**
+ * A node without strategies. The bare chain would never propose, so this class prepares once per instance, like the
+ * starter file.
+ */
 class PassiveNode extends ReplicatedValue {
   override decisionWanted(): void {
     const { proposalId, leading } = this.paxos.proposer;
@@ -73,7 +78,10 @@ export const STRATEGIES = Object.keys(PARTS).slice(1) as readonly Strategy[];
 
 export const DEFAULT_START: Start = { nodes: 3, seed: 1, rule: null, master: false, byHand: false, slowDisks: false };
 
-/** The start for runs that show a chain. Proposal numbers begin at 7, because from 1 they would be confused with instance numbers. */
+/**
+ * The start for runs that show a chain. Proposal numbers begin at 7, because from 1 they would be confused with
+ * instance numbers.
+ */
 export const CHAIN_START: Start = { ...DEFAULT_START, firstNumber: 7 };
 
 const NAMES = ["A", "B", "C", "D", "E", "F", "G"];
@@ -138,7 +146,10 @@ function compose(strategies: readonly Strategy[]): NodeClass {
   return strategies.reduce((Base, name) => PARTS[name](Base), first);
 }
 
-/** Disables the quorum check. It would mistake manual delivery for a partition, and it sends messages that no lesson explains. */
+/**
+ * Disables the quorum check. It would mistake manual delivery for a partition, and it sends messages that no lesson
+ * explains.
+ */
 function withoutQuorumCheck(Base: NodeClass): NodeClass {
   return withParts(Base as Constructor<Chain>, { QuorumCheck: DisabledQuorumCheck }) as NodeClass;
 }

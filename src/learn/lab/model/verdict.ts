@@ -1,5 +1,5 @@
-// Summarizes a moment in a sentence for the caption. A value is chosen once a majority has accepted one proposal for it. A node has learned
-// it once it knows that.
+// Summarizes a moment in a sentence for the caption. A value is chosen once a majority has accepted one proposal for
+// it. A node has learned it once it knows that.
 import { disagreement, masters } from "./actions.ts";
 import type { Moment } from "./moment.ts";
 import { inInstance, type Visibility } from "./visibility.ts";

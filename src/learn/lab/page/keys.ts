@@ -23,7 +23,10 @@ export function listen({ onward, back, choose }: Keys): () => void {
   return () => document.removeEventListener("keydown", pressed);
 }
 
-/** Moves the focus to the most similar control whenever a view removes the focused one. Otherwise it would fall back to the body. */
+/**
+ * Moves the focus to the most similar control whenever a view removes the focused one. Otherwise it would fall back to
+ * the body.
+ */
 export function keepFocus(): void {
   let last: Element | null = null;
   document.addEventListener("focusin", ({ target }) => void (last = target as Element));

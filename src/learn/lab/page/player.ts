@@ -36,7 +36,9 @@ export class Player {
     this.#abort = new AbortController();
   }
 
-  /** Plays all moments after the first one. Resolves at the end, with `false` if it was cancelled or another has begun. */
+  /**
+   * Plays all moments after the first one. Resolves at the end, with `false` if it was cancelled or another has begun.
+   */
   async play(moments: readonly Moment[], visibility: Visibility): Promise<boolean> {
     this.cancel();
     const abort = this.#abort;

@@ -65,7 +65,9 @@ export class Board {
     return this.#graph.movesFrom(this.position);
   }
 
-  /** Describes a possible retry, with the message that it sends. That is a new prepare only if the node has had a nack. */
+  /**
+   * Describes a possible retry, with the message that it sends. That is a new prepare only if the node has had a nack.
+   */
   describeRetry(side: Side): string {
     const message = this.#graph.sentBy(this.position, `${side}+`);
     const { repeats } = this.position;
@@ -129,7 +131,10 @@ export function runOf(codes: readonly string[], bug: string | null): Run {
   return run;
 }
 
-/** Returns the moments from `index` on. A moment that drops a message is merged into the move before it, so both appear as one step. */
+/**
+ * Returns the moments from `index` on. A moment that drops a message is merged into the move before it, so both appear
+ * as one step.
+ */
 export function shownFrom({ moments }: Run, index: number): readonly Moment[] {
   const shown: Moment[] = [moments[index]!];
   for (const moment of moments.slice(index + 1)) {

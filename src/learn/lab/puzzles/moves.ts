@@ -31,7 +31,9 @@ const CODES: Readonly<Record<MessageType, string>> = {
   nack: "!",
 };
 
-/** Returns the short name of a move: "A1" to tell A, "A2" to "A5" for its messages, "A!" for a nack, "A+" to ask again. */
+/**
+ * Returns the short name of a move: "A1" to tell A, "A2" to "A5" for its messages, "A!" for a nack, "A+" to ask again.
+ */
 export function codeOf(move: Move): string {
   if (move.kind === "restart") return "B×";
   if (move.kind === "copy") return "B∅";

@@ -7,7 +7,10 @@ export const PUZZLE_NAMES: readonly string[] = [
   ...CHALLENGES.map(({ id }) => id),
 ];
 
-/** Releases before 0.4 numbered the puzzles. These are their bugs, from puzzle 1 on. Where one repeats, only its first puzzle remains. */
+/**
+ * Releases before 0.4 numbered the puzzles. These are their bugs, from puzzle 1 on. Where one repeats, only its first
+ * puzzle remains.
+ */
 export const NUMBERED_PUZZLES: readonly string[] = [
   "duplicate-counts-twice",
   "stale-promise-counts",

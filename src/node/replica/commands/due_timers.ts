@@ -18,9 +18,15 @@ export const TIMER_DUE = "machine timer";
 const MAX_PER_ENTRY = 256;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
-/** Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that they do not duel. */
+/**
+ * Unless it is the leader, each member proposes a timer this much later than the one before it in the list, so that
+ * they do not duel.
+ */
 const TURN_MS = 50;
-/** Retry delays for timers that failed because the store was full: between two timers, and after all of them have been tried. */
+/**
+ * Retry delays for timers that failed because the store was full: between two timers, and after all of them have been
+ * tried.
+ */
 const NEXT_TRY_MS = 100;
 const NEXT_ROUND_MS = 5000;
 const LOG_INTERVAL_MS = 60_000;
@@ -28,15 +34,22 @@ const LOG_INTERVAL_MS = 60_000;
 const MAX_SKIPPED = 1000;
 
 /**
- * Proposes the timers of a keyed machine when their time has come. Any node may: a timer's run deletes it, so it takes effect once.
+ * Proposes the timers of a keyed machine when their time has come. Any node may: a timer's run deletes it, so it takes
+ * effect once.
  *
  * @internal
  */
 export class DueTimers {
   #nextAt = Infinity;
-  /** The key of the last timer that failed because the store was full. It and all earlier ones wait, so that later ones can run. */
+  /**
+   * The key of the last timer that failed because the store was full. It and all earlier ones wait, so that later ones
+   * can run.
+   */
   #blockedUpTo: string | undefined;
-  /** When to retry the blocked timers, and the one that failed last. The next retry starts after it, and ends at the first failure. */
+  /**
+   * When to retry the blocked timers, and the one that failed last. The next retry starts after it, and ends at the
+   * first failure.
+   */
   #retry: { readonly atMs: number; readonly after?: string } = { atMs: Infinity };
   #loggedAtMs = -Infinity;
   #goesFirst = false;
@@ -81,14 +94,20 @@ export class DueTimers {
     return this.#nextAt + turn * (TURN_MS + 2 * this.heartbeats.roundTrips.quorumMs) - this.time.forQuery;
   }
 
-  /** Asks for an entry with updates while a timer is due. The timers join it in `fill`, so that no follower forwards them. */
+  /**
+   * Asks for an entry with updates while a timer is due. The timers join it in `fill`, so that no follower forwards
+   * them.
+   */
   addTo(entry: Entry | null): Entry | null {
     if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
     const [next] = this.#timers();
     return next && (this.node.proposals[LINKS]?.mayPropose(next[1], 0) ?? true) ? { ...entry, updates: [] } : entry;
   }
 
-  /** Adds the timers that are due. They go before and after the clients' updates in turn, because an entry may be cut after any command. */
+  /**
+   * Adds the timers that are due. They go before and after the clients' updates in turn, because an entry may be cut
+   * after any command.
+   */
   fill(updates: readonly Update[], now: number, maxBytes: number): readonly Update[] {
     if (now < this.#nextAt || this.node.proposals[HOLDS]) return updates;
     const due: Update[] = [];

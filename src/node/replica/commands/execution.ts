@@ -19,7 +19,10 @@ import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 /** The key of a node's `Execution`. */
 export const EXECUTION: unique symbol = Symbol("execution");
 
-/** No further command of an entry starts after this time. So one timeout can cover the entry, and still give each command its limit. */
+/**
+ * No further command of an entry starts after this time. So one timeout can cover the entry, and still give each
+ * command its limit.
+ */
 const START_WITHIN_MS = 20;
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
@@ -27,17 +30,22 @@ const PRIORITY_MS = 10_000;
 type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
 
 /**
- * Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has exactly the state
- * to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command does.
+ * Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has
+ * exactly the state to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command
+ * does.
  *
- * A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore sends them a slow
- * command with its output. They propose that before any other command, and run it only if another one has changed the state.
+ * A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore
+ * sends them a slow command with its output. They propose that before any other command, and run it only if another one
+ * has changed the state.
  *
  * @internal
  */
 export class Execution {
   readonly reservation: Reservation;
-  /** This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its instance. */
+  /**
+   * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its
+   * instance.
+   */
   #last: CommandRun & { readonly untilMs: number; readonly clusterId: string | undefined } | null = null;
   #migration: { readonly instanceNumber: number; readonly now: number; readonly output: Output } | null = null;
 
@@ -50,7 +58,10 @@ export class Execution {
     this.reservation = new Reservation(node, (update) => this.#isCommand(update));
   }
 
-  /** Adds the outputs to this node's own entry. An entry that was adopted from a promise must not be passed, because it must not change. */
+  /**
+   * Adds the outputs to this node's own entry. An entry that was adopted from a promise must not be passed, because it
+   * must not change.
+   */
   complete(given: Entry, maxBytes: number): Entry {
     const { state, state: { runner } } = this.node;
     if (!rulesOf(given.version ?? state.version).carriesOutputs) return given;
@@ -198,7 +209,9 @@ export class Execution {
     return (this.node.options.markTimer?.(timer) ?? 0) >= 2 ? REFUSALS.fatal.text() : null;
   }
 
-  /** Only the last command of an entry can be large. An entry that cannot be sent or saved would be adopted for ever. */
+  /**
+   * Only the last command of an entry can be large. An entry that cannot be sent or saved would be adopted for ever.
+   */
   #fitToEntry(update: Update, output: Output | null): readonly [Update, Output | null] {
     const bytes = outputBytes(output);
     const refusal = output?.writes?.some(([, value]) => value !== null) ? this.room.refusalToSave(bytes) : null;
@@ -207,7 +220,9 @@ export class Execution {
     return [{ ...update, value: excerptOf(update.value ?? "") }, { ...output, isCut: true }];
   }
 
-  /** Every node wants the upgrade before any command, so a slow migration stays valid until some node has proposed it. */
+  /**
+   * Every node wants the upgrade before any command, so a slow migration stays valid until some node has proposed it.
+   */
   #migrate(now: number): Pick<Entry, "migration" | "now"> {
     const { instanceNumber, state, state: { runner, runner: { version } } } = this.node;
     let known = this.#migration;

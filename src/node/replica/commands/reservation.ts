@@ -9,12 +9,18 @@ import { tellPeers } from "./time_limit.ts";
 export const RESERVATION_ENDS = "reservation";
 export const RESERVATION_CHECK = "reservation check";
 
-/** With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its client gives up. */
+/**
+ * With a time limit up to this, no reservation is needed: a command can run twice, with an election between, before its
+ * client gives up.
+ */
 const MAX_UNRESERVED_LIMIT_MS = 1000;
 /** A command needs no reservation after this many calls in a row that each took less than this many milliseconds. */
 const QUICK_CALLS = 10;
 const QUICK_MS = 500;
-/** Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per command. */
+/**
+ * Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per
+ * command.
+ */
 const FIRST_INSTANCES = 20;
 /** Covers the time to run the command and to share its output, beyond the limit. */
 const GRACE_MS = 500;
@@ -27,9 +33,10 @@ const MAX_NAMES = 1000;
 /**
  * Keeps the peers from changing the machine's state while this node runs a command that may be slow.
  *
- * Peers cannot tell a busy proposer from a crashed one, so they take over. Their commands would make its output stale, and the client would
- * wait for a second run. So the entry before such a command reserves the machine, and the peers hold their commands back. Other writes go
- * on. Reserving it for every command would turn each crash of a proposer into a long outage.
+ * Peers cannot tell a busy proposer from a crashed one, so they take over. Their commands would make its output stale,
+ * and the client would wait for a second run. So the entry before such a command reserves the machine, and the peers
+ * hold their commands back. Other writes go on. Reserving it for every command would turn each crash of a proposer into
+ * a long outage.
  *
  * @internal
  */
@@ -73,7 +80,9 @@ export class Reservation {
     out.setTimer(RESERVATION_CHECK, CHECK_INTERVAL_MS);
   }
 
-  /** A node that holds its commands back proposes nothing, so no reply would tell it that it has missed the next entry. */
+  /**
+   * A node that holds its commands back proposes nothing, so no reply would tell it that it has missed the next entry.
+   */
   check(): void {
     const { instanceNumber, out, peers, proposals } = this.node;
     if (proposals[HOLDS] !== this.isCommand) return;
@@ -81,13 +90,18 @@ export class Reservation {
     out.setTimer(RESERVATION_CHECK, CHECK_INTERVAL_MS);
   }
 
-  /** Makes no further reservations. Returns whether the peers would be left waiting for one if this node stopped now. */
+  /**
+   * Makes no further reservations. Returns whether the peers would be left waiting for one if this node stopped now.
+   */
   leave(): boolean {
     this.#isLeaving = true;
     return this.#isOwn || this.node.paxos.proposer.accept?.value.reservedBy === this.node.name;
   }
 
-  /** Call this when the timer expires, and after a snapshot. This node may have lost its command meanwhile, as to another leader. */
+  /**
+   * Call this when the timer expires, and after a snapshot. This node may have lost its command meanwhile, as to
+   * another leader.
+   */
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
     if (this.#isOwn) tellPeers(this.node, { run: { instanceNumber, now, updates: [], outputs: [] } });
@@ -103,7 +117,10 @@ export class Reservation {
   }
 }
 
-/** Hashes the command's name without parsing the call, which would be slow. A collision only affects whether a reservation is made. */
+/**
+ * Hashes the command's name without parsing the call, which would be slow. A collision only affects whether a
+ * reservation is made.
+ */
 function nameHashOf({ value }: Update): number {
   return fnv1a(/^[\s["]{0,9}[^",]{0,100}/.exec(value ?? "")![0]);
 }

@@ -9,11 +9,17 @@ import { fnv1a } from "../peers/checksum.ts";
 /** The key of a node's `TimeLimit`. */
 export const TIME_LIMIT: unique symbol = Symbol("time limit");
 
-/** How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with exponential backoff. */
+/**
+ * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
+ * exponential backoff.
+ */
 const MIN_REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
 const MAX_REMEMBERED = 1000;
-/** After `STRIKES` calls of one name exceed the limit in quick succession, that name is suspended for `SUSPENDED_LIMITS` times the limit. */
+/**
+ * After `STRIKES` calls of one name exceed the limit in quick succession, that name is suspended for `SUSPENDED_LIMITS`
+ * times the limit.
+ */
 const STRIKES = 3;
 const SUSPENDED_LIMITS = 10;
 
@@ -27,7 +33,8 @@ const MAX_ANSWERS = 16;
 type Kind = "command" | "query";
 
 /**
- * Limits the time of a state machine's calls, and remembers those that exceed it. Otherwise a client's retries would block a node for good.
+ * Limits the time of a state machine's calls, and remembers those that exceed it. Otherwise a client's retries would
+ * block a node for good.
  *
  * @internal
  */
@@ -49,8 +56,9 @@ export class TimeLimit {
   }
 
   /**
-   * Calls `code`, and returns how long that took, in milliseconds; `Infinity` if it was interrupted at the limit, in which case no `catch` or
-   * `finally` in it has run. If the host was paused meanwhile, `code` is called again, so it must begin by discarding what it has done.
+   * Calls `code`, and returns how long that took, in milliseconds; `Infinity` if it was interrupted at the limit, in
+   * which case no `catch` or `finally` in it has run. If the host was paused meanwhile, `code` is called again, so it
+   * must begin by discarding what it has done.
    */
   run(limitMs: number, code: (elapsedMs: () => number) => void): number {
     const { runWithin } = this.node.options;
@@ -61,8 +69,9 @@ export class TimeLimit {
   /**
    * Returns the answer to a query. Throws what that throws, or if it takes too long.
    *
-   * A client repeats its request while a slow query runs, and each copy would block the node as long. So a copy gets the same answer, which
-   * was current after the request began. A script without `OPEN_ID` may use one ID for all its requests.
+   * A client repeats its request while a slow query runs, and each copy would block the node as long. So a copy gets
+   * the same answer, which was current after the request began. A script without `OPEN_ID` may use one ID for all its
+   * requests.
    */
   query(call: string, requestId: string, read: () => string | null): string | null {
     if (this.#limitMs === 0) return read();
@@ -118,7 +127,10 @@ export class TimeLimit {
       "try again later, and check it for an endless loop";
   }
 
-  /** Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told too. */
+  /**
+   * Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told
+   * too.
+   */
   refuse(kind: Kind, call: string, timer?: string): string {
     const name = `the ${kind} ${nameOf(call)}`;
     const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong.text(name, this.#limitMs) };
@@ -159,7 +171,10 @@ function captureOutcome<T>(run: () => T): () => T {
   }
 }
 
-/** Broadcasts news about a call. Setting `decidedId` makes sure that only verified members of this cluster exchange the message. */
+/**
+ * Broadcasts news about a call. Setting `decidedId` makes sure that only verified members of this cluster exchange the
+ * message.
+ */
 export function tellPeers(node: NodeView, news: Pick<SyncMessage, "run" | "overlong">): void {
   const message = { type: "sync", instanceNumber: node.instanceNumber, decidedId: null, ...news } as const;
   if (node.state.rules.carriesOutputs) { for (const peer of node.peers) node.out.send(peer, message); }

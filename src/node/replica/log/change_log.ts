@@ -11,8 +11,8 @@ import { Sweep } from "./sweep.ts";
 export type LoggedNode = Pick<Parts, "state" | "transfer" | "sizes" | "voter">;
 
 /**
- * Saves a state whose snapshot has only a digest of the keys. The state file gets the latest changes, so a commit is still one write and
- * one sync. Older changes move to segments in the background.
+ * Saves a state whose snapshot has only a digest of the keys. The state file gets the latest changes, so a commit is
+ * still one write and one sync. Older changes move to segments in the background.
  *
  * A saved state names only durable segments, and a segment is deleted only after a durable save has dropped it.
  */
@@ -27,7 +27,10 @@ export class ChangeLog implements Store {
   #waiting: { readonly state: NodeState; readonly done: (error: Error | null) => void } | null = null;
   /** The segments to delete after the next save. */
   #dropped: string[] = [];
-  /** Sends a transfer's request for the next slice. It is held here until the segments of the earlier slices are written. */
+  /**
+   * Sends a transfer's request for the next slice. It is held here until the segments of the earlier slices are
+   * written.
+   */
   #heldFetch: (() => void) | null = null;
   #isStopped = false;
 
@@ -39,7 +42,10 @@ export class ChangeLog implements Store {
     private readonly failed: (error: Error) => void,
   ) {}
 
-  /** Returns a saved state with its keys, for `restore`, and deletes the segments that it does not name. Throws `StateDamage`. */
+  /**
+   * Returns a saved state with its keys, for `restore`, and deletes the segments that it does not name. Throws
+   * `StateDamage`.
+   */
   load(saved: NodeState): NodeState {
     const log = logOf(saved);
     const names = log === undefined ? [] : segmentNames(log);
@@ -54,7 +60,10 @@ export class ChangeLog implements Store {
     return state;
   }
 
-  /** Returns whether a newer state file than this one has written to the directory. Its segments must then not be deleted. */
+  /**
+   * Returns whether a newer state file than this one has written to the directory. Its segments must then not be
+   * deleted.
+   */
   #isOfNewerState(directory: string, { instanceNumber, log }: NodeState, named: ReadonlySet<string>): boolean {
     const last = this.files.list(directory).filter((name) => !named.has(name))
       .map((name) => name.split("-").map(Number) as [number, number]).sort((a, b) => a[0] - b[0] || a[1] - b[1]);
@@ -121,8 +130,9 @@ export class ChangeLog implements Store {
   }
 
   /**
-   * Sends a transfer's next request once the segments have caught up. Slices arrive faster than segments are written, and the save that
-   * ends the transfer would wait for the whole backlog while the node answers nobody. A request that is repeated meanwhile goes out at once.
+   * Sends a transfer's next request once the segments have caught up. Slices arrive faster than segments are written,
+   * and the save that ends the transfer would wait for the whole backlog while the node answers nobody. A request that
+   * is repeated meanwhile goes out at once.
    */
   pace(fetch: () => void): void {
     const isBehind = this.#writing !== null && this.#writing === this.#staged;
@@ -152,7 +162,8 @@ export class ChangeLog implements Store {
     if (this.#staged?.hasExcessTail) this.#dropStaged();
     const own = this.node.state.contents;
     const fetched = this.node.transfer.stage?.contents ?? null;
-    // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its transfer.
+    // A nearly full disk gets a fetched store when that is complete, without the changes that were made during its
+    // transfer.
     const staged = this.node.sizes.savesSpace && fetched !== this.#staged?.contents ? null : fetched;
     if (own === (this.#current?.contents ?? null) && staged === (this.#staged?.contents ?? null)) return;
     const known = [this.#current, this.#staged];
@@ -195,7 +206,9 @@ export class ChangeLog implements Store {
     });
   }
 
-  /** Until a log is saved, the storage ID names the directory, so that the next start finds the remains of a transfer. */
+  /**
+   * Until a log is saved, the storage ID names the directory, so that the next start finds the remains of a transfer.
+   */
   get #directoryId(): string {
     return this.#directory ??= this.node.voter.storageId;
   }

@@ -1,14 +1,20 @@
 // The change log as plain data: immutable segment files, and the part in the state file.
 import type { InstanceChanges, Page } from "../../state/store/changes.ts";
 
-/** Changes in order, and then a page as it was when the segment was written. Later changes may therefore be older than the page. */
+/**
+ * Changes in order, and then a page as it was when the segment was written. Later changes may therefore be older than
+ * the page.
+ */
 export interface Segment {
   readonly changes: readonly InstanceChanges[];
   /** The weight of each element of `changes`, stored so that startup need not measure them. */
   readonly weights: readonly number[];
   readonly page: Page;
   readonly pageWeight: number;
-  /** The instance in the state file when the segment was written. It reveals a state file that is older than its segments. */
+  /**
+   * The instance in the state file when the segment was written. It reveals a state file that is older than its
+   * segments.
+   */
   readonly savedAt: number;
   /** How often the pages have covered all keys, including this one. */
   readonly sweeps: number;

@@ -6,7 +6,9 @@ import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 
-/** How far the pages have swept: the number of complete passes over the keys, and the cursor within the current pass. */
+/**
+ * How far the pages have swept: the number of complete passes over the keys, and the cursor within the current pass.
+ */
 interface Position {
   readonly sweeps: number;
   readonly cursor: Cursor;
@@ -22,9 +24,9 @@ interface Written extends Position {
 /**
  * The log of one store: which segments hold it, and what the next one contains.
  *
- * Every segment has a page that is twice as large as its changes. The pages sweep over the keys again and again, and a segment is dropped
- * once later pages have covered every key and its changes have left the history. That is the only compaction, and no snapshot
- * is ever written in one piece.
+ * Every segment has a page that is twice as large as its changes. The pages sweep over the keys again and again, and a
+ * segment is dropped once later pages have covered every key and its changes have left the history. That is the only
+ * compaction, and no snapshot is ever written in one piece.
  */
 export class Sweep {
   /** Whether a state file may name this log. */
@@ -105,7 +107,10 @@ export class Sweep {
     return (savesSpace || !this.isReferenced) && 3 * (this.#tailWeight - tail) > this.contents.weight;
   }
 
-  /** Whether the tail takes more memory than the store. It grows without limit while a transfer brings changes but no pages. */
+  /**
+   * Whether the tail takes more memory than the store. It grows without limit while a transfer brings changes but no
+   * pages.
+   */
   get hasExcessTail(): boolean {
     return this.#tailWeight - this.sizes.tail > this.contents.weight;
   }
@@ -140,7 +145,8 @@ export class Sweep {
     let weight = 0;
     // While a save waits for the tail to shrink, larger segments shorten that wait.
     const wanted = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
-    // Pages are deferred while a save waits, which under overload is always. Without a limit, no segment would ever be dropped.
+    // Pages are deferred while a save waits, which under overload is always. Without a limit, no segment would ever be
+    // dropped.
     const isOverdue = !isFirstSweep && this.#deferredPageWeight > Math.max(2 * sizes.tail, contents.weight / 8);
     const maxWeight = isOverdue ? 0 : wanted;
     while (changes.length < this.#tail.length && weight < maxWeight) {
@@ -159,7 +165,10 @@ export class Sweep {
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
   }
 
-  /** A page is larger than its segment's changes, because a sweep would never end if keys were added faster than pages cover them. */
+  /**
+   * A page is larger than its segment's changes, because a sweep would never end if keys were added faster than pages
+   * cover them.
+   */
   protected pageWeight(changesWeight: number): number {
     return 2 * Math.min(Math.max(changesWeight, this.sizes.segment), 2 * this.sizes.segment);
   }
@@ -214,7 +223,10 @@ export class Sweep {
     return [{ directory, generation, first, next, historyFrom, tail: this.#tail.slice() }, dropped];
   }
 
-  /** Returns whether the oldest segment stays although it is covered, because a restart rebuilds the history from its changes. */
+  /**
+   * Returns whether the oldest segment stays although it is covered, because a restart rebuilds the history from its
+   * changes.
+   */
   protected keepsForHistory(upTo: number, instanceNumber: number): boolean {
     const { history, bytes } = this.contents;
     // Deleting most of a large store adds little to the history, so this limit is needed to free the disk space.
@@ -235,7 +247,10 @@ export class Sweep {
   }
 }
 
-/** Returns a filter for the changes of a segment that drops the keys which later pages cover. Pages then load in key order, which is faster. */
+/**
+ * Returns a filter for the changes of a segment that drops the keys which later pages cover. Pages then load in key
+ * order, which is faster.
+ */
 function notCoveredAfter(segment: Segment, last: Segment): (change: Change) => boolean {
   const sweeps = last.sweeps - segment.sweeps;
   const [isBeforeStart, isBeforeEnd] = [segment, last].map(({ page: { next } }) => {

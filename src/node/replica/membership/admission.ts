@@ -23,7 +23,9 @@ export class Admission {
     private readonly memberChanges: MemberChanges,
   ) {}
 
-  /** Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster. */
+  /**
+   * Returns the sender as an applicant if it wants a seat, supports the chain's versions and belongs to this cluster.
+   */
   screen(from: string, message: JoinMessage): Applicant | null {
     const { node, node: { state: { members, version } } } = this;
     const { memory, address, instead } = message;
@@ -60,7 +62,9 @@ export class Admission {
     node.offerSoon();
   }
 
-  /** Forwards a request to the master, which may be cut off from the applicant, or be the very node that it replaces. */
+  /**
+   * Forwards a request to the master, which may be cut off from the applicant, or be the very node that it replaces.
+   */
   forward(applicant: Applicant, { instanceNumber: _, ...message }: JoinMessage): void {
     const { delegate, out } = this.node;
     if (delegate !== null && this.heartbeats.of(delegate) !== null) out.send(delegate, { ...message, for: applicant });

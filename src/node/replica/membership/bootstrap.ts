@@ -33,10 +33,11 @@ interface Proof {
 /**
  * Keeps clusters apart that were bootstrapped under one name with different initial members.
  *
- * It serves only until the chain has a cluster ID. From then on `Identity` has checked every message, and all peers pass.
+ * It serves only until the chain has a cluster ID. From then on `Identity` has checked every message, and all peers
+ * pass.
  *
- * A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During bootstrap the lists have
- * no storage IDs yet, and must contain the same names.
+ * A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During
+ * bootstrap the lists have no storage IDs yet, and must contain the same names.
  *
  * @internal
  */
@@ -54,16 +55,16 @@ export class Bootstrap {
   ) {}
 
   /**
-   * Returns whether the configured initial members changed before bootstrap finished. A node that has accepted a proposal keeps its saved
-   * list: that vote may have created the cluster, and must not count in another.
+   * Returns whether the configured initial members changed before bootstrap finished. A node that has accepted a
+   * proposal keeps its saved list: that vote may have created the cluster, and must not count in another.
    */
   isOutdated({ snapshot: { members }, acceptor: { acceptedId } }: NodeState): boolean {
     return acceptedId === null && areOpen(members) && namesOf(members) !== this.#configured;
   }
 
   /**
-   * Returns whether the message may be sent. After an abandoned bootstrap, recipients must be verified first: former peers would count this
-   * node's proposals in their own cluster, or admit its new storage ID.
+   * Returns whether the message may be sent. After an abandoned bootstrap, recipients must be verified first: former
+   * peers would count this node's proposals in their own cluster, or admit its new storage ID.
    */
   maySend(to: string, message: PeerMessage): boolean {
     if (!this.own.hasLeftFounding || this.#hasId) return true;
@@ -74,7 +75,10 @@ export class Bootstrap {
     return false;
   }
 
-  /** Returns whether the sender is verified as part of this cluster. If not, holds the message and requests its member list. */
+  /**
+   * Returns whether the sender is verified as part of this cluster. If not, holds the message and requests its member
+   * list.
+   */
   admits(from: string, message: PeerMessage): boolean {
     if (this.#hasId) return true;
     if (!this.includes(from)) setBounded(this.#held, from, message, MAX_HELD);
@@ -172,7 +176,10 @@ export class Bootstrap {
     this.node.forgetPosition();
   }
 
-  /** Returns whether every member known to this never-admitted node has since been replaced, as after restoring a very old file. */
+  /**
+   * Returns whether every member known to this never-admitted node has since been replaced, as after restoring a very
+   * old file.
+   */
   #wereAllReplaced({ members, removed }: MemberList): boolean {
     const { instanceNumber, state } = this.node;
     const isReplaced = (name: string) =>

@@ -6,7 +6,10 @@ import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
-/** How long a process counts as running after its last heartbeat, in units of `syncIntervalMs`. Heartbeats are more frequent. */
+/**
+ * How long a process counts as running after its last heartbeat, in units of `syncIntervalMs`. Heartbeats are more
+ * frequent.
+ */
 const RUNNING_INTERVALS = 4;
 
 /** What was heard from the processes that use a member's storage ID. */
@@ -24,11 +27,13 @@ interface Sightings {
 /**
  * Keeps a copy of a state file from voting beside the original.
  *
- * A storage ID votes only at the address in the member list, so every instance has one voter per seat. A node at another address waits until
- * a quorum of its peers no longer receives messages from the original, and then asks them to record the move. It votes without that record only if so many members are
- * away that the others cannot form a quorum.
+ * A storage ID votes only at the address in the member list, so every instance has one voter per seat. A node at
+ * another address waits until a quorum of its peers no longer receives messages from the original, and then asks them
+ * to record the move. It votes without that record only if so many members are away that the others cannot form a
+ * quorum.
  *
- * Copies with the same address are told apart by a start number: a process that learns of a later start of its file gives up the storage ID.
+ * Copies with the same address are told apart by a start number: a process that learns of a later start of its file
+ * gives up the storage ID.
  */
 export class CopyDetector {
   #start = 0;
@@ -69,7 +74,9 @@ export class CopyDetector {
     return from !== null && !(this.#ownMove?.from === from && this.#ownMove.to === this.own.address);
   }
 
-  /** Whether the original may still be running. Until that is ruled out, this node must not take the seat in any way. */
+  /**
+   * Whether the original may still be running. Until that is ruled out, this node must not take the seat in any way.
+   */
   get isHeld(): boolean {
     if (!this.isWaiting) return false;
     const { env, state: { members } } = this.node;
@@ -176,7 +183,10 @@ export class CopyDetector {
     seen.awayAtMs = nowMs;
   }
 
-  /** Without a quorum at the listed addresses, nobody can record the move, and nothing can be decided there while this node votes. */
+  /**
+   * Without a quorum at the listed addresses, nobody can record the move, and nothing can be decided there while this
+   * node votes.
+   */
   get #isQuorumAway(): boolean {
     const { name: self, instanceNumber, state: { members } } = this.node;
     return !members.hasQuorum((name) => name !== self && this.heartbeats.of(name)?.awayIn !== instanceNumber);

@@ -12,7 +12,9 @@ import type { Succession } from "./succession.ts";
 
 /** Maximum number of reported peers. Without a secret, senders can invent names. */
 const MAX_FOREIGN = 16;
-/** How long a new node waits for a majority of one cluster before it looks for another, in units of `syncIntervalMs`. */
+/**
+ * How long a new node waits for a majority of one cluster before it looks for another, in units of `syncIntervalMs`.
+ */
 const PATIENCE_INTERVALS = 2;
 
 /** A peer whose messages have another cluster ID, or none. */
@@ -21,7 +23,10 @@ interface ForeignPeer {
   address: string;
   readonly firstMs: number;
   lastMs: number;
-  /** `ended`: the name has since been heard with the right ID. `shared`: and then with the wrong one again, so two hosts use it. */
+  /**
+   * `ended`: the name has since been heard with the right ID. `shared`: and then with the wrong one again, so two hosts
+   * use it.
+   */
   conflict: "open" | "ended" | "shared";
 }
 
@@ -42,7 +47,10 @@ export class Identity {
     this.#search = new ClusterSearch(node, own);
   }
 
-  /** Returns whether the message counts. Unless both sides have the same ID, only snapshots and requests for them get through. */
+  /**
+   * Returns whether the message counts. Unless both sides have the same ID, only snapshots and requests for them get
+   * through.
+   */
   admits(from: string, message: PeerMessage): boolean {
     const { node, node: { state: { clusterId: own } } } = this;
     const { clusterId: theirs, type } = message;
@@ -102,13 +110,17 @@ export class Identity {
     this.#intervalsAlone = 0;
     this.#foreign.clear();
     this.succession.predecessors = [];
-    // Keep the storage ID if that cluster lists it: an initial member may have been admitted there just before it met an obsolete cluster.
+    // Keep the storage ID if that cluster lists it: an initial member may have been admitted there just before it met
+    // an obsolete cluster.
     if (!members.members.some(({ memory }) => memory === this.own.storageId)) this.node.actOn("other cluster");
     this.bootstrap.startOver();
     return true;
   }
 
-  /** Whether this storage ID was never admitted, and reaches no majority of its cluster. The first peer that it met may be left from an earlier one. */
+  /**
+   * Whether this storage ID was never admitted, and reaches no majority of its cluster. The first peer that it met may
+   * be left from an earlier one.
+   */
   get isSearching(): boolean {
     return this.#intervalsAlone >= PATIENCE_INTERVALS && this.#isAlone;
   }
@@ -215,14 +227,17 @@ export class Identity {
 }
 
 /**
- * Finds the live cluster for a node that has followed a dead one, if either has no cluster ID. A cluster has none until all its members
- * have run with protocol version 3, so one that was created again while a member was off is such a case.
+ * Finds the live cluster for a node that has followed a dead one, if either has no cluster ID. A cluster has none until
+ * all its members have run with protocol version 3, so one that was created again while a member was off is such a
+ * case.
  *
- * Nodes without an ID ignore messages that carry one, and those of 0.1 and 0.2 do not check whether they hear a majority. So the probes carry no
- * ID, and the searching node counts the answers itself.
+ * Nodes without an ID ignore messages that carry one, and those of 0.1 and 0.2 do not check whether they hear a
+ * majority. So the probes carry no ID, and the searching node counts the answers itself.
  */
 class ClusterSearch {
-  /** The storage IDs in the member lists that each peer has sent since the latest probe. Two hosts may share its name. */
+  /**
+   * The storage IDs in the member lists that each peer has sent since the latest probe. Two hosts may share its name.
+   */
   readonly #answers = new Map<string, ReadonlySet<string>>();
   /** The members of other clusters that the answers to the latest probe list, with their addresses. */
   #listed = new Map<string, string>();
@@ -231,7 +246,10 @@ class ClusterSearch {
 
   constructor(private readonly node: Context, private readonly own: Readonly<StorageIdentity>) {}
 
-  /** Asks every known node for its snapshot. A majority may need members that joined or moved after this node was configured. */
+  /**
+   * Asks every known node for its snapshot. A majority may need members that joined or moved after this node was
+   * configured.
+   */
   probe(): void {
     const { name: self, out, peers, options: { founders } } = this.node;
     this.#answers.clear();
@@ -246,7 +264,10 @@ class ClusterSearch {
     return this.#asked.get(name);
   }
 
-  /** Counts a snapshot. Returns whether a majority of its cluster has now answered, and that cluster is another than this node's. */
+  /**
+   * Counts a snapshot. Returns whether a majority of its cluster has now answered, and that cluster is another than
+   * this node's.
+   */
   findsCluster(from: string, { answers, snapshot: { members: theirs } }: SnapshotHeader): boolean {
     if (answers !== this.#probeId) return false;
     const storageIds = storageIdsOf(theirs);
@@ -261,7 +282,10 @@ class ClusterSearch {
     return 2 * present.length > theirs.members.length;
   }
 
-  /** Sent in place of the storage ID, so that the answers to a probe differ from the invitations that answer a request for a seat. */
+  /**
+   * Sent in place of the storage ID, so that the answers to a probe differ from the invitations that answer a request
+   * for a seat.
+   */
   get #probeId(): string {
     return `${this.own.storageId}-probe`;
   }

@@ -17,7 +17,10 @@ interface Waiting {
   readonly versions: string;
   /** Finds the members that vote; `null` for a forced change. */
   readonly poll: Poll | null;
-  /** Whether the applicant asked again after a quorum had answered, so that both were there at one time. True for a removal. */
+  /**
+   * Whether the applicant asked again after a quorum had answered, so that both were there at one time. True for a
+   * removal.
+   */
   isPresent: boolean;
 }
 
@@ -26,7 +29,10 @@ function keyOf({ kind, name }: MemberChange, isForced: boolean): string {
   return `${kind} ${name}${isForced ? " forced" : ""}`;
 }
 
-/** Proposes a membership change only while it is recent and leaves a quorum of live members, like etcd's strict reconfiguration check. */
+/**
+ * Proposes a membership change only while it is recent and leaves a quorum of live members, like etcd's strict
+ * reconfiguration check.
+ */
 export class MemberChanges {
   readonly #waiting = new Map<string, Waiting>();
 

@@ -3,7 +3,8 @@ import type { StorageIdentity } from "../storage_id.ts";
 import type { Poll, Polls } from "../peers/polls.ts";
 
 /**
- * Shuts down a removed or replaced node, but only after a majority has learned of the change: until then they may need its snapshot.
+ * Shuts down a removed or replaced node, but only after a majority has learned of the change: until then they may need
+ * its snapshot.
  *
  * @internal
  */

@@ -12,10 +12,12 @@ const ECHO_VERSION = 4;
 /**
  * Detects a restart from an outdated copy of the state file, which has lost promises and votes.
  *
- * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority, have reported what
- * they recorded. If a report is ahead of the file, the node takes a new storage ID and must be readmitted, as after a disk loss.
+ * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority,
+ * have reported what they recorded. If a report is ahead of the file, the node takes a new storage ID and must be
+ * readmitted, as after a disk loss.
  *
- * Beside a peer of 0.1 the check may end without that majority. It then resumes as soon as the node reaches a later protocol version.
+ * Beside a peer of 0.1 the check may end without that majority. It then resumes as soon as the node reaches a later
+ * protocol version.
  *
  * @internal
  */
@@ -91,8 +93,9 @@ export class RollbackDetector {
   }
 
   /**
-   * Resumes a suspended check once the peers can answer. Call it when the state has changed, but before the next instance begins: the
-   * progress until then covers all that this process has voted, whereas the instance of a snapshot could hide lost votes.
+   * Resumes a suspended check once the peers can answer. Call it when the state has changed, but before the next
+   * instance begins: the progress until then covers all that this process has voted, whereas the instance of a snapshot
+   * could hide lost votes.
    */
   resumeIfSuspended(): void {
     if (!this.#isSuspended || this.node.state.version === 1) return;
@@ -131,7 +134,10 @@ export class RollbackDetector {
     this.#heardProgress(from, instanceNumber, proposalId, type === "accepted" ? proposalId : null);
   }
 
-  /** Records the progress of a proposer, which sends no votes. It reports a decision before saving it, which proves only that instance. */
+  /**
+   * Records the progress of a proposer, which sends no votes. It reports a decision before saving it, which proves only
+   * that instance.
+   */
   heardDecision(from: string, { type, instanceNumber }: Place & { type: string }, decidedId: ProposalId): void {
     if (decidedId.node !== from || type === "prepare") return;
     this.#heardProgress(from, instanceNumber - 1, decidedId, null);
@@ -181,7 +187,10 @@ export class RollbackDetector {
     this.review();
   }
 
-  /** Returns whether the heartbeat was sent after this start. A delayed one may predate the votes that the file has lost. */
+  /**
+   * Returns whether the heartbeat was sent after this start. A delayed one may predate the votes that the file has
+   * lost.
+   */
   protected isFresh({ version, answersCheck }: Hello): boolean {
     return version < ECHO_VERSION || answersCheck === this.#beganAtMs;
   }

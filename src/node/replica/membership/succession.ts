@@ -12,8 +12,8 @@ const MAX_NEWER = 16;
 /**
  * Lets a recovered cluster end the clusters that it replaces, which would otherwise serve beside it.
  *
- * The record of those is sent to another cluster only as a reply, and counts only from an address that the receiver has for that name. So a
- * copy that was recovered elsewhere, as in a rehearsal, stops nobody.
+ * The record of those is sent to another cluster only as a reply, and counts only from an address that the receiver has
+ * for that name. So a copy that was recovered elsewhere, as in a rehearsal, stops nobody.
  *
  * @internal
  */
@@ -45,7 +45,10 @@ export class Succession {
     this.#newer.delete(from);
   }
 
-  /** Returns the fields of a reply to another cluster. A node that hears no majority claims no members, and so outranks nobody. */
+  /**
+   * Returns the fields of a reply to another cluster. A node that hears no majority claims no members, and so outranks
+   * nobody.
+   */
   reply(hearsMajority: boolean): Pick<SyncMessage, "successor"> {
     const { predecessors, own: { address }, node: { peers } } = this;
     const members = hearsMajority ? peers.length + 1 : 0;
@@ -69,7 +72,8 @@ export class Succession {
   /** Returns whether the sender has taken the place of the peer with its name. */
   protected isPeer(name: string, { address, predecessors }: Successor): boolean {
     const { options: { founders }, state: { clusterId, members } } = this.node;
-    // A configuration may still name a retired host, where somebody rehearses a recovery. So it counts only for a rival recovery.
+    // A configuration may still name a retired host, where somebody rehearses a recovery. So it counts only for a rival
+    // recovery.
     const known = instanceOf(predecessors, clusterId) === undefined ? founders.get(name) : members.find(name)?.address;
     return this.heartbeats.of(name) === null && known === address;
   }

@@ -17,7 +17,10 @@ import type { Retirement } from "./retirement.ts";
 
 /** Whether a node votes, or why it does not. */
 export type VoterStatus =
-  /** Restarted, and waiting for its peers to confirm that its state file was not rolled back or copied. Or outvoted: its state differs from a majority's. */
+  /**
+   * Restarted, and waiting for its peers to confirm that its state file was not rolled back or copied. Or outvoted: its
+   * state differs from a majority's.
+   */
   | "recovering"
   /** Waiting for the other initial members in order to create the cluster. */
   | "bootstrapping"
@@ -30,10 +33,12 @@ export type VoterStatus =
 /**
  * Decides whether this node may vote, and requests admission if it may not.
  *
- * Every state file has a random storage ID, spelled `memory` in files and messages. A member's seat in the member list holds the one storage
- * ID that may vote under its name. So a node that loses its disk, and with it its promises, cannot vote until it is readmitted.
+ * Every state file has a random storage ID, spelled `memory` in files and messages. A member's seat in the member list
+ * holds the one storage ID that may vote under its name. So a node that loses its disk, and with it its promises,
+ * cannot vote until it is readmitted.
  *
- * Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is still open.
+ * Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is
+ * still open.
  *
  * @internal
  */
@@ -117,7 +122,9 @@ export class Voter {
     return this.node.leaseGuard.waitMs(this.node.env.now());
   }
 
-  /** The single source of voting eligibility. It is derived on each call, so it cannot disagree with the member list. */
+  /**
+   * The single source of voting eligibility. It is derived on each call, so it cannot disagree with the member list.
+   */
   get status(): VoterStatus {
     const { node } = this;
     if (this.rollbackDetector.isAsking || this.copies.isWaiting || node.isOutvoted) return "recovering";
@@ -128,12 +135,17 @@ export class Voter {
     return isFounding && !node.options.join ? "bootstrapping" : "joining";
   }
 
-  /** Whether another cluster forbids a bootstrap. Two wiped members must not create one while they receive the store from the third. */
+  /**
+   * Whether another cluster forbids a bootstrap. Two wiped members must not create one while they receive the store
+   * from the third.
+   */
   get #isContested(): boolean {
     return this.bootstrap.rivals.length > 0 || (this.node.state.members.isFounding && this.transfer.knowsCluster);
   }
 
-  /** Whether this node may promise, accept, propose and answer reads in the current instance, unless a lease forbids it. */
+  /**
+   * Whether this node may promise, accept, propose and answer reads in the current instance, unless a lease forbids it.
+   */
   get hasVote(): boolean {
     return this.status === "voting";
   }
@@ -160,7 +172,10 @@ export class Voter {
     this.review();
   }
 
-  /** Abandons a bootstrap, or a cluster that never admitted it, for another. The storage ID changes, because the abandoned cluster may still admit it. */
+  /**
+   * Abandons a bootstrap, or a cluster that never admitted it, for another. The storage ID changes, because the
+   * abandoned cluster may still admit it.
+   */
   leaveFounding(): void {
     const { env, leaseGuard, paxos: { acceptor } } = this.node;
     this.hasLeftFounding = true;
@@ -283,11 +298,15 @@ export class Voter {
     for (const to of names) {
       out.send(to, { type: "join", memory: storageId, address: this.address, instead, ...position });
     }
-    // With peers, only a reply may trigger the claim: after a process pause, the timeout can expire while replies are still unread.
+    // With peers, only a reply may trigger the claim: after a process pause, the timeout can expire while replies are
+    // still unread.
     if (peers.length === 0) this.#claimOpenSeat();
   }
 
-  /** Whether the bootstrap needs every initial member. One that has kept its disk then prevents a second cluster, however late it starts. */
+  /**
+   * Whether the bootstrap needs every initial member. One that has kept its disk then prevents a second cluster,
+   * however late it starts.
+   */
   protected get waitsForAll(): boolean {
     return this.node.options.waitForAll === true && this.node.state.members.isFounding;
   }

@@ -1,8 +1,12 @@
-// The checksum that replicas compare. Its result is part of the protocol, so it may change only with a new protocol version.
+// The checksum that replicas compare. Its result is part of the protocol, so it may change only with a new protocol
+// version.
 import type { ChainState, Snapshot } from "../../state/chain_state.ts";
 import type { Rules } from "../../state/rules.ts";
 
-/** Returns the state to compare. Under a quota, the digest stands for the keys, also beside a subclass of `Values` that saves them itself. */
+/**
+ * Returns the state to compare. Under a quota, the digest stands for the keys, also beside a subclass of `Values` that
+ * saves them itself.
+ */
 export function comparedState(state: ChainState): Snapshot {
   const head = state.head();
   const { store } = state;
@@ -11,7 +15,9 @@ export function comparedState(state: ChainState): Snapshot {
   return { ...head, machine, ...(head.store && { store: store.save(true)! }), digest: store.contents.digest };
 }
 
-/** Returns the text to hash. Under protocol versions 2 and 3 (releases 0.2 and 0.3), peers hash only the state machine. */
+/**
+ * Returns the text to hash. Under protocol versions 2 and 3 (releases 0.2 and 0.3), peers hash only the state machine.
+ */
 export function checksumText(
   { machine, members, sessions, ...rest }: Snapshot,
   { checksumsWholeState }: Rules,
@@ -22,7 +28,8 @@ export function checksumText(
     .map((list) => list.map((member) => member.memory === null ? { ...member, address: "" } : member));
   // Leave out the text of results, so that rewording one does not get a node outvoted.
   const outcomes = sessions.map((session) => typeof session[5] === "string" ? session.slice(0, 5) : session);
-  // A state machine can observe the order of its keys. Elsewhere it depends on whether the node built or received a record.
+  // A state machine can observe the order of its keys. Elsewhere it depends on whether the node built or received a
+  // record.
   return JSON.stringify([machine, outcomes, withSortedKeys([seats, rest])]);
 }
 

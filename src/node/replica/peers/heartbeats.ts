@@ -17,7 +17,9 @@ const MAX_PAUSE_INTERVALS = 64;
 /** Lifetime of a heartbeat, in units of `syncIntervalMs`. It bounds how long a peer's downgrade goes unnoticed. */
 const VALID_INTERVALS = 8;
 
-/** Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell. */
+/**
+ * Returns whether a commit on this node costs the same in a large store as in a small one, as far as the node can tell.
+ */
 export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
   return options.logsChanges === true &&
     (runner.isKeyed() || (runner.identity === USUAL_MACHINE && !runner.hasOwnState));
@@ -29,7 +31,10 @@ export function holdsQuota({ options, state: { runner } }: NodeView): boolean {
  * @internal
  */
 export interface HeartbeatTopics {
-  /** Returns the fields to add to a heartbeat for peer `to`. `known` is the latest heartbeat from that peer; `null` if none is current. */
+  /**
+   * Returns the fields to add to a heartbeat for peer `to`. `known` is the latest heartbeat from that peer; `null` if
+   * none is current.
+   */
   tell(to: string, known: Hello | null): Partial<Hello>;
   hear(from: string, hello: Hello): void;
 }
@@ -46,7 +51,10 @@ export class Heartbeats {
   /** The peers that are too old to send heartbeats. */
   readonly [V1_PEERS]: V1Peers;
   #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
-  /** By name, the last heartbeat before the sender's storage ID changed. An applicant and the host that it replaces share a name. */
+  /**
+   * By name, the last heartbeat before the sender's storage ID changed. An applicant and the host that it replaces
+   * share a name.
+   */
   #displaced = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
   #sent = new Map<string, { readonly atMs: number; readonly pauseMs: number }>();
 
@@ -62,8 +70,8 @@ export class Heartbeats {
   }
 
   /**
-   * Returns the peer's latest heartbeat; `null` if there is none or it has expired. Pass an applicant's `storageId` to prefer its heartbeat
-   * to that of the host which it replaces.
+   * Returns the peer's latest heartbeat; `null` if there is none or it has expired. Pass an applicant's `storageId` to
+   * prefer its heartbeat to that of the host which it replaces.
    */
   of(name: string, storageId: string | null = null): Hello | null {
     const isDisplaced = storageId !== null && this.#displaced.get(name)?.hello.memory === storageId &&
@@ -87,8 +95,8 @@ export class Heartbeats {
   }
 
   /**
-   * Returns whether this node can work with a peer whose lease settings differ. `--master` may differ from protocol version 2, in which all
-   * nodes respect leases, and `leaseWindowMs` once a lease states its duration.
+   * Returns whether this node can work with a peer whose lease settings differ. `--master` may differ from protocol
+   * version 2, in which all nodes respect leases, and `leaseWindowMs` once a lease states its duration.
    */
   mixesWith(name: string): boolean {
     const { state: { version }, leaseGuard, settings } = this.node;
@@ -151,7 +159,10 @@ export class Heartbeats {
     this.#send(name, REPEAT_INTERVALS * this.node.settings.syncIntervalMs, true);
   }
 
-  /** Requests a heartbeat from an applicant. After a long partition, backoff could otherwise delay its admission by a minute. */
+  /**
+   * Requests a heartbeat from an applicant. After a long partition, backoff could otherwise delay its admission by a
+   * minute.
+   */
   expect(name: string, storageId: string): void {
     const { env, settings: { syncIntervalMs }, state: { version } } = this.node;
     const sent = this.#sent.get(name);
@@ -168,7 +179,8 @@ export class Heartbeats {
     const isFar = this.roundTrips.hear(from, hello);
     this.topics.hear(from, hello);
     const pauseMs = REPEAT_INTERVALS * this.node.settings.syncIntervalMs;
-    // The peer is back. Without a fresh heartbeat, it would not count this node's room, or would let the last one expire.
+    // The peer is back. Without a fresh heartbeat, it would not count this node's room, or would let the last one
+    // expire.
     const hasBackedOff = (this.#sent.get(from)?.pauseMs ?? 0) > pauseMs;
     if (hello.asks || isFar || hasBackedOff) this.#send(from, pauseMs);
   }

@@ -5,7 +5,9 @@ import { V1_PEERS } from "../versions/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
-/** After this many timeouts, a poll is resent only once per this many, because its peers are down or wait for admission. */
+/**
+ * After this many timeouts, a poll is resent only once per this many, because its peers are down or wait for admission.
+ */
 const FAST_ROUNDS = 8;
 
 /** A request for every member's position in the chain. */
@@ -43,7 +45,10 @@ export class Polls {
     return { instanceNumber, voter, hasAccepted: paxos.acceptor.acceptedId !== null };
   }
 
-  /** Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. `offset` is added to its number. */
+  /**
+   * Begins a poll. Call `end` when you no longer need it. `answered` is called after each answer. `offset` is added to
+   * its number.
+   */
   begin(answered: () => void, offset = 0): Poll {
     // Start at a random number, so that replies to polls from before a restart do not match.
     if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * 2 ** 40);
@@ -96,7 +101,10 @@ export class Polls {
     if (this.#open.size > 0) this.#setTimer();
   }
 
-  /** Also asks peers that replied as non-voters, which may have been admitted since, and those for which a replaced host replied. */
+  /**
+   * Also asks peers that replied as non-voters, which may have been admitted since, and those for which a replaced host
+   * replied.
+   */
   #ask({ number, answers }: Poll): void {
     const { name: self, peers, out, instanceNumber, state: { members } } = this.node;
     answers.set(self, this.position);

@@ -9,8 +9,8 @@ const NOT_ASKED = { times: 0, atMs: -Infinity };
 /**
  * Tracks whether a majority is reachable, like CheckQuorum and PreVote in Raft.
  *
- * In a partial partition, prepares from a node without a majority cannot succeed, but would preempt a node that has one. Such a node
- * therefore sends only probes until a majority replies, and redirects its clients meanwhile.
+ * In a partial partition, prepares from a node without a majority cannot succeed, but would preempt a node that has
+ * one. Such a node therefore sends only probes until a majority replies, and redirects its clients meanwhile.
  *
  * @internal
  */
@@ -76,7 +76,9 @@ export class QuorumCheck {
     return this.#unreachable.size === 0 || this.node.state.members.hasQuorum((name) => this.#isReachable(name));
   }
 
-  /** The peer to redirect clients to while this node has no majority, or `null`. Prefers a peer that reports having one. */
+  /**
+   * The peer to redirect clients to while this node has no majority, or `null`. Prefers a peer that reports having one.
+   */
   get delegate(): string | null {
     if (this.hasQuorum) return null;
     const answering = this.node.peers.filter((name) => this.#peerHasQuorum.has(name) && this.#isReachable(name));
@@ -96,7 +98,10 @@ export class QuorumCheck {
     this.#pauseMs = this.heartbeats.roundTrips.nextPauseMs(this.#pauseMs);
   }
 
-  /** A peer that has lost its disk replies to probes, but cannot vote until it is readmitted. Nor can one whose file is unconfirmed. */
+  /**
+   * A peer that has lost its disk replies to probes, but cannot vote until it is readmitted. Nor can one whose file is
+   * unconfirmed.
+   */
   #hasLostSeat(name: string): boolean {
     const listed = this.node.state.members.find(name)?.memory ?? null;
     if (listed === null) return false;

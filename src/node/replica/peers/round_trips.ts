@@ -20,8 +20,9 @@ interface Peer {
 }
 
 /**
- * Measures round-trip times from heartbeats. Each `hello` carries a timestamp, which the peer echoes after adding the time it held it. So
- * even a node that never proposes can estimate how long an election takes. Only timers depend on the result, never safety.
+ * Measures round-trip times from heartbeats. Each `hello` carries a timestamp, which the peer echoes after adding the
+ * time it held it. So even a node that never proposes can estimate how long an election takes. Only timers depend on
+ * the result, never safety.
  *
  * Source: RFC 3550, section 6.4.1.
  */
@@ -32,7 +33,10 @@ export class RoundTrips {
 
   readonly #congestedMs: () => number;
 
-  /** `node` is the node that measures. `congestedMs` returns the round trip behind large messages, which heartbeats show too late. */
+  /**
+   * `node` is the node that measures. `congestedMs` returns the round trip behind large messages, which heartbeats show
+   * too late.
+   */
   constructor(readonly node: NodeView, congestedMs: () => number = () => 0) {
     this.#congestedMs = congestedMs;
   }
@@ -52,7 +56,10 @@ export class RoundTrips {
     return Math.min(...samplesMs) <= 2 * this.#heartbeatQuorumMs + this.node.settings.backoffMinMs;
   }
 
-  /** Records a quorum's reply to a message first sent at `askedAtMs`. Heartbeats alone take seconds to show that congestion has ended. */
+  /**
+   * Records a quorum's reply to a message first sent at `askedAtMs`. Heartbeats alone take seconds to show that
+   * congestion has ended.
+   */
   quorumAnswered(askedAtMs: number): void {
     const atMs = this.node.env.now();
     this.#answered = { tookMs: atMs - askedAtMs, atMs };
@@ -75,7 +82,10 @@ export class RoundTrips {
     return { stampMs: Math.round(nowMs), ...(peer && { echoMs: Math.round(nowMs + peer.offsetMs) }) };
   }
 
-  /** Samples a heartbeat. Returns true if a first sample shows high latency, so that the peer should get its echo immediately. */
+  /**
+   * Samples a heartbeat. Returns true if a first sample shows high latency, so that the peer should get its echo
+   * immediately.
+   */
   hear(from: string, { stampMs, echoMs }: Hello): boolean {
     const { env, peers, settings: { retransmitMinMs } } = this.node;
     if (stampMs === undefined || !peers.includes(from)) return false;

@@ -3,13 +3,20 @@ import type { Context } from "../context.ts";
 
 /** A node reports the fastest of this many saves, which filters out single stalls. */
 const SAMPLES = 5;
-/** A disk is slow if a save takes this much longer than a round trip and two saves of a quorum. A shorter one hardly delays a write. */
+/**
+ * A disk is slow if a save takes this much longer than a round trip and two saves of a quorum. A shorter one hardly
+ * delays a write.
+ */
 const MARGIN_MS = 20;
-/** How long that must last, in units of `syncIntervalMs`. If all disks slow down together, the heartbeats show it sooner. */
+/**
+ * How long that must last, in units of `syncIntervalMs`. If all disks slow down together, the heartbeats show it
+ * sooner.
+ */
 const SLOW_INTERVALS = 4;
 
 /**
- * Finds the members whose disks are much slower than a quorum's. Every write waits for the leader's save, so they should not lead.
+ * Finds the members whose disks are much slower than a quorum's. Every write waits for the leader's save, so they
+ * should not lead.
  *
  * @internal
  */
@@ -36,7 +43,9 @@ export class SaveTimes {
     return env.now() - (this.#slowSinceMs.get(name) ?? Infinity) >= SLOW_INTERVALS * settings.syncIntervalMs;
   }
 
-  /** Call this periodically. A member that reports no time, for example because it is down, is neither slow nor fast. */
+  /**
+   * Call this periodically. A member that reports no time, for example because it is down, is neither slow nor fast.
+   */
   findSlowMembers(roundTripMs: number): void {
     const { name: self, env, out, state: { members: { names, quorumSize } } } = this.node;
     const timesMs = names.map((name) => name === self ? this.ownMs : this.helloOf(name)?.saveMs);

@@ -9,13 +9,19 @@ import type { Heartbeats } from "./heartbeats.ts";
 export const CHECKSUM_INSTANCES = 1024;
 /** How many checksums to remember. In a busy cluster, the last one that a peer has sent is several checksums old. */
 const MAX_KEPT = 64;
-/** How many recent checksums, and how many regular ones, a heartbeat carries. A verdict needs those of a majority for one instance. */
+/**
+ * How many recent checksums, and how many regular ones, a heartbeat carries. A verdict needs those of a majority for
+ * one instance.
+ */
 const MAX_SENT = 8;
 /** A node that has applied at most this many instances in a sync interval is quiet, and takes an extra checksum. */
 const QUIET_INSTANCES = 16;
 /** How much of the state a quiet node hashes per sync interval on average, in UTF-16 units. */
 const QUIET_UNITS = 250_000;
-/** How long to wait for a majority's checksums before reporting a difference without a culprit, in units of `syncIntervalMs`. */
+/**
+ * How long to wait for a majority's checksums before reporting a difference without a culprit, in units of
+ * `syncIntervalMs`.
+ */
 const VERDICT_INTERVALS = 6;
 
 const MACHINE_ADVICE =
@@ -34,10 +40,12 @@ interface Difference {
 }
 
 /**
- * Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected copy of a disk.
+ * Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected
+ * copy of a disk.
  *
- * A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then withdraws: its
- * member list and promises may be as wrong as its values, so it must not vote, and its file is evidence, so it must not catch up.
+ * A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then
+ * withdraws: its member list and promises may be as wrong as its values, so it must not vote, and its file is evidence,
+ * so it must not catch up.
  *
  * @internal
  */
@@ -49,7 +57,10 @@ export class StateChecksums {
   #instanceAtLastInterval = 0;
   #unitsOverBudget = 0;
   #lastUnits = 0;
-  /** The distance between checksums at the recent load. It is a power of two, so nodes with different estimates share instances. */
+  /**
+   * The distance between checksums at the recent load. It is a power of two, so nodes with different estimates share
+   * instances.
+   */
   #spacing = CHECKSUM_INSTANCES;
 
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
@@ -93,7 +104,8 @@ export class StateChecksums {
 
   /** Call this when the node has applied an instance. */
   applied(instanceNumber: number): void {
-    // While a difference is unresolved, hash every instance, because the extra checksums of quiet nodes seldom coincide on a majority.
+    // While a difference is unresolved, hash every instance, because the extra checksums of quiet nodes seldom coincide
+    // on a majority.
     const isWanted = this.#differences.size > 0 && this.#isQuiet &&
       [...this.#differences.values()].some((difference) => this.#awaitsVerdict(difference));
     const isBurst = instanceNumber - this.#instanceAtLastInterval > 2 * this.#spacing;
@@ -102,7 +114,10 @@ export class StateChecksums {
     }
   }
 
-  /** Call periodically. Quiet nodes are often at the same instance, so a difference shows without waiting for the next regular checksum. */
+  /**
+   * Call periodically. Quiet nodes are often at the same instance, so a difference shows without waiting for the next
+   * regular checksum.
+   */
   timePasses(): void {
     const { instanceNumber } = this.node;
     this.#unitsOverBudget = Math.max(this.#unitsOverBudget - QUIET_UNITS, 0);
@@ -118,8 +133,9 @@ export class StateChecksums {
   }
 
   /**
-   * Call it when a snapshot has replaced the state, which may have repaired it. Checksums that a majority shares remain, because a verdict
-   * on another node may need them, and a busy node can catch up more often than it sends heartbeats.
+   * Call it when a snapshot has replaced the state, which may have repaired it. Checksums that a majority shares
+   * remain, because a verdict on another node may need them, and a busy node can catch up more often than it sends
+   * heartbeats.
    */
   clear(): void {
     const sums = new Map(this.node.peers.map((name) => [name, this.#sumsOf(name)]));
@@ -131,7 +147,9 @@ export class StateChecksums {
     this.#differences.clear();
   }
 
-  /** Compares the checksums in the peer's latest heartbeat with this node's, and looks for a verdict on all differences. */
+  /**
+   * Compares the checksums in the peer's latest heartbeat with this node's, and looks for a verdict on all differences.
+   */
   compare(name: string): void {
     if (this.#outvotedAt !== undefined) return this.#resumeIfNeeded(this.#outvotedAt);
     const theirs = this.#sumsOf(name);
@@ -176,7 +194,10 @@ export class StateChecksums {
     this.heartbeats.renew();
   }
 
-  /** Nodes can be outvoted at different instances before they hear of each other. The later ones return, as far as a quorum needs them. */
+  /**
+   * Nodes can be outvoted at different instances before they hear of each other. The later ones return, as far as a
+   * quorum needs them.
+   */
   #resumeIfNeeded(outvotedAt: number): void {
     const { name: self, state: { members }, out } = this.node;
     const remains = (name: string) => {

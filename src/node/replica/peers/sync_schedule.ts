@@ -7,8 +7,8 @@ const BUSY_INSTANCES = 32;
 const HIGH_LATENCY_MS = 50;
 
 /**
- * Picks the peer for each periodic sync request. Under load or on a slow link, a request would be stale on arrival and fetch a needless
- * snapshot, while the traffic itself reveals any gap.
+ * Picks the peer for each periodic sync request. Under load or on a slow link, a request would be stale on arrival and
+ * fetch a needless snapshot, while the traffic itself reveals any gap.
  *
  * @internal
  */

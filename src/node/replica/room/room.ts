@@ -21,7 +21,10 @@ export const ROOM_CHANGED = "room";
 /** The ceiling of a host that knows none of its limits. */
 const UNLIMITED = 2 ** 40;
 
-/** The following are in units of `sizes.segment`. A node measures and reports again once the store has changed by this much. */
+/**
+ * The following are in units of `sizes.segment`. A node measures and reports again once the store has changed by this
+ * much.
+ */
 const REPORT_STEP = 2;
 /** A peer whose last report is this far behind is down or lagging, so the quorum does not consist of it. */
 const MAX_LAG = 20;
@@ -42,27 +45,40 @@ type Report = NonNullable<Hello["room"]>;
 /**
  * Refuses writes that no quorum has room for.
  *
- * Each member reports a ceiling: the weight up to which its host can hold the store. Unlike free space, a ceiling stays true while writes
- * go on, and a proposer knows the exact weight before its entry. So a burst cannot outrun the reports, and a deletion makes room at once.
+ * Each member reports a ceiling: the weight up to which its host can hold the store. Unlike free space, a ceiling stays
+ * true while writes go on, and a proposer knows the exact weight before its entry. So a burst cannot outrun the
+ * reports, and a deletion makes room at once.
  *
  * @internal
  */
 export class Room {
   #own: Report | null = null;
-  /** The weight in the last immediate report. Comparing with the last measurement instead would miss growth in small steps. */
+  /**
+   * The weight in the last immediate report. Comparing with the last measurement instead would miss growth in small
+   * steps.
+   */
   #sentWeight = 0;
-  /** The store's weight when the reserve was first used. Ceilings cannot serve, because a member may already be far past its own. */
+  /**
+   * The store's weight when the reserve was first used. Ceilings cannot serve, because a member may already be far past
+   * its own.
+   */
   #reserveFrom = Infinity;
   /** The size up to which commands may grow existing keys during a shortage. */
   #commandLimit = Infinity;
-  /** The size up to which the long results of commands may grow during a shortage. The longest fits, even if escapes double it. */
+  /**
+   * The size up to which the long results of commands may grow during a shortage. The longest fits, even if escapes
+   * double it.
+   */
   #resultLimit = Infinity;
   /** Each update keeps one stand-in, because forwarding recognizes an update by object identity. */
   readonly #standIns = new WeakMap<Update, Update>();
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  /** Returns the heartbeat field. The first heartbeat to a peer, which has no echo, omits it and so keeps its released format. */
+  /**
+   * Returns the heartbeat field. The first heartbeat to a peer, which has no echo, omits it and so keeps its released
+   * format.
+   */
   tell(to: string): Pick<Hello, "room"> {
     return this.#own === null || this.heartbeats.roundTrips.stampsFor(to).echoMs === undefined
       ? {}
@@ -93,7 +109,10 @@ export class Room {
     if (Math.abs(contents.weight - this.#own.weight) >= REPORT_STEP * sizes.segment) this.measure();
   }
 
-  /** Returns the members that have no room for this growth in weight, or for an entry of this size. It is empty if a quorum has room. */
+  /**
+   * Returns the members that have no room for this growth in weight, or for an entry of this size. It is empty if a
+   * quorum has room.
+   */
   lacksFor(growth: number, entryBytes = 0): Lack[] {
     const { name: self, state: { contents, members }, sizes } = this.node;
     if (contents === null || this.#own === null) return [];
@@ -113,7 +132,10 @@ export class Room {
     return roomy >= members.quorumSize ? [] : lacks;
   }
 
-  /** Replaces the updates that do not fit with stand-ins. Only running a command shows its growth, so the entry states a limit for it. */
+  /**
+   * Replaces the updates that do not fit with stand-ins. Only running a command shows its growth, so the entry states a
+   * limit for it.
+   */
   screen(entry: Entry | null): Entry | null {
     const { state: { contents, runner }, proposals } = this.node;
     if (entry?.updates === undefined) return entry;

@@ -1,5 +1,6 @@
-// A node cannot simply answer "not chosen", because another node may be proposing the same update. So it proposes a stand-in: a
-// transaction with the update's session tag that fails on every replica. The session keeps the result of whichever is chosen first.
+// A node cannot simply answer "not chosen", because another node may be proposing the same update. So it proposes a
+// stand-in: a transaction with the update's session tag that fails on every replica. The session keeps the result of
+// whichever is chosen first.
 import type { Update } from "../../state/entry.ts";
 import { REFUSALS, STEP_FAILURES } from "../../state/refusals.ts";
 
@@ -12,7 +13,10 @@ export interface Lack {
 const MAX_KEY_LENGTH = 60;
 const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|\\.)*")/;
 
-/** Encodes who lacks what as a key, for as many members as fit. The failed step quotes the key, so the session keeps the reason. */
+/**
+ * Encodes who lacks what as a key, for as many members as fit. The failed step quotes the key, so the session keeps the
+ * reason.
+ */
 function encodeAsKey(lacks: readonly Lack[]): string {
   const [first, ...others] = lacks.map(({ name, resource }) => `,${resource} ${name}`);
   let key = `\0short${first}`.slice(0, MAX_KEY_LENGTH);

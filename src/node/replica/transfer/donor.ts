@@ -22,7 +22,10 @@ export class Donor {
     else setBounded(this.#reportedInstances, from, isKnown ? message.instanceNumber! : null);
   }
 
-  /** Returns a slice with everything that a peer seems to lack; `undefined` if that is nothing, or too much to send unasked. */
+  /**
+   * Returns a slice with everything that a peer seems to lack; `undefined` if that is nothing, or too much to send
+   * unasked.
+   */
   sliceFor(name: string): Slice | undefined {
     const { instanceNumber, sizes, state: { contents } } = this.node;
     const since = this.#reportedInstances.get(name) ?? -1;
@@ -58,7 +61,10 @@ export class Donor {
     return upTo === this.node.instanceNumber && (page === undefined ? cursor === null : page.next === "");
   }
 
-  /** Returns the changes from instance `since` on, plus a page if they reach the present. If the history lacks them, it restarts at page one. */
+  /**
+   * Returns the changes from instance `since` on, plus a page if they reach the present. If the history lacks them, it
+   * restarts at page one.
+   */
   protected cut(contents: Contents, since: number, cursor: Cursor | null): readonly [slice: Slice, weight: number] {
     const { instanceNumber, sizes } = this.node;
     invariant(since <= instanceNumber, "a slice never begins after its donor's instance");

@@ -7,8 +7,8 @@ import type { Slice } from "../../protocol/messages.ts";
 import { isSameRow } from "../../state/store/row.ts";
 
 /**
- * What a transfer has received so far: the changes that the node has missed, or a new copy of the store. Nothing else sees it until it
- * is complete.
+ * What a transfer has received so far: the changes that the node has missed, or a new copy of the store. Nothing else
+ * sees it until it is complete.
  *
  * @internal
  */
@@ -28,7 +28,10 @@ export class Stage {
     if (upTo === null) this.cursor = "";
   }
 
-  /** Adds the parts of a slice that are new, and returns whether there were any. Equal rows of `own` are shared, to save memory. */
+  /**
+   * Adds the parts of a slice that are new, and returns whether there were any. Equal rows of `own` are shared, to save
+   * memory.
+   */
   add({ since, upTo, changes, page }: Slice, own: Contents | null): boolean {
     // The digest does not cover instance numbers, and the history relies on their order.
     if (changes.some(([at], index) => at >= upTo || at < (changes[index - 1]?.[0] ?? 0))) return false;
@@ -68,7 +71,10 @@ export class Stage {
     return true;
   }
 
-  /** Returns whether a slice answers the request for what the stage lacks now. Following up on others would multiply the requests. */
+  /**
+   * Returns whether a slice answers the request for what the stage lacks now. Following up on others would multiply the
+   * requests.
+   */
   expects({ since, page }: Slice): boolean {
     return this.upTo === null || since > this.upTo ||
       (since === this.upTo && (page?.cursor ?? this.cursor) === this.cursor);
@@ -79,7 +85,10 @@ export class Stage {
     return this.upTo !== null && since <= this.upTo;
   }
 
-  /** Returns what a node at the instance `since` needs to restore a head; `null` if the result would not have its digest. */
+  /**
+   * Returns what a node at the instance `since` needs to restore a head; `null` if the result would not have its
+   * digest.
+   */
   missingFor(digest: Digest, since: number, own: Contents | null): Contents | InstanceChanges[] | null {
     invariant(this.cursor === null, "a stage is installed only after its last page");
     if (this.contents !== null) return this.contents.digest.sum === digest.sum ? this.contents : null;

@@ -17,7 +17,10 @@ import { Stage } from "./stage.ts";
 const FIRST_WAIT_RESENDS = 4;
 const MAX_WAIT_INTERVALS = 2;
 
-/** The slowest expected transfer rate. A slice that takes longer was delayed by losses, which must not prolong the next wait. */
+/**
+ * The slowest expected transfer rate. A slice that takes longer was delayed by losses, which must not prolong the next
+ * wait.
+ */
 const SLOWEST_WEIGHT_PER_MS = 50;
 
 /** After this many unanswered requests, no peer seems able to continue. */
@@ -45,15 +48,18 @@ interface Receiving {
   waitMs: number;
   /** How many requests in a row were not answered. */
   timeouts: number;
-  /** The smallest lag behind the donor, in instances, since it was last 0, and how many slices have arrived without reducing it. */
+  /**
+   * The smallest lag behind the donor, in instances, since it was last 0, and how many slices have arrived without
+   * reducing it.
+   */
   trailing: { readonly least: number; readonly slices: number };
 }
 
 /**
  * Fetches the keys and leases that a snapshot leaves out.
  *
- * It sees such a head before any other part, and holds it back until it can be installed. Membership assumes that a snapshot takes effect
- * at once: a wiped member that counted the head as an answer would vote in instance 0.
+ * It sees such a head before any other part, and holds it back until it can be installed. Membership assumes that a
+ * snapshot takes effect at once: a wiped member that counted the head as an answer would vote in instance 0.
  *
  * @internal
  */
@@ -73,7 +79,10 @@ export class Transfer {
     return this.#receiving?.stage ?? null;
   }
 
-  /** Whether the head shows that a majority has finished the bootstrap. After one instance, that may be true only of its sender. */
+  /**
+   * Whether the head shows that a majority has finished the bootstrap. After one instance, that may be true only of its
+   * sender.
+   */
   get knowsCluster(): boolean {
     return this.#receiving !== null && this.#receiving.target.instanceNumber > 1;
   }
@@ -83,7 +92,10 @@ export class Transfer {
     return this.#receiving?.members.members.find((member) => member.name === name)?.address;
   }
 
-  /** Returns whether the message may be sent. While slices arrive, a request for a snapshot would only fetch another head. */
+  /**
+   * Returns whether the message may be sent. While slices arrive, a request for a snapshot would only fetch another
+   * head.
+   */
   allows(message: PeerMessage): boolean {
     if (this.#receiving?.timeouts !== 0 || message.type !== "sync") return true;
     return isTransfer(message) || (message.hello ?? message.updates ?? message.decidedId) !== undefined;
@@ -96,7 +108,8 @@ export class Transfer {
     // Other parts check the message's cluster ID, not the snapshot's, and would install the head without its keys.
     if ((message as PeerMessage).clusterId !== clusterId) return null;
     if (!this.#wouldInstall(from, message)) {
-      // A node that is looking for its cluster installs only an answer to its own probe. Its transfer still needs the slice.
+      // A node that is looking for its cluster installs only an answer to its own probe. Its transfer still needs the
+      // slice.
       if (slice !== undefined && clusterId === this.stage?.clusterId) this.stage!.add(slice, null);
       return message;
     }
@@ -104,7 +117,8 @@ export class Transfer {
     const { node, node: { state: { contents: own } } } = this;
     this.endIfObsolete();
     const current = this.#receiving;
-    // The donor may have been the only node that knew the last decision, and the others may need this node to find it again.
+    // The donor may have been the only node that knew the last decision, and the others may need this node to find it
+    // again.
     const isStranded = (current?.timeouts ?? 0) >= STALLED_TIMEOUTS && instanceNumber < (current!.stage.upTo ?? 0);
     const isSame = current?.stage.clusterId === clusterId && !isStranded;
     const stage = isSame ? current!.stage : this.#newStage(clusterId!);
@@ -171,7 +185,9 @@ export class Transfer {
     }
   }
 
-  /** Predicts whether the other parts would let the snapshot through to `catchUp`, and whether that would install it. */
+  /**
+   * Predicts whether the other parts would let the snapshot through to `catchUp`, and whether that would install it.
+   */
   #wouldInstall(from: string, message: SnapshotMessage): boolean {
     const { instanceNumber, state: { clusterId } } = this.node;
     const isAhead = message.instanceNumber > instanceNumber;

@@ -6,8 +6,8 @@ import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
 import { isPresumedToSupport } from "./upgrade.ts";
 
 /**
- * Gives the store its first quota once all members that have started can hold one. That rules out a host with a custom `Store`, and a state
- * machine that saves its own state. Their clusters keep the small limit.
+ * Gives the store its first quota once all members that have started can hold one. That rules out a host with a custom
+ * `Store`, and a state machine that saves its own state. Their clusters keep the small limit.
  *
  * @internal
  */
@@ -23,7 +23,10 @@ export class FirstQuota {
     return node.state.members.names.filter((name) => !(name === node.name ? holdsQuota(node) : peerHolds(name)));
   }
 
-  /** A quota sorts the keys, and a subclass of `Values` may rely on their order or scan them all. Its operator must ask for one. */
+  /**
+   * A quota sorts the keys, and a subclass of `Values` may rely on their order or scan them all. Its operator must ask
+   * for one.
+   */
   addTo(entry: Entry | null): Entry | null {
     const { quota: chosen, version, machine, runner } = this.node.state;
     if (entry === null || chosen !== undefined) return entry;

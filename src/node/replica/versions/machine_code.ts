@@ -7,9 +7,9 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 const DENO = "deno";
 
 /**
- * Notices peers with other code under the same version of a keyed machine, before replicas diverge. Other names of commands or collections
- * prove a difference. Other source text only suggests one, because a bundler changes it too. Each runtime removes types in its own way,
- * so the text says nothing about a peer on another runtime.
+ * Notices peers with other code under the same version of a keyed machine, before replicas diverge. Other names of
+ * commands or collections prove a difference. Other source text only suggests one, because a bundler changes it too.
+ * Each runtime removes types in its own way, so the text says nothing about a peer on another runtime.
  *
  * @internal
  */

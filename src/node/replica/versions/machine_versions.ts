@@ -14,8 +14,8 @@ import { MachineCode } from "./machine_code.ts";
 import { ALIKE_VERSION, entryIn, UpgradeSchedule } from "./upgrade.ts";
 
 /**
- * Upgrades the state machine once every member supports the next version. Messages for another state machine or an unsupported version are
- * dropped, so that no entry is applied incorrectly.
+ * Upgrades the state machine once every member supports the next version. Messages for another state machine or an
+ * unsupported version are dropped, so that no entry is applied incorrectly.
  *
  * @internal
  */
@@ -87,7 +87,8 @@ export class MachineVersions {
       ? this.refusalOf(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
     const version = entryIn(message)?.version ?? this.node.state.version;
-    // Under this version, `Values` and its subclasses cannot mix. A snapshot is exempt, because it states which of them the cluster runs.
+    // Under this version, `Values` and its subclasses cannot mix. A snapshot is exempt, because it states which of them
+    // the cluster runs.
     if (version === ALIKE_VERSION && message.type !== "snapshot") {
       mismatch ??= hello && this.#valuesRefusal(from, hello.customValues);
     }

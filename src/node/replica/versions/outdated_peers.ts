@@ -7,7 +7,10 @@ import { answersProbe } from "./protocol_v1.ts";
 
 /** The number of requests to join after which a peer without a heartbeat is probed. The first five take 1.5 seconds. */
 const JOINS_BEFORE_PROBE = 6;
-/** A poll with an extra key, which release 0.1 drops. A peer that answers only the other probe is therefore of that release. */
+/**
+ * A poll with an extra key, which release 0.1 drops. A peer that answers only the other probe is therefore of that
+ * release.
+ */
 const CONTROL_PROBE: PositionRequestMessage = { ...RELEASE_PROBE, poll: RELEASE_PROBE.poll + 1, wantsTicket: false };
 /** How many probes a peer must answer, and no `CONTROL_PROBE`, before message loss is an unlikely explanation. */
 const ANSWERS_OF_V1 = 5;
@@ -18,7 +21,10 @@ const MAX_KNOWN = 64;
 export const OUTDATED_PEERS: unique symbol = Symbol("outdated peers");
 
 interface Peer {
-  /** The newest protocol version that it supports. Once it has answered `CONTROL_PROBE`, it is `Infinity` until a heartbeat arrives. */
+  /**
+   * The newest protocol version that it supports. Once it has answered `CONTROL_PROBE`, it is `Infinity` until a
+   * heartbeat arrives.
+   */
   version: number | null;
   joins: number;
   answers: number;
@@ -32,7 +38,8 @@ export function describeOutdated(name: string): string {
 }
 
 /**
- * Reports the peers that ask to join, but are too old for the chain. They cannot read its snapshots, so they may not know why they wait.
+ * Reports the peers that ask to join, but are too old for the chain. They cannot read its snapshots, so they may not
+ * know why they wait.
  *
  * @internal
  */

@@ -1,4 +1,5 @@
-// Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one they receive.
+// Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one
+// they receive.
 import type { Hello, PeerMessage, PositionMessage } from "../../protocol/messages.ts";
 import { RELEASE_PROBE } from "../../protocol/positions.ts";
 import { setBounded } from "../bounded_map.ts";
@@ -17,7 +18,8 @@ interface HeartbeatExchange {
 }
 
 /**
- * Finds the peers that need the workarounds. A missing heartbeat proves nothing, because it may have been lost. So such a peer is probed.
+ * Finds the peers that need the workarounds. A missing heartbeat proves nothing, because it may have been lost. So such
+ * a peer is probed.
  *
  * @internal
  */
@@ -40,8 +42,8 @@ export class V1Peers {
   }
 
   /**
-   * Returns whether a bootstrap must wait to learn the peer's release, and probes the peer if so. Otherwise one lost heartbeat would
-   * start the cluster at version 1.
+   * Returns whether a bootstrap must wait to learn the peer's release, and probes the peer if so. Otherwise one lost
+   * heartbeat would start the cluster at version 1.
    */
   delaysBootstrap(name: string): boolean {
     if (!this.node.state.members.isFounding || this.node.options.newestVersion === 1) return false;
@@ -69,7 +71,10 @@ export class V1Peers {
     }
   }
 
-  /** Answers a poll. A version 1 node drops a message with `hasQuorum`, and the peer may have been downgraded since its last heartbeat. */
+  /**
+   * Answers a poll. A version 1 node drops a message with `hasQuorum`, and the peer may have been downgraded since its
+   * last heartbeat.
+   */
   sendPosition(to: string, answer: PositionMessage, hasQuorum: boolean): void {
     const { out, state: { version } } = this.node;
     const isKnown = this.heartbeats.of(to) !== null;
@@ -78,7 +83,9 @@ export class V1Peers {
   }
 }
 
-/** Version 1 peers push snapshots before they know the lease. Applying one would suspend voting for a full lease window. */
+/**
+ * Version 1 peers push snapshots before they know the lease. Applying one would suspend voting for a full lease window.
+ */
 export function isPrematureSnapshot(message: PeerMessage): boolean {
   return message.type === "snapshot" && message.lease === "unknown" && message.answers === null;
 }

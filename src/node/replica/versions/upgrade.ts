@@ -9,11 +9,14 @@ import type { NodeView } from "../node_view.ts";
 import { OUTDATED_PEERS, OutdatedPeers } from "./outdated_peers.ts";
 import { V1_PEERS } from "./protocol_v1.ts";
 
-/** The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it. */
+/**
+ * The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it.
+ */
 export const ALIKE_VERSION = 3;
 
 /**
- * Upgrades the protocol version once every member that has started supports the next one. Until then any node can be downgraded.
+ * Upgrades the protocol version once every member that has started supports the next one. Until then any node can be
+ * downgraded.
  *
  * A node without support for the new version drops the upgrade entry and all later snapshots.
  *
@@ -119,7 +122,10 @@ export function entryIn(message: PeerMessage): Entry | null {
   return message.type === "promise" ? message.acceptedValue : null;
 }
 
-/** Returns whether an upgrade may go ahead without this member: it was never admitted, and has not shown that it lacks support. */
+/**
+ * Returns whether an upgrade may go ahead without this member: it was never admitted, and has not shown that it lacks
+ * support.
+ */
 export function isPresumedToSupport(
   { name: self, state: { members } }: NodeView,
   heartbeats: Heartbeats,
@@ -134,7 +140,10 @@ export function isPresumedToSupport(
   return members.hasQuorum((other) => other === self || heartbeats.last(other) !== null || v1Peers.has(other));
 }
 
-/** Decides which entry carries an upgrade: the next one that is proposed anyway, or one of its own after a full sync interval. */
+/**
+ * Decides which entry carries an upgrade: the next one that is proposed anyway, or one of its own after a full sync
+ * interval.
+ */
 export class UpgradeSchedule {
   #wasDue = false;
   #isOverdue = false;

@@ -8,7 +8,10 @@ import { budgetOf } from "../answer_budget.ts";
 import type { ChainView } from "../chain_view.ts";
 import { matches, type Target } from "./subscriptions.ts";
 
-/** An answer ends with the revision that takes it beyond this number of examined changes, so that no request pauses the node. */
+/**
+ * An answer ends with the revision that takes it beyond this number of examined changes, so that no request pauses the
+ * node.
+ */
 export const MAX_SCANNED = 10_000;
 
 /** What examining a change counts towards the answer budget. */
@@ -40,7 +43,10 @@ export class ChangeReader {
     return store?.history.shareSince(from, Math.min(historyWeightOf(store.contents.bytes), sizes.history)) ?? 0;
   }
 
-  /** Returns the changes above `after`, of which there are none before the instance `start`. A `record` is read instead of the history. */
+  /**
+   * Returns the changes above `after`, of which there are none before the instance `start`. A `record` is read instead
+   * of the history.
+   */
   read(target: Target, after: number, start: number, record?: InstanceChanges): ChangesResult | GapResult {
     const store = this.node.state.store!;
     if (record !== undefined) return this.#collect(target, after, [[record]], revisionAt(record[0] + 1) - 1);
@@ -54,7 +60,9 @@ export class ChangeReader {
     return { result: "gap", oldest: revisionAt(first) - 1 };
   }
 
-  /** Returns whether a history that begins with the instance `first` serves a watcher that needs the instance `start`. */
+  /**
+   * Returns whether a history that begins with the instance `first` serves a watcher that needs the instance `start`.
+   */
   protected reaches(first: number, start: number): boolean {
     return first <= start;
   }

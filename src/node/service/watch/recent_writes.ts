@@ -1,5 +1,5 @@
-// Answers `watch`, which every state machine and protocol version has, and which also reports writes that change no row.
-// It serves `client.watch`, and `kv.watch` in clients of 0.3. Watches by revision use `change_reader.ts`.
+// Answers `watch`, which every state machine and protocol version has, and which also reports writes that change no
+// row. It serves `client.watch`, and `kv.watch` in clients of 0.3. Watches by revision use `change_reader.ts`.
 import type { UpdatesResult } from "../../protocol/requests.ts";
 import { type InstanceChanges, isKeyChange, isSkip, type KeyChange, weightOf } from "../../state/store/changes.ts";
 import { History } from "../../state/store/history.ts";
@@ -32,7 +32,10 @@ interface Span {
 }
 
 export class RecentWrites {
-  /** Oldest first. With the earlier ones, a watcher can piece together the updates from nodes that have missed different instances. */
+  /**
+   * Oldest first. With the earlier ones, a watcher can piece together the updates from nodes that have missed different
+   * instances.
+   */
   #spans: Span[] = [];
 
   constructor(private readonly node: ChainView) {}
@@ -63,7 +66,10 @@ export class RecentWrites {
     return this.#spans.at(-1)?.unstored.shareSince(from, this.#maxWeight) ?? 0;
   }
 
-  /** Records that the node has reached its instance by other means. Catching up by changes continues the store's history. */
+  /**
+   * Records that the node has reached its instance by other means. Catching up by changes continues the store's
+   * history.
+   */
   skipped(): void {
     const { instanceNumber, state: { store } } = this.node;
     const stored = store?.history ?? null;
@@ -93,7 +99,10 @@ export class RecentWrites {
     return firstOf(span) <= instanceNumber ? recordsOf(span, instanceNumber) : null;
   }
 
-  /** Returns the first updates from instance `wanted` on. They start later if there is a gap, and end before the next gap. */
+  /**
+   * Returns the first updates from instance `wanted` on. They start later if there is a gap, and end before the next
+   * gap.
+   */
   since(target: Target, wanted: number): Omit<UpdatesResult, "result"> {
     const updates: [number, string | null][] = [];
     const run = this.#runFrom(wanted);
@@ -119,7 +128,10 @@ export class RecentWrites {
     return { from, next: run.at(-1)?.span.next ?? current, updates };
   }
 
-  /** Returns the first spans from an instance on that follow each other without a gap, as those before and after an upgrade do. */
+  /**
+   * Returns the first spans from an instance on that follow each other without a gap, as those before and after an
+   * upgrade do.
+   */
   #runFrom(wanted: number): { readonly span: Span; readonly from: number }[] {
     const run = [];
     for (const span of this.#spans) {
@@ -132,7 +144,10 @@ export class RecentWrites {
     return run;
   }
 
-  /** Returns whether the key's value was set before the instance, which proves it idle even where the history does not reach. */
+  /**
+   * Returns whether the key's value was set before the instance, which proves it idle even where the history does not
+   * reach.
+   */
   #isOlder({ key, prefix }: Target, instanceNumber: number): boolean {
     const { machine } = this.node.state;
     if (prefix || !(machine instanceof Values) || this.recordsSince(instanceNumber) !== null) return false;

@@ -16,16 +16,17 @@ export interface Subscription<Result> {
   /** The first instance of interest. */
   readonly from: number;
   /**
-   * Returns the answer, or `null` if there is nothing to tell. The target has no change from `from` until just before `start`. If `record`
-   * is given, the answer ends with that instance, and the history need not be read.
+   * Returns the answer, or `null` if there is nothing to tell. The target has no change from `from` until just before
+   * `start`. If `record` is given, the answer ends with that instance, and the history need not be read.
    */
   readonly read: (start: number, record?: InstanceChanges) => Result | null;
   readonly wake: (result: Result) => void;
 }
 
 /**
- * An idle watcher is sent its new position once this share of the history has been written since its last one. Waiting watchers are woken
- * together when the oldest reaches twice this. The other half of the history leaves them time to move to another node.
+ * An idle watcher is sent its new position once this share of the history has been written since its last one. Waiting
+ * watchers are woken together when the oldest reaches twice this. The other half of the history leaves them time to
+ * move to another node.
  */
 export const REPORTED_AGE = 1 / 4;
 
@@ -35,7 +36,9 @@ const LINGER_MS = 60_000;
 const MAX_TARGETS = 50_000;
 /** How many of a target's latest changes are remembered. */
 const MAX_REMEMBERED = 4;
-/** Limits the answers that only move a position on, so that thousands of idle watchers do not slow down a busy store. */
+/**
+ * Limits the answers that only move a position on, so that thousands of idle watchers do not slow down a busy store.
+ */
 const PROGRESS = { perMs: 2, burst: 1000 };
 
 interface Watched<Result> extends Target {
@@ -49,8 +52,8 @@ interface Watched<Result> extends Target {
 /**
  * Finds the subscriptions that a change concerns. A write costs nothing for the watchers of other keys.
  *
- * A busy store overwrites its history within seconds. So this also remembers when each watched target has changed, which spares the watcher
- * of a quiet key a false gap, and the node a scan of its history.
+ * A busy store overwrites its history within seconds. So this also remembers when each watched target has changed,
+ * which spares the watcher of a quiet key a false gap, and the node a scan of its history.
  */
 export class Subscriptions<Result> {
   readonly #keys = new Map<string, Watched<Result>>();
@@ -78,7 +81,9 @@ export class Subscriptions<Result> {
     return watched.changedAt.find((at) => at >= from) ?? Math.max(from, this.node.instanceNumber);
   }
 
-  /** Calls `wake` once. Returns a function that cancels the subscription, or `null` if `wake` was called immediately. */
+  /**
+   * Calls `wake` once. Returns a function that cancels the subscription, or `null` if `wake` was called immediately.
+   */
   add(subscription: Subscription<Result>): (() => void) | null {
     const { target, from } = subscription;
     this.#sweep();
@@ -115,7 +120,10 @@ export class Subscriptions<Result> {
     }
   }
 
-  /** Call this if `notify` cannot continue with the instance `unseen`. Subscriptions then read the history, which may report a gap. */
+  /**
+   * Call this if `notify` cannot continue with the instance `unseen`. Subscriptions then read the history, which may
+   * report a gap.
+   */
   interrupt(unseen: number): void {
     for (const watched of [...this.#all()]) {
       [watched.knownFrom, watched.changedAt] = [this.node.instanceNumber, []];
@@ -124,8 +132,9 @@ export class Subscriptions<Result> {
   }
 
   /**
-   * Wakes idle subscriptions before their position leaves the history, because only this node knows that they have missed nothing.
-   * `ageOf` returns the share of the history that has been written since an instance. Call this after `notify`.
+   * Wakes idle subscriptions before their position leaves the history, because only this node knows that they have
+   * missed nothing. `ageOf` returns the share of the history that has been written since an instance. Call this after
+   * `notify`.
    */
   reportProgress(ageOf: (from: number) => number): void {
     if (ageOf(this.#oldest) < 2 * REPORTED_AGE) return;

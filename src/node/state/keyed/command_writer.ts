@@ -14,13 +14,18 @@ import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
 
-/** Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the machine's keys. */
+/**
+ * Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the
+ * machine's keys.
+ */
 export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
   #origin: "client" | "restore" | "command" | "upgrade" = "client";
   #resultGrowth = 0;
-  /** Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices. */
+  /**
+   * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
+   */
   #isCommitting = false;
 
   /** `refusalFor` turns what a command throws into its result. */
@@ -117,7 +122,10 @@ export class CommandWriter extends DirectWriter {
     }
   }
 
-  /** Refuses a prefix that covers the machine's keys before checking its size. After "too large", a client would delete it in batches. */
+  /**
+   * Refuses a prefix that covers the machine's keys before checking its size. After "too large", a client would delete
+   * it in batches.
+   */
   override keys(prefix: string): Iterable<string> {
     const isGuarded = this.#origin === "client" && MACHINE_PREFIX.startsWith(prefix) && this.row(MACHINE_PREFIX);
     if (isGuarded) throw new Error(REFUSALS.machinePrefix.text(MACHINE_PREFIX));
@@ -129,7 +137,10 @@ export class CommandWriter extends DirectWriter {
     return isGuarded ? REFUSALS.machineKey.text(command.key!) : super.refusal(command);
   }
 
-  /** Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that frees it. */
+  /**
+   * Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that
+   * frees it.
+   */
   reserveBytes(before: StoreSize): number {
     if (this.#origin === "upgrade") return Infinity;
     return this.#origin === "command" && this.store.rows.size <= before.keys ? COMMAND_RESERVE_BYTES : 0;

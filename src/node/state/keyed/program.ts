@@ -1,4 +1,5 @@
-// How a node calls a keyed machine. The user's file may import another copy of the library, so the two share only these interfaces.
+// How a node calls a keyed machine. The user's file may import another copy of the library, so the two share only these
+// interfaces.
 import type { Update } from "../entry.ts";
 import type { CommandPlace, RunningMachine } from "../state_machine.ts";
 import type { Row } from "../store/steps.ts";

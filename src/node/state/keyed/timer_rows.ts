@@ -1,4 +1,5 @@
-// A timer is an item of a keyed machine, so logs, transfers and backups carry it. Its value is the command, and its ID starts with its time.
+// A timer is an item of a keyed machine, so logs, transfers and backups carry it. Its value is the command, and its ID
+// starts with its time.
 import type { Update } from "../entry.ts";
 import { MACHINE_PREFIX } from "./program.ts";
 import type { Rows } from "./workspace.ts";

@@ -17,8 +17,8 @@ export interface Rows {
 }
 
 /**
- * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack overflow nor a
- * callback that runs later can leave it half written.
+ * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack
+ * overflow nor a callback that runs later can leave it half written.
  */
 export class Workspace implements Keys {
   /** The weight of what the call has read and written. */
@@ -27,7 +27,10 @@ export class Workspace implements Keys {
   readonly #written = new Map<string, string | null>();
   /** The written items that exist. Only scans need them in order. */
   #sorted: SortedMap<Item> | undefined;
-  /** For the start of a scan, the last of the replaced rows that follow it. Removing the first item again and again thus takes linear time. */
+  /**
+   * For the start of a scan, the last of the replaced rows that follow it. Removing the first item again and again thus
+   * takes linear time.
+   */
   #skips: Map<string, string> | undefined;
 
   constructor(

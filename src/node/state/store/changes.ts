@@ -47,7 +47,10 @@ export function isKeyChange(change: Change): change is KeyChange {
   return Array.isArray(change);
 }
 
-/** Returns whether a record marks the last of the instances that the chain has skipped. An earlier cluster may have used those numbers. */
+/**
+ * Returns whether a record marks the last of the instances that the chain has skipped. An earlier cluster may have used
+ * those numbers.
+ */
 export function isSkip([, changes]: InstanceChanges): boolean {
   return changes.length === 0;
 }

@@ -6,7 +6,10 @@ import { attributesOf } from "./row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
 import type { Store } from "./store.ts";
 
-/** Returns why a plain write is refused, or `null`. If `machine` is given, conditions use what it reads instead of the stored row. */
+/**
+ * Returns why a plain write is refused, or `null`. If `machine` is given, conditions use what it reads instead of the
+ * stored row.
+ */
 export function commandRefusal(
   { key = "", expect, expectInstance }: Command,
   store: Store,

@@ -23,8 +23,9 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 /**
  * The keys and leases of the built-in store, with their indexes and recent changes.
  *
- * A copy can be built while the original changes: read its pages one after the other, and apply all changes from the first page on. Once
- * the pages have covered every key, the copy is exact. The literature calls this a fuzzy checkpoint.
+ * A copy can be built while the original changes: read its pages one after the other, and apply all changes from the
+ * first page on. Once the pages have covered every key, the copy is exact. The literature calls this a fuzzy
+ * checkpoint.
  */
 export class Contents {
   readonly rows: Table<Row>;

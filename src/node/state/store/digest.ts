@@ -1,9 +1,13 @@
-// The hash function for keys and leases. Sums of hashes are stored and compared, so it may change only with a new protocol version and state format.
+// The hash function for keys and leases. Sums of hashes are stored and compared, so it may change only with a new
+// protocol version and state format.
 import type { StoredLease } from "./changes.ts";
 
 const PRIME = 0x9e3779b1;
 
-/** Every step is reversible, so a change of one character always changes the hash. Two characters per step halve the time. */
+/**
+ * Every step is reversible, so a change of one character always changes the hash. Two characters per step halve the
+ * time.
+ */
 export function addText(hash: number, text: string): number {
   const { length } = text;
   let at = 1;

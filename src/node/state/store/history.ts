@@ -41,7 +41,9 @@ export class History {
     this.addUnchecked(record, weight);
   }
 
-  /** 0.4 saved a peer's records in whatever order they came, and a program may pass any instance to `ChainState.apply`. */
+  /**
+   * 0.4 saved a peer's records in whatever order they came, and a program may pass any instance to `ChainState.apply`.
+   */
   addUnchecked(record: InstanceChanges, weight: number): void {
     this.covers(record[0]);
     this.#records.push(record);
@@ -75,7 +77,10 @@ export class History {
     return instanceNumber < this.#from ? 1 : this.weightSince(instanceNumber) / Math.max(maxWeight, 1);
   }
 
-  /** Yields the kept changes at and after an instance, each with its weight. Check `from` first, and add nothing meanwhile. */
+  /**
+   * Yields the kept changes at and after an instance, each with its weight. Check `from` first, and add nothing
+   * meanwhile.
+   */
   *since(instanceNumber: number): Generator<readonly [record: InstanceChanges, weight: number], void> {
     for (let index = this.#indexOf(instanceNumber); index < this.#records.length; index++) {
       yield [this.#records[index]!, (this.#offsets[index + 1] ?? this.#total) - this.#offsets[index]!];

@@ -18,7 +18,10 @@ export function isBefore(a: string, b: string): boolean {
   return HIGH_UNIT.test(b) ? compareKeys(a, b) < 0 : a < b;
 }
 
-/** Returns how many of the sorted keys are at or before this one. Every write calls it, so it avoids the closure of `partitionPoint`. */
+/**
+ * Returns how many of the sorted keys are at or before this one. Every write calls it, so it avoids the closure of
+ * `partitionPoint`.
+ */
 export function countUpTo(keys: readonly string[], key: string): number {
   const isPlain = !HIGH_UNIT.test(key);
   let low = 0;
@@ -30,7 +33,9 @@ export function countUpTo(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** Returns the first index from `low` on whose item fails the test, or the length. Items that pass it must come first. */
+/**
+ * Returns the first index from `low` on whose item fails the test, or the length. Items that pass it must come first.
+ */
 export function partitionPoint<Item>(items: readonly Item[], passes: (item: Item) => boolean, low = 0): number {
   for (let high = items.length; low < high;) {
     const middle = (low + high) >> 1;

@@ -8,13 +8,19 @@ type Mark = readonly [revision: number, atMs: number];
 export interface LeaseClockState {
   /** The time that nodes have counted so far, in milliseconds. */
   readonly nowMs: number;
-  /** In ascending order. A lease is as old as the first mark at or after its revision, so dropping a mark is always safe. */
+  /**
+   * In ascending order. A lease is as old as the first mark at or after its revision, so dropping a mark is always
+   * safe.
+   */
   readonly marks: readonly Mark[];
 }
 
 const ZERO: LeaseClockState = { nowMs: 0, marks: [] };
 
-/** Dropping marks takes at most this share from the age of a lease. Their number then grows only with the logarithm of time. */
+/**
+ * Dropping marks takes at most this share from the age of a lease. Their number then grows only with the logarithm of
+ * time.
+ */
 const MAX_LOST_SHARE = 1 / 8;
 
 /** With at most this many leases, it is cheap to find the marks that none of them uses. */
@@ -23,8 +29,8 @@ const MAX_SCANNED_LEASES = 256;
 /**
  * Replicates a lower bound on the age of each key lease, so that restarts do not reset it.
  *
- * A node that advances the clock adds the time since it saw the previous reading. These intervals do not overlap, so the clock never
- * runs ahead of true time, apart from drift. One small entry serves all leases.
+ * A node that advances the clock adds the time since it saw the previous reading. These intervals do not overlap, so
+ * the clock never runs ahead of true time, apart from drift. One small entry serves all leases.
  */
 export class LeaseClock {
   #state = ZERO;

@@ -1,4 +1,5 @@
-// The record of a key. Its layout, size and hash are stored and compared between nodes, so those of existing rows must never change.
+// The record of a key. Its layout, size and hash are stored and compared between nodes, so those of existing rows must
+// never change.
 import { scalarBytes } from "../sizes.ts";
 import { addNumber, addText, addWord, finish } from "./digest.ts";
 import {
@@ -14,11 +15,17 @@ import {
 } from "./steps.ts";
 
 interface Attribute {
-  /** Whether it belongs to the value: a `set` step gives it, and backups keep it. Otherwise it is valid only in this cluster. */
+  /**
+   * Whether it belongs to the value: a `set` step gives it, and backups keep it. Otherwise it is valid only in this
+   * cluster.
+   */
   readonly isContent: boolean;
   /** A value that steps and backups may give, and that is stored as absent. */
   readonly zero?: unknown;
-  /** Returns what it counts towards the store's limit. For content, that must be at least its size in the JSON of a step. */
+  /**
+   * Returns what it counts towards the store's limit. For content, that must be at least its size in the JSON of a
+   * step.
+   */
   bytes(attributes: KeyAttributes): number;
   isValid(json: unknown): boolean;
   /** Completes "must be" in the error for an invalid value. */
@@ -153,7 +160,10 @@ export function attributeBytes(attributes: KeyAttributes): number {
   return bytes;
 }
 
-/** Returns what a key counts towards the store's limit from protocol version 3 on. Revisions are free, so that a backup always fits again. */
+/**
+ * Returns what a key counts towards the store's limit from protocol version 3 on. Revisions are free, so that a backup
+ * always fits again.
+ */
 export function storedBytes(key: string, value: string, attributes?: KeyAttributes): number {
   const bytes = scalarBytes(key) + scalarBytes(value) + "[,,0],".length;
   return attributes === undefined ? bytes : bytes + attributeBytes(attributes);

@@ -20,7 +20,10 @@ export class SortedMap<Item> {
   readonly #bounds: string[] = [""];
   #size = 0;
   #sum = 0;
-  /** The key of the last search, its leaf, and how many keys of the leaf are at or before it. A write looks its key up several times. */
+  /**
+   * The key of the last search, its leaf, and how many keys of the leaf are at or before it. A write looks its key up
+   * several times.
+   */
   #found: string | null = null;
   #leaf = 0;
   #count = 0;

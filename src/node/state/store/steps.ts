@@ -34,7 +34,9 @@ export interface SetStep extends KeyConditions {
   readonly acquire?: boolean;
   /** Without `lease`: keeps the key attached to its current lease, if it has one. */
   readonly keepLease?: boolean;
-  /** If the write changes nothing else, the key keeps its revision and no watcher hears of it. Since protocol version 4. */
+  /**
+   * If the write changes nothing else, the key keeps its revision and no watcher hears of it. Since protocol version 4.
+   */
   readonly keepRevision?: boolean;
 }
 
@@ -58,7 +60,9 @@ export interface CheckStep extends KeyConditions {
 
 /** The settings of a lease. */
 export interface KeyLeaseOptions {
-  /** The minimum lifetime after the grant or a renewal was sent, in milliseconds. Without it, the lease never expires. */
+  /**
+   * The minimum lifetime after the grant or a renewal was sent, in milliseconds. Without it, the lease never expires.
+   */
   readonly ttlMs?: number;
   /** What happens to its keys when the lease ends. Defaults to `delete`; `release` only detaches them. */
   readonly behavior?: "delete" | "release";
@@ -123,8 +127,9 @@ export interface KeyLease extends KeyLeaseOptions {
 /** What a read adds to a lease on request. */
 export interface KeyLeaseDetails {
   /**
-   * The answering node's estimate of what is left of `ttlMs`. At 0 the lease is about to end. It can be too high if that node has
-   * restarted, lagged or been cut off, so it is no basis for mutual exclusion. Absent without `ttlMs`, and before protocol version 4.
+   * The answering node's estimate of what is left of `ttlMs`. At 0 the lease is about to end. It can be too high if
+   * that node has restarted, lagged or been cut off, so it is no basis for mutual exclusion. Absent without `ttlMs`,
+   * and before protocol version 4.
    */
   readonly remainingMs?: number;
   /** The number of attached keys. */
@@ -190,7 +195,9 @@ export function revisionOf(row: Row | Tombstone): number {
   return revisionAt(row[2], row[3]);
 }
 
-/** Returns whether a transaction only renews or revokes leases. Such a transaction may use the session table's reserve. */
+/**
+ * Returns whether a transaction only renews or revokes leases. Such a transaction may use the session table's reserve.
+ */
 export function isRenewal(steps: readonly Step[] | undefined): boolean {
   return steps?.every(({ op }) => op === "renew" || op === "revoke") ?? false;
 }

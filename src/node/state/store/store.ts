@@ -32,8 +32,8 @@ export interface Provisional {
 const EMPTY: StoreState = { leases: [], leasesRevision: 1, deletions: [], floor: 1 };
 
 /**
- * How many deletions are remembered. Dropping an older one raises `floor`, which at worst makes an unchanged key or prefix look changed to
- * a waiting reader.
+ * How many deletions are remembered. Dropping an older one raises `floor`, which at worst makes an unchanged key or
+ * prefix look changed to a waiting reader.
  */
 const MAX_DELETIONS = 64;
 
@@ -116,8 +116,8 @@ export class Store {
   }
 
   /**
-   * Returns a page of a key or prefix. Its revision includes the row after the page, because a write can push a row out of a page, or
-   * add one behind it.
+   * Returns a page of a key or prefix. Its revision includes the row after the page, because a write can push a row out
+   * of a page, or add one behind it.
    */
   list(selection: Selection, maxBytes: number): Listing {
     const { key, prefix } = selection;
@@ -177,8 +177,8 @@ export class Store {
   }
 
   /**
-   * Returns whether the provisional changes have attached a key to a lease with a lock delay, which may have ended since. The end of a
-   * lease cannot be refused, so this is the last moment to limit the keys that it delays.
+   * Returns whether the provisional changes have attached a key to a lease with a lock delay, which may have ended
+   * since. The end of a lease cannot be refused, so this is the last moment to limit the keys that it delays.
    */
   mayDelayMoreKeys(): boolean {
     const wasDelayed = (key: string, old: Row | undefined) =>
@@ -237,7 +237,10 @@ export class Store {
     this.leases.commit();
   }
 
-  /** Checks only the order within an entry; the node checks that of entries. Stored revisions may come from a peer, so they prove nothing. */
+  /**
+   * Checks only the order within an entry; the node checks that of entries. Stored revisions may come from a peer, so
+   * they prove nothing.
+   */
   assertRising(revision: number): void {
     // The expiries of an entry share a revision, and a peer's absurd instance number leaves no precision for positions.
     const mayRepeat = revision === this.#lastRevision &&
@@ -290,8 +293,8 @@ export class Store {
 }
 
 /**
- * V8 interns a long-lived string that a `Map` has hashed, and scans all of those in the pause of each major garbage collection. For a million
- * keys, that takes about 100 ms.
+ * V8 interns a long-lived string that a `Map` has hashed, and scans all of those in the pause of each major garbage
+ * collection. For a million keys, that takes about 100 ms.
  */
 function unhashedCopy(key: string): string {
   return JSON.parse(JSON.stringify(key));

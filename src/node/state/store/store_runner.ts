@@ -7,8 +7,8 @@ import { SubclassWriter } from "./subclass_writer.ts";
 import type { StoreLimits, StoreRunner } from "./writer.ts";
 
 /**
- * Returns the runner that the machine needs, which may be the `current` one; `null` if it has no store. Ask before each entry, because a
- * program may replace a method of a running machine.
+ * Returns the runner that the machine needs, which may be the `current` one; `null` if it has no store. Ask before each
+ * entry, because a program may replace a method of a running machine.
  */
 export function storeRunnerFor(
   state: StoreLimits & { readonly runner: MachineRunner },

@@ -16,8 +16,8 @@ import { truncatedResult } from "../results.ts";
 import { tryParse } from "../json.ts";
 
 /**
- * Runs the store behind a subclass of `Values`. Every write, also a step of a transaction or an expiry, passes through `Values.apply`,
- * so that the subclass can observe, alter or refuse it.
+ * Runs the store behind a subclass of `Values`. Every write, also a step of a transaction or an expiry, passes through
+ * `Values.apply`, so that the subclass can observe, alter or refuse it.
  */
 export class SubclassWriter implements StoreRunner, Writer {
   readonly store: Store;
@@ -79,7 +79,10 @@ export class SubclassWriter implements StoreRunner, Writer {
     return this.runner.keep({ ...rules, maxStateBytes }, keepsAttributes);
   }
 
-  /** Ends the leases that the entry names, whatever a subclass does. If that cannot save the result, their keys are only released. */
+  /**
+   * Ends the leases that the entry names, whatever a subclass does. If that cannot save the result, their keys are only
+   * released.
+   */
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void {
     const { store, runner, rules } = this;
     this.#place = { instanceNumber, position: POSITIONS - 1, now };
@@ -105,8 +108,8 @@ export class SubclassWriter implements StoreRunner, Writer {
   }
 
   /**
-   * Returns a page of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that does. A prefix
-   * shows what reading all values does, because backups have always held that.
+   * Returns a page of a key or prefix as `read` presents them, including keys that a subclass computes. Throws if that
+   * does. A prefix shows what reading all values does, because backups have always held that.
    */
   list(selection: Selection, maxBytes: number, place: CommandPlace): Listing {
     const { store, runner } = this;
@@ -168,7 +171,8 @@ export class SubclassWriter implements StoreRunner, Writer {
 
   write(pending: Command, attributes?: KeyAttributes): Applied {
     const { store, backend } = this;
-    // `Values.apply` has no parameters for the revision and the attributes. The subclass may change the command, or add others.
+    // `Values.apply` has no parameters for the revision and the attributes. The subclass may change the command, or add
+    // others.
     backend.redirect = (command) => {
       const isAsGiven = (command.key ?? "") === pending.key && (!attributes?.binary || command.value === pending.value);
       store.write(command, this.revision, isAsGiven ? attributes : undefined);
@@ -188,7 +192,10 @@ export class SubclassWriter implements StoreRunner, Writer {
     else this.store.endLease(lease, this.revision);
   }
 
-  /** The lease must end whatever the subclass does. A key that remains is only released, for the reason that `remove` returns. */
+  /**
+   * The lease must end whatever the subclass does. A key that remains is only released, for the reason that `remove`
+   * returns.
+   */
   #endLease(lease: StoredLease, remove: (key: string) => string): void {
     const { store, revision } = this;
     store.endLease(lease, revision, (key) => {
@@ -209,7 +216,9 @@ export class SubclassWriter implements StoreRunner, Writer {
   }
 }
 
-/** The log buffers a limited number of lines, and collectors cut long ones. Only a single key or reason can exceed this. */
+/**
+ * The log buffers a limited number of lines, and collectors cut long ones. Only a single key or reason can exceed this.
+ */
 const MAX_LINE_LENGTH = 8000;
 const ADVICE = "Let the subclass accept deletions (commands whose value is null), and then delete each key";
 
@@ -230,7 +239,10 @@ class OutlivingKeys {
     this.#attempts.set(`${attempt.revision} ${attempt.key}`, attempt);
   }
 
-  /** Call this after an entry. It leaves out the attempts that were rolled back, and the keys that a later update has written. */
+  /**
+   * Call this after an entry. It leaves out the attempts that were rolled back, and the keys that a later update has
+   * written.
+   */
   takeWarnings(store: Store): string[] {
     if (this.#attempts.size === 0) return [];
     const attempts = [...this.#attempts.values()];

@@ -24,7 +24,10 @@ export abstract class Table<Item> {
   /** The number of items after a commit or rollback. */
   abstract get size(): number;
 
-  /** All items, in the table's own order. It costs time in proportion to the table, unless nothing has changed since the last call. */
+  /**
+   * All items, in the table's own order. It costs time in proportion to the table, unless nothing has changed since the
+   * last call.
+   */
   get list(): readonly Item[] {
     return this.#list ??= this.toArray();
   }
@@ -143,7 +146,10 @@ export class SortedTable<Item> extends Table<Item> {
   }
 }
 
-/** A table in insertion order, for a store without a quota. Nodes of 0.2 and 0.3 hash that order, and a subclass of `Values` can observe it. */
+/**
+ * A table in insertion order, for a store without a quota. Nodes of 0.2 and 0.3 hash that order, and a subclass of
+ * `Values` can observe it.
+ */
 export class InsertionOrderTable<Item> extends Table<Item> {
   /** A deleted item keeps its place as `undefined` until the commit, so that a rollback preserves the order. */
   #items = new Map<string, Item | undefined>();

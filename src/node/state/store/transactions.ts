@@ -24,13 +24,18 @@ export const RESERVED_KEYS = 200;
 /** Any update that changes more keys than this also exceeds `MAX_CHANGE_BYTES`. */
 const MAX_CHANGED_KEYS = MAX_CHANGE_BYTES / 12;
 
-/** Undoing more keys than this counts towards a full instance. A subclass of `Values` may apply plain writes twice, so they must not. */
+/**
+ * Undoing more keys than this counts towards a full instance. A subclass of `Values` may apply plain writes twice, so
+ * they must not.
+ */
 const FREE_ROLLBACK_KEYS = 16;
 
 /** A tombstone takes about this much besides its key. */
 const TOMBSTONE_BYTES = 30;
 
-/** Commits a plain write or a transaction, and returns its result. If that fails, rolls it back and returns the reason. */
+/**
+ * Commits a plain write or a transaction, and returns its result. If that fails, rolls it back and returns the reason.
+ */
 export function applyUpdate(writer: Writer, update: Write): Applied | string {
   const { store } = writer;
   const before = { rowBytes: store.rows.bytes, leaseBytes: store.leases.bytes, keys: store.rows.size };
@@ -63,7 +68,10 @@ function rollBack(store: Store, { steps }: Write, reason: string): string {
   return reason;
 }
 
-/** Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions succeed in a full store. */
+/**
+ * Returns which limit the provisional changes exceed. Only growth is refused, so renewals, releases and deletions
+ * succeed in a full store.
+ */
 function exceededLimit(
   writer: Writer,
   { steps }: Write,
@@ -96,7 +104,10 @@ function exceededLimit(
   return null;
 }
 
-/** Whether the instance can take no more updates. Those that fail count too, or a batch of them could block every node for seconds. */
+/**
+ * Whether the instance can take no more updates. Those that fail count too, or a batch of them could block every node
+ * for seconds.
+ */
 export function isInstanceFull({ contents, entryWeight, wastedWeight }: Store): boolean {
   return contents.isSorted && entryWeight + wastedWeight >= FULL_INSTANCE_WEIGHT;
 }

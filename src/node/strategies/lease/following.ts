@@ -14,10 +14,11 @@ export interface Followed {
 }
 
 /**
- * Lets a node that never becomes master work beside nodes that do. Without a master, any node can propose. While there is a lease, this node
- * votes only for its holder, and sends clients there.
+ * Lets a node that never becomes master work beside nodes that do. Without a master, any node can propose. While there
+ * is a lease, this node votes only for its holder, and sends clients there.
  *
- * So `--master` can be switched on and off one node at a time: a lease binds all nodes, whatever they were started with.
+ * So `--master` can be switched on and off one node at a time: a lease binds all nodes, whatever they were started
+ * with.
  */
 export function Following<B extends Constructor<Chain>>(Base: B): B & Constructor<Followed> {
   return class Following extends LeaseTracking(Base) implements Followed {

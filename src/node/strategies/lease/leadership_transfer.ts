@@ -19,11 +19,13 @@ interface Ticket {
 }
 
 /**
- * Hands the lease over before the master shuts down, so that nobody waits for it to expire. A master with a slow disk does so too.
+ * Hands the lease over before the master shuts down, so that nobody waits for it to expire. A master with a slow disk
+ * does so too.
  *
- * The master asks its peers for a ticket: a nonce whose issue time the peer records. It proposes a lease for the first peer to reply, and
- * echoes the ticket in the accept. The successor measures its lease from the issue time, which precedes the proposal, so the lease still
- * expires on the master first. A successor that does not recognize the ticket must acquire a lease of its own.
+ * The master asks its peers for a ticket: a nonce whose issue time the peer records. It proposes a lease for the first
+ * peer to reply, and echoes the ticket in the accept. The successor measures its lease from the issue time, which
+ * precedes the proposal, so the lease still expires on the master first. A successor that does not recognize the ticket
+ * must acquire a lease of its own.
  */
 export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base: B): B {
   return class LeadershipTransfer extends Base {

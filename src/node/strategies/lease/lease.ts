@@ -35,8 +35,8 @@ const NOTHING: LeaseState = {
 /**
  * What one node knows about the lease.
  *
- * An instance grants the lease. The master measures it from its first proposal, and the others from when they learn the decision, which is
- * later. So the lease of the master ends first, and there are never two masters.
+ * An instance grants the lease. The master measures it from its first proposal, and the others from when they learn the
+ * decision, which is later. So the lease of the master ends first, and there are never two masters.
  *
  * Sources: Gray and Cheriton, *Leases*, SOSP 1989; Chandra, Griesemer and Redstone, *Paxos Made Live*, section 5.2.
  */
@@ -93,8 +93,8 @@ export class Lease extends LeaseGuard {
   }
 
   /**
-   * Starts with this storage ID. `savedWindowMs` is the length of a lease that may be left from an earlier run; 0 if there is none, so that
-   * the node can vote at once.
+   * Starts with this storage ID. `savedWindowMs` is the length of a lease that may be left from an earlier run; 0 if
+   * there is none, so that the node can vote at once.
    */
   override begin(storageId: string, nowMs: number, savedWindowMs: number): void {
     super.begin(storageId, nowMs, savedWindowMs);
@@ -121,8 +121,8 @@ export class Lease extends LeaseGuard {
   }
 
   /**
-   * Call this when the host was suspended for this long, or may have been. The lease of this node, and one that it has proposed, are then
-   * older than its clock says. Later ones are not.
+   * Call this when the host was suspended for this long, or may have been. The lease of this node, and one that it has
+   * proposed, are then older than its clock says. Later ones are not.
    */
   age(byMs: number): void {
     const { origin, masterUntilMs, renewFromMs } = this.#state;
@@ -151,8 +151,8 @@ export class Lease extends LeaseGuard {
   }
 
   /**
-   * Call this after catching up from a snapshot. Any skipped instance may have granted the lease. `view` is what the peer knows, and
-   * `lastWindowMs` the duration of the last lease in the chain.
+   * Call this after catching up from a snapshot. Any skipped instance may have granted the lease. `view` is what the
+   * peer knows, and `lastWindowMs` the duration of the last lease in the chain.
    */
   skipped(view: LeaseView, nowMs: number, lastWindowMs?: number): void {
     const { known, origin, masterUntilMs, renewFromMs } = this.#state;
@@ -180,8 +180,8 @@ export class Lease extends LeaseGuard {
   }
 
   /**
-   * Returns whether a lease makes this node master. It must have proposed that lease itself since it started. A lease that it adopted may
-   * be old.
+   * Returns whether a lease makes this node master. It must have proposed that lease itself since it started. A lease
+   * that it adopted may be old.
    */
   protected makesMaster(instanceNumber: number): boolean {
     return this.#state.origin?.instanceNumber === instanceNumber;

@@ -12,8 +12,8 @@ const TIMEOUT_SHARE = 1 / 20;
 const MAX_IDLE_MS = 60_000;
 
 /**
- * Lets an idle master extend its lease by a poll, because an instance costs every node two saves. Nothing needs saving: a restarted node
- * waits for a whole window anyway.
+ * Lets an idle master extend its lease by a poll, because an instance costs every node two saves. Nothing needs saving:
+ * a restarted node waits for a whole window anyway.
  *
  * A quorum is not enough. That wait ends when any member reports that the lease is over, so every member must confirm.
  */
@@ -49,7 +49,10 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       return entry;
     }
 
-    /** A late candidate may have collected higher promises. A renewal through the chain finds that out before a write has to. */
+    /**
+     * A late candidate may have collected higher promises. A renewal through the chain finds that out before a write
+     * has to.
+     */
     override isCurrent(from: string, message: ChainMessage): boolean {
       if (message.type === "prepare" && from !== this.name && this.#poll === null) this.#idleAt = -1;
       return super.isCurrent(from, message);
@@ -75,7 +78,8 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       this.#polls++;
       const silent = this.peers.filter((name) => this.#unconfirmed.has(name));
       if (silent.length > 0) {
-        // A poll would probably fail again, and waiting for that could cost the lease. Only find out whether they are back.
+        // A poll would probably fail again, and waiting for that could cost the lease. Only find out whether they are
+        // back.
         this.#ask(silent);
         return super.offer();
       }
@@ -115,7 +119,8 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       super.timerFired(name);
       if (name !== "extension" || this.#poll === null || !this.#isIdleMaster) return;
       const { missing } = this.#poll;
-      // A master that hears no quorum must not propose. The others would finish its renewal after the extension, and wait for both.
+      // A master that hears no quorum must not propose. The others would finish its renewal after the extension, and
+      // wait for both.
       if (this.state.members.hasQuorum((member) => !missing.has(member))) this.#renewThroughChain();
       else this.#ask([...missing]);
     }

@@ -22,7 +22,9 @@ export interface Leasing {
   tendLease(): void;
 }
 
-/** Candidates delay randomly to avoid duels, by at most this fraction of the lease and at most `MAX_ELECTION_SPREAD_MS`. */
+/**
+ * Candidates delay randomly to avoid duels, by at most this fraction of the lease and at most `MAX_ELECTION_SPREAD_MS`.
+ */
 const ELECTION_SPREAD = 1 / 4;
 const MAX_ELECTION_SPREAD_MS = 100;
 /** How long a node waits after it has voted for another candidate, in milliseconds. */
@@ -33,8 +35,9 @@ const CANDIDACY_ROUND_TRIPS = 3;
 /**
  * Elects one master at a time. Only the master proposes updates, in a single round trip.
  *
- * An instance grants the lease. While a lease is known, nodes vote only for its holder. When it has ended, any node can propose one for
- * itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need clocks that are accurate to 2.5 %.
+ * An instance grants the lease. While a lease is known, nodes vote only for its holder. When it has ended, any node can
+ * propose one for itself. The chain is safe even if clocks are wrong. Only reads and the question who is master need
+ * clocks that are accurate to 2.5 %.
  */
 export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Constructor<Leasing> {
   const Tracking = LeaseExtension(LeaseTracking(DistinguishedLearner(SingleRoundTrip(Base))));
@@ -72,7 +75,10 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       else this.tendLease();
     }
 
-    /** The master adds a renewal to its entries when it is due. Other nodes propose only a lease for themselves, and no updates. */
+    /**
+     * The master adds a renewal to its entries when it is due. Other nodes propose only a lease for themselves, and no
+     * updates.
+     */
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
       // Piggyback the renewal on an update slightly early, because an instance of its own would delay the next update.
@@ -105,8 +111,8 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       }
       super.learn(entry);
       this.tendLease();
-      // A candidate that had to finish another proposal tries again at once. If it adopted an old lease for itself, it is not master, but
-      // the others vote only for it. So nobody else can resolve this.
+      // A candidate that had to finish another proposal tries again at once. If it adopted an old lease for itself, it
+      // is not master, but the others vote only for it. So nobody else can resolve this.
       const isHolder = this.lease.holder(nowMs)?.memory === this.voter.storageId;
       if ((hasDriven || isHolder) && !this.isMaster) this.decisionWanted();
     }

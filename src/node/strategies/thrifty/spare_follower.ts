@@ -9,10 +9,15 @@ import { LoadDetector } from "./load_detector.ts";
 
 /** How long a follower wants every accept at once after it has had a client. */
 const AFTER_CLIENT_MS = 1000;
-/** How long it does so after a gap in the accepts. The network may lose or reorder every burst, and each gap costs a snapshot. */
+/**
+ * How long it does so after a gap in the accepts. The network may lose or reorder every burst, and each gap costs a
+ * snapshot.
+ */
 const AFTER_GAP_MS = 10_000;
 
-/** The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients. */
+/**
+ * The follower's half of `Thrifty`. Its votes tell the leader whether it may lag, which it may while it has no clients.
+ */
 export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
   return class SpareFollower extends Base {
     readonly #load = new LoadDetector(this);
@@ -58,7 +63,8 @@ export function SpareFollower<B extends Constructor<Chain>>(Base: B): B {
     override addressed(message: PaxosMessage<Entry>): ChainMessage {
       const addressed = super.addressed(message);
       if (message.type !== "accepted") return addressed;
-      // A follower that catches up after a master has died cannot tell when the lease ends, and waits for a whole window.
+      // A follower that catches up after a master has died cannot tell when the lease ends, and waits for a whole
+      // window.
       this.#mayLag = message.proposalId.node !== this.name && this.#load.isUnderLoad &&
         this.env.now() >= this.#mayLagFromMs && this.otherMaster === null;
       if (!this.#mayLag) return addressed;

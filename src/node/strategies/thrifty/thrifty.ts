@@ -8,9 +8,14 @@ import { SpareFollower } from "./spare_follower.ts";
 
 const TIMER = "thrifty";
 
-/** How long the quorum may take after this node's own save, besides its round trip, before the other peers are asked too. */
+/**
+ * How long the quorum may take after this node's own save, besides its round trip, before the other peers are asked
+ * too.
+ */
 const HEDGE_MS = 3;
-/** How long decided accepts wait for the next one. They must arrive before the announcement of the last decision does. */
+/**
+ * How long decided accepts wait for the next one. They must arrive before the announcement of the last decision does.
+ */
 const IDLE_MS = 6;
 /** The longest time without a message to a spare peer, so that it stays close and can prove to be the faster one. */
 const MAX_LAG_MS = 25;
@@ -45,8 +50,9 @@ class HeldRequests {
 }
 
 /**
- * Under load, sends accepts and polls at once only to the peers that formed the last quorum. A spare peer gets its accepts in bursts, which
- * share a save, and few of the polls. If the quorum is late, everybody is asked, and the fastest peers form the next one.
+ * Under load, sends accepts and polls at once only to the peers that formed the last quorum. A spare peer gets its
+ * accepts in bursts, which share a save, and few of the polls. If the quorum is late, everybody is asked, and the
+ * fastest peers form the next one.
  *
  * It only delays, drops and repeats messages, as a network may, so it cannot affect safety.
  *

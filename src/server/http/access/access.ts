@@ -23,7 +23,10 @@ export type Route = (access: Access, request: HttpRequest, url: RequestTarget) =
 export interface Caller extends Pick<AuditRecord, "from" | "path"> {
   /** The token as it was sent. */
   readonly secret: string | null;
-  /** Whether the request may have been queued while this process was paused. Such a write is refused, as it could overwrite a later one. */
+  /**
+   * Whether the request may have been queued while this process was paused. Such a write is refused, as it could
+   * overwrite a later one.
+   */
   readonly mayBeStale: boolean;
   readonly requester?: Requester;
 }
@@ -61,10 +64,15 @@ export class Access {
   #generation = -1;
   /** The name under which the request began, for the log. */
   #name: string | null = null;
-  /** The keys and prefixes that this request has been allowed to read. They are checked again when the tokens change. */
+  /**
+   * The keys and prefixes that this request has been allowed to read. They are checked again when the tokens change.
+   */
   #reads: readonly Target[] = NO_TARGETS;
   #isWriting = false;
-  /** The first refusal of this request. All later checks throw it too, so that nothing is written after the client was refused. */
+  /**
+   * The first refusal of this request. All later checks throw it too, so that nothing is written after the client was
+   * refused.
+   */
   #refusal: RequestError | null = null;
 
   constructor(gate: Gate, caller: Caller) {
@@ -72,7 +80,10 @@ export class Access {
     this.#caller = caller;
   }
 
-  /** Returns the caller's token with its current rights, or throws. Routes that only monitor the node need no other check. */
+  /**
+   * Returns the caller's token with its current rights, or throws. Routes that only monitor the node need no other
+   * check.
+   */
   authenticate(): Token {
     if (this.#refusal !== null) throw this.#refusal;
     if (this.#generation !== this.#gate.generation) {
@@ -88,7 +99,9 @@ export class Access {
     return this.authenticate().name ?? OTHERS;
   }
 
-  /** Grants access to facts about the cluster, and to leases that `viewer` filters. With `isPublic`, no token is needed. */
+  /**
+   * Grants access to facts about the cluster, and to leases that `viewer` filters. With `isPublic`, no token is needed.
+   */
   cluster(isPublic = false): StoreOptions {
     const { closedBecause, store } = this.#gate;
     if (closedBecause !== null) this.#refuse(new RequestError(closedBecause, 403));
@@ -96,14 +109,20 @@ export class Access {
     return store;
   }
 
-  /** Returns whether the caller has the right, without refusing the request. Use it to leave out what the caller may not read. */
+  /**
+   * Returns whether the caller has the right, without refusing the request. Use it to leave out what the caller may not
+   * read.
+   */
   may(right: Right, target: Target): boolean {
     const token = this.authenticate();
     if (this.#gate.closedBecause !== null) return false;
     return covers(token, right, EVERY_KEY) || (covers(token, right, target) && !this.#isOpaque);
   }
 
-  /** Returns a filter for leases. It is fixed to the caller's present rights, because other requests may share its result. */
+  /**
+   * Returns a filter for leases. It is fixed to the caller's present rights, because other requests may share its
+   * result.
+   */
   viewer(): LeaseViewer {
     const token = this.authenticate();
     if (this.may("read", EVERY_KEY)) return { id: "", shown: (leases) => leases };
@@ -149,7 +168,10 @@ export class Access {
     }
   }
 
-  /** Checks and logs a write. `send` must write only the steps passed to it, in which each grant of a lease names the caller's token. */
+  /**
+   * Checks and logs a write. `send` must write only the steps passed to it, in which each grant of a lease names the
+   * caller's token.
+   */
   async write<T extends Written>(
     steps: readonly Step[],
     send: (store: StoreOptions, steps: readonly Step[]) => Promise<T>,
@@ -245,7 +267,10 @@ export class Access {
     this.expectWrite();
   }
 
-  /** Checks that the caller may use each step's lease. Stops at the first step whose lease does not exist, and returns that step. */
+  /**
+   * Checks that the caller may use each step's lease. Stops at the first step whose lease does not exist, and returns
+   * that step.
+   */
   async #requireLeases(steps: readonly Step[]): Promise<LeaseStep | null> {
     const granted = new Set<string>();
     for (const step of steps.filter(namesLease)) {

@@ -6,7 +6,10 @@ import type { Audit } from "./audit.ts";
 import type { TokenLimits } from "./token_limits.ts";
 
 export interface AccessRules {
-  /** Whether values may be served without TLS and a token: the address is loopback, or the option `trustsNetwork` is set. */
+  /**
+   * Whether values may be served without TLS and a token: the address is loopback, or the option `trustsNetwork` is
+   * set.
+   */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
   /** The valid tokens. If absent, requests need no token. */

@@ -1,4 +1,5 @@
-// Counts what each named token has stored, from this node's copy. Nothing of it is replicated, so limits need no new state.
+// Counts what each named token has stored, from this node's copy. Nothing of it is replicated, so limits need no new
+// state.
 import { splitNote } from "../../../system/security/lease_owner.ts";
 import type { NamedToken } from "../../../system/security/token.ts";
 import { isKeyChange, type StoredLease } from "../../../node/state/store/changes.ts";
@@ -63,7 +64,8 @@ export class Ledger {
     }
     this.#thresholds = thresholds;
     if (this.#cursor !== null || this.#hasInherited) return;
-    // Who used the reserves before this ledger began is unknown, so charge the largest account. Otherwise each restart would give a leak a new share.
+    // Who used the reserves before this ledger began is unknown, so charge the largest account. Otherwise each restart
+    // would give a leak a new share.
     for (const measure of MEASURES) {
       const [largest] = [...this.accounts.values()].sort((a, b) => b.stored[measure] - a.stored[measure]);
       if (largest) largest.fromReserve[measure] = Math.max(this.totals[measure] - thresholds[measure], 0);

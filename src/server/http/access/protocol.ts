@@ -20,14 +20,16 @@ const NEEDS_SECRET = "run this with the cluster's configuration and secret";
 export async function relay(access: Access, request: ClientRequest, send: Send): Promise<ClientResponse | null> {
   switch (request.operation) {
     case "open":
-      // Opening a session changes no key, so any token may do it. The update that follows is checked and logged, with its key.
+      // Opening a session changes no key, so any token may do it. The update that follows is checked and logged, with
+      // its key.
       return await send(access.cluster(), request);
     case "propose":
       return await propose(access, request, send);
     case "get": {
       const { key = "" } = request;
       const response = await send(access.get(key), request);
-      // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer from a limited token.
+      // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer
+      // from a limited token.
       const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
       return isComputed && !isQuery(key) && !access.may("read", EVERY_KEY) ? null : response;
     }
@@ -75,8 +77,8 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
     return response?.result === "proposed" ? { ...response, text: reason } : response;
   } catch (error) {
     if (!(error instanceof NotSent)) throw error;
-    // An earlier copy of this update may have been sent. So send a step that is sure to fail under the same session tag: the session then
-    // returns the earlier copy's outcome if there is one, and the failure otherwise.
+    // An earlier copy of this update may have been sent. So send a step that is sure to fail under the same session
+    // tag: the session then returns the earlier copy's outcome if there is one, and the failure otherwise.
     const { response } = await forward(access.cluster(), [{ op: "renew", lease: missingLease() }]);
     if (response?.result !== "proposed" || response.outcome !== "not_chosen") return response;
     const { failedStep: _step, failure: _failure, ...refusal } = response;
@@ -84,7 +86,10 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   }
 }
 
-/** Makes the session ID specific to the token. Otherwise a caller could read another's last result, or have its next update skipped. */
+/**
+ * Makes the session ID specific to the token. Otherwise a caller could read another's last result, or have its next
+ * update skipped.
+ */
 async function sessionOf(name: string | null, [openedAt, id, sequence]: SessionTag): Promise<SessionTag> {
   const digest = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify([name, id])));
   return [openedAt, new Uint8Array(digest, 0, 12).toBase64({ alphabet: "base64url" }), sequence];

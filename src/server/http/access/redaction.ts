@@ -17,7 +17,9 @@ export function shownStatus<T extends StatusResult>(access: Access, status: T): 
   return access.may("read", EVERY_KEY) ? status : publicStatus(status);
 }
 
-/** Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state. */
+/**
+ * Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state.
+ */
 export function publicStatus<T extends StatusResult>(status: T): T {
   const troubles = status.troubles.map((trouble) => ({
     ...trouble,
@@ -26,7 +28,10 @@ export function publicStatus<T extends StatusResult>(status: T): T {
   return { ...status, value: null, troubles };
 }
 
-/** Reads pages until one has a lease that the viewer may see, or none is left. A client could not continue after an empty page. */
+/**
+ * Reads pages until one has a lease that the viewer may see, or none is left. A client could not continue after an
+ * empty page.
+ */
 export async function shownLeasePage<T extends object | null>(
   viewer: LeaseViewer,
   page: { readonly limit?: number; readonly after?: string },
@@ -45,7 +50,10 @@ export async function shownLeasePage<T extends object | null>(
   }
 }
 
-/** Collects the leases that a viewer may see from a table that is too large for one read. Returns `refusal` if even those are too many. */
+/**
+ * Collects the leases that a viewer may see from a table that is too large for one read. Returns `refusal` if even
+ * those are too many.
+ */
 async function ownLeases<T extends object | null>(
   viewer: LeaseViewer,
   read: (page: { readonly limit: number; readonly after?: string }) => Promise<T>,

@@ -10,7 +10,10 @@ export type LeaseUse = "read" | "renew" | "attach keys to" | "end";
 
 export const EVERY_KEY: Target = { key: "", prefix: true };
 
-/** Returns whether the token has the right on the key, or on all of the prefix. A program would take a filtered list for complete. */
+/**
+ * Returns whether the token has the right on the key, or on all of the prefix. A program would take a filtered list for
+ * complete.
+ */
 export function covers({ read, write }: Token, right: Right, { key, prefix }: Target): boolean {
   const start = key === ALL_VALUES && !prefix ? "" : key;
   const grants = (granted: string): boolean => start.startsWith(granted);
@@ -22,7 +25,8 @@ export function mayUseLease(token: Token, use: LeaseUse, lease: KeyLease, keys: 
   const right = use === "read" ? "read" : "write";
   const { owner } = splitNote(lease.note);
   if (covers(token, right, EVERY_KEY) || (owner !== null && owner === token.name)) return true;
-  // A lease without an owner may be used, but not ended, so that an application keeps its session when it gets a named token.
+  // A lease without an owner may be used, but not ended, so that an application keeps its session when it gets a named
+  // token.
   const isOpen = use === "read" || (owner === null && use !== "end");
   return isOpen && keys.size > 0 && keys.values().every((key) => covers(token, right, { key }));
 }

@@ -132,7 +132,10 @@ export class TokenLimits {
   }
 }
 
-/** Estimates the growth if all steps succeed. Keys under a deleted prefix are subtracted only until the growth in bytes is cancelled. */
+/**
+ * Estimates the growth if all steps succeed. Keys under a deleted prefix are subtracted only until the growth in bytes
+ * is cancelled.
+ */
 function growthOf(steps: readonly Step[], store: Store): Amounts {
   const growth = zeroAmounts();
   const written = new Map<string, Step>();

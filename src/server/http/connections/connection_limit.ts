@@ -4,11 +4,17 @@ import { isOutOfDescriptors } from "../../../system/platform/errors.ts";
 import type { Holder, Pool, Release } from "../pool.ts";
 import type { Link } from "./exchange.ts";
 
-/** The user of a connection is unknown until its first request, so this many new connections are accepted beyond the limit. */
+/**
+ * The user of a connection is unknown until its first request, so this many new connections are accepted beyond the
+ * limit.
+ */
 const NEW_CONNECTIONS = 16;
 /** File descriptors that are kept free for new connections, and for the node's files and peers. */
 const RESERVED_FILES = NEW_CONNECTIONS + 40;
-/** How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones keep coming. */
+/**
+ * How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones
+ * keep coming.
+ */
 const GRACE_MS = 500;
 const MIN_GRACE_MS = 20;
 const MAX_GROWTH_PER_MEASUREMENT = 64;

@@ -1,4 +1,5 @@
-// One request and its response, whatever the version of HTTP. The runtime's `Request` and `Response` would double the cost of a read.
+// One request and its response, whatever the version of HTTP. The runtime's `Request` and `Response` would double the
+// cost of a read.
 import type { Holder, Release } from "../pool.ts";
 import type { HttpRequest, RequestHeaders } from "../requests.ts";
 import type { HttpResponse } from "../responses.ts";

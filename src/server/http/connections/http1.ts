@@ -1,4 +1,5 @@
-// Serves HTTP/1.1 on one connection. `Deno.serve` cannot close a chosen connection, and `node:http` costs more than a whole read.
+// Serves HTTP/1.1 on one connection. `Deno.serve` cannot close a chosen connection, and `node:http` costs more than a
+// whole read.
 import { Buffer } from "node:buffer";
 import { allocate, concat, encodeText } from "../../../system/platform/bytes.ts";
 import type { ByteStream } from "../../../system/platform/platform.ts";
@@ -10,7 +11,10 @@ import { Fields, malformed, parseHead, type RequestHead, statusLine } from "./ht
 
 /** The maximum size of a request's head. It also limits how much input is read ahead, such as during a long poll. */
 const MAX_HEAD_BYTES = 65_536;
-/** Closing a connection with unread input resets it, and the client may lose the response. So this much of a body is skipped. */
+/**
+ * Closing a connection with unread input resets it, and the client may lose the response. So this much of a body is
+ * skipped.
+ */
 const MAX_SKIPPED_BYTES = 16_000_000;
 const HTTP2_PREFACE = "PRI * HTTP/2.0\r";
 const CR = 13;
@@ -33,7 +37,10 @@ export class Http1Connection implements Carrier {
     link.drain = () => this.#exchange === null ? this.reset() : this.#isLastRequest = true;
   }
 
-  /** Serves requests until the connection should be closed. If the client speaks HTTP/2, it returns the whole input instead. */
+  /**
+   * Serves requests until the connection should be closed. If the client speaks HTTP/2, it returns the whole input
+   * instead.
+   */
   async run(): Promise<AsyncIterator<Uint8Array> | null> {
     while (!this.#isLastRequest) {
       let head: RequestHead;
@@ -64,7 +71,10 @@ export class Http1Connection implements Carrier {
     this.stream.close();
   }
 
-  /** Keeps reading while the request is watched, because only a pending read can detect that the client has disconnected. */
+  /**
+   * Keeps reading while the request is watched, because only a pending read can detect that the client has
+   * disconnected.
+   */
   async watch(): Promise<void> {
     const exchange = this.#exchange;
     while (exchange?.isWatched && this.#unread.length < MAX_HEAD_BYTES) await this.#read();
@@ -121,7 +131,9 @@ export class Http1Connection implements Carrier {
     return taken;
   }
 
-  /** Returns the lines up to an empty one; `null` if that has not arrived. The bytes before `from` are known to lack it. */
+  /**
+   * Returns the lines up to an empty one; `null` if that has not arrived. The bytes before `from` are known to lack it.
+   */
   #takeHead(from = 0): string[] | null {
     const unread = this.#unread;
     let start = 0;

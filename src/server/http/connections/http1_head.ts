@@ -64,7 +64,9 @@ function trimmed(line: string, start: number): string {
   return line.slice(start, end);
 }
 
-/** Decodes unescaped UTF-8 in a path, as clients such as curl send it. Returns `null` if the bytes are not valid UTF-8. */
+/**
+ * Decodes unescaped UTF-8 in a path, as clients such as curl send it. Returns `null` if the bytes are not valid UTF-8.
+ */
 export function decodeTarget(target: string): string | null {
   if (!/[\x80-\xff]/.test(target)) return target;
   return ignoreErrors(() => new TextDecoder("utf-8", { fatal: true }).decode(Buffer.from(target, "latin1")));

@@ -8,7 +8,10 @@ import { currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
 import { decodeTarget, Fields, MAX_FIELDS } from "./http1_head.ts";
 import { resetStreamOf, withoutResets } from "./http2_resets.ts";
 
-/** An upload that waits for its turn buffers a whole window. So a connection with more than a few large ones gets narrow windows. */
+/**
+ * An upload that waits for its turn buffers a whole window. So a connection with more than a few large ones gets narrow
+ * windows.
+ */
 const WIDE_BYTES = 2 ** 20;
 const NARROW_BYTES = 2 ** 16;
 const FEW_UPLOADS = 4;
@@ -21,7 +24,10 @@ const OPTIONS = {
   /** This count never falls, and includes empty DATA frames, which are valid. nghttp2 still limits their rate. */
   maxSessionInvalidFrames: 2 ** 32 - 1,
 };
-/** `close` would end a stream first, and a client would take a part of the response for the whole. So it is destroyed with this. */
+/**
+ * `close` would end a stream first, and a client would take a part of the response for the whole. So it is destroyed
+ * with this.
+ */
 const BROKEN_OFF = new Error("the exchange was broken off");
 
 /** Resolves when the connection should be closed. */
@@ -35,7 +41,8 @@ export async function serveHttp2(
   const { promise, resolve } = Promise.withResolvers<void>();
   const end = (): void => resolve();
   const open = new Set<Exchange>();
-  // Resolves when the latest write is sent. Reads and responses wait for it, because `node:http2` ignores the socket's backpressure.
+  // Resolves when the latest write is sent. Reads and responses wait for it, because `node:http2` ignores the socket's
+  // backpressure.
   let sent: Promise<unknown> = Promise.resolve();
   let turn: Promise<unknown> | null = null;
   const requests = new Map<number, ServerHttp2Stream>();
@@ -50,7 +57,8 @@ export async function serveHttp2(
     write(bytes, _, done) {
       // Each write is one frame. A reset must not be answered with a reset (RFC 9113, section 5.4.2).
       if (resetStreamOf(bytes) === cancelledId) return done();
-      // Write the frames of one turn together. Nagle's algorithm, which `Deno.TlsConn` cannot turn off, would delay separate writes.
+      // Write the frames of one turn together. Nagle's algorithm, which `Deno.TlsConn` cannot turn off, would delay
+      // separate writes.
       turn ??= nextTurn().then(() => turn = null);
       sent = turn.then(() => stream.write(bytes)).catch(end);
       done();
@@ -76,7 +84,8 @@ export async function serveHttp2(
     const id = newestId = request.id!;
     requests.set(id, request);
     request.on("error", () => {}).on("close", () => requests.delete(id));
-    // Leave nghttp2's callback first, because nothing may be sent from within it. A microtask is not enough: Deno runs those there too.
+    // Leave nghttp2's callback first, because nothing may be sent from within it. A microtask is not enough: Deno runs
+    // those there too.
     await nextTurn();
     const exchange = exchangeOf(request, headers, link);
     if (exchange === null) return;
@@ -118,7 +127,8 @@ async function* partsOf(request: ServerHttp2Stream, exchange: Exchange): AsyncGe
   try {
     if (exchange.headers.get("expect")?.toLowerCase() === "100-continue") request.additionalHeaders({ ":status": 100 });
     for (let part; (part = (await exchange.awaitClient(parts.next())).value);) yield part;
-    // The input also ends without an error when the stream is reset, so the body is complete only if the stream is still open.
+    // The input also ends without an error when the stream is reset, so the body is complete only if the stream is
+    // still open.
     if (!request.closed) return;
   } catch {
     // A failed connection is reported as a disconnect too.

@@ -1,5 +1,6 @@
-// nghttp2 ends a connection after 1,000 resets by its client plus 33 a second, and each cancelled watch is one. Deno 2.9 ignores
-// `streamResetBurst` and `streamResetRate`, which would raise that limit. Resets by the server are not limited.
+// nghttp2 ends a connection after 1,000 resets by its client plus 33 a second, and each cancelled watch is one. Deno
+// 2.9 ignores `streamResetBurst` and `streamResetRate`, which would raise that limit. Resets by the server are not
+// limited.
 import { concat } from "../../../system/platform/bytes.ts";
 
 const PREFACE_BYTES = 24;
@@ -15,8 +16,9 @@ export function resetStreamOf(bytes: Uint8Array, at: number = 0): number | null 
 }
 
 /**
- * Passes a client's bytes on, except for its resets, for which it calls `cancel` in the order of the frames. nghttp2 still gets invalid
- * resets, and those that are read together with their request: its limit is meant for floods of these (CVE-2023-44487).
+ * Passes a client's bytes on, except for its resets, for which it calls `cancel` in the order of the frames. nghttp2
+ * still gets invalid resets, and those that are read together with their request: its limit is meant for floods of
+ * these (CVE-2023-44487).
  */
 export async function* withoutResets(
   input: AsyncIterator<Uint8Array>,

@@ -15,7 +15,10 @@ export interface Candidate {
   readonly value: string;
   /** How long a lease lasts, in milliseconds. */
   readonly ttlMs: number;
-  /** Machines that start within this time share one run of the command, in milliseconds. `null` means that the command keeps running. */
+  /**
+   * Machines that start within this time share one run of the command, in milliseconds. `null` means that the command
+   * keeps running.
+   */
   readonly onceMs: number | null;
   /** Interrupts the candidacy. */
   readonly interrupted: AbortSignal;
@@ -41,8 +44,8 @@ export class Candidacy {
   }
 
   /**
-   * Takes part, and runs the command whenever it is elected. Returns the exit code when the command has ended by itself or the candidacy
-   * was interrupted.
+   * Takes part, and runs the command whenever it is elected. Returns the exit code when the command has ended by itself
+   * or the candidacy was interrupted.
    */
   async run(): Promise<number> {
     for (;;) {

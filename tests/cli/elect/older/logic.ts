@@ -1,9 +1,10 @@
 // Decides who runs the command. It only uses what was read, the results of writes, and the local clock.
 import type { ProposeOptions, ProposeOutcome } from "../../../../src/client/client.ts";
 
-// The holder measures all times from before it sent its last successful write. A contender measures a full ttl from when it has read that
-// write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after at least 0.975 ttl, and the command was
-// killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow machine.
+// The holder measures all times from before it sent its last successful write. A contender measures a full ttl from
+// when it has read that write, which is later. If each clock is wrong by at most 2.5 %, the contender takes over after
+// at least 0.975 ttl, and the command was killed after at most 0.82 ttl. The remaining 0.15 ttl allow for a slow
+// machine.
 
 /** The holder renews the lease after this part of the ttl. The time until it has to stop is for retries. */
 const RENEW = 1 / 3;
@@ -44,8 +45,8 @@ export type Step =
   | { readonly kind: "try"; readonly condition: Condition; readonly timeoutMs: number };
 
 /**
- * The part of one machine in an election. It either contends for the lease or holds it. Times are in milliseconds on a monotonic clock that
- * is accurate to 2.5 %. All contenders must use the same ttl.
+ * The part of one machine in an election. It either contends for the lease or holds it. Times are in milliseconds on a
+ * monotonic clock that is accurate to 2.5 %. All contenders must use the same ttl.
  */
 export class Election {
   #lease: Lease | null = null;
@@ -74,7 +75,10 @@ export class Election {
     return { kind: "look" };
   }
 
-  /** Call this with the instance that set the current value; `null` if there is none. `isFree` means that nobody holds the lease. */
+  /**
+   * Call this with the instance that set the current value; `null` if there is none. `isFree` means that nobody holds
+   * the lease.
+   */
   observed(instanceNumber: number | null, nowMs: number, isFree: boolean = instanceNumber === null): void {
     if (isFree) this.#seen = { instanceNumber, takeAtMs: nowMs };
     else if (this.#seen === null || this.#seen.instanceNumber !== instanceNumber) {
@@ -83,7 +87,9 @@ export class Election {
     this.#nextAtMs = Math.min(nowMs + LOOK * this.ttlMs, Math.max(nowMs, this.#seen.takeAtMs));
   }
 
-  /** Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that. */
+  /**
+   * Call this if the value could not be read. It may be unchanged, and the condition of the next write will show that.
+   */
   notObserved(nowMs: number): void {
     this.#nextAtMs = nowMs + LOOK * this.ttlMs;
   }

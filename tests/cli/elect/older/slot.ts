@@ -1,14 +1,18 @@
-// A job that runs on one of several machines (`elect --once`). The value contains the state of the job and how long the holder has been
-// running.
+// A job that runs on one of several machines (`elect --once`). The value contains the state of the job and how long the
+// holder has been running.
 
 /** The state of a job, as reported by the holder. */
 export interface SlotValue {
   /**
-   * `running`: the job is running. `done`: it has succeeded, and machines that start a little later are told so. `over`: it has succeeded,
-   * and machines that start now belong to the next run. `failed`: another machine should run it.
+   * `running`: the job is running. `done`: it has succeeded, and machines that start a little later are told so.
+   * `over`: it has succeeded, and machines that start now belong to the next run. `failed`: another machine should run
+   * it.
    */
   readonly state: "running" | "done" | "over" | "failed";
-  /** How long `paxos elect` has been running on the holder, in milliseconds. So the clocks of two machines are never compared. */
+  /**
+   * How long `paxos elect` has been running on the holder, in milliseconds. So the clocks of two machines are never
+   * compared.
+   */
   readonly ageMs: number;
   /** The name of the holder. */
   readonly name: string;
@@ -31,12 +35,15 @@ export class Slot {
   /** The instance of the first value that was read; `undefined` before that. */
   #first: number | null | undefined;
 
-  /** Machines that start within `onceMs` of each other share one run. This machine started at `startMs` on its own clock. */
+  /**
+   * Machines that start within `onceMs` of each other share one run. This machine started at `startMs` on its own
+   * clock.
+   */
   constructor(readonly onceMs: number, readonly startMs: number) {}
 
   /**
-   * `finished`: another machine has done the job. `free`: nobody runs it, so this machine may. `busy`: another machine runs it, or has
-   * died. In that case the value will not change for a ttl.
+   * `finished`: another machine has done the job. `free`: nobody runs it, so this machine may. `busy`: another machine
+   * runs it, or has died. In that case the value will not change for a ttl.
    */
   judge(value: string | null, instanceNumber: number | null, nowMs: number): "finished" | "free" | "busy" {
     // The writer of the first value may have died long ago. Later values were written while this machine was watching.

@@ -3,7 +3,9 @@ import { bootstrappedStates } from "../../../../src/sim/world/bootstrap.ts";
 import { VirtualCluster } from "../../../support/virtual_cluster.ts";
 import { assert, assertEquals, assertStringIncludes } from "../../../assert.ts";
 
-/** Three nodes at protocol version 1. Those in `old` imitate the old program: they neither send nor receive heartbeats. */
+/**
+ * Three nodes at protocol version 1. Those in `old` imitate the old program: they neither send nor receive heartbeats.
+ */
 function upgrading(...old: string[]): VirtualCluster {
   const cluster = new VirtualCluster({ logsChanges: false, version: 1 });
   cluster.isLost = (from, to, message) => "hello" in message && (old.includes(from) || old.includes(to));

@@ -43,7 +43,9 @@ export class Caption {
     this.element.classList.remove("busy");
   }
 
-  /** Scrolls the question or its feedback into view. On a phone, the buttons are fixed on the screen and may cover it. */
+  /**
+   * Scrolls the question or its feedback into view. On a phone, the buttons are fixed on the screen and may cover it.
+   */
   reveal(): void {
     requestAnimationFrame(() => {
       const text = this.#text.querySelector(".feedback, p:not([class])")?.getBoundingClientRect();

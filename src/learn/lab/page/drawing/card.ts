@@ -66,7 +66,8 @@ export class Card {
     if (!visibility.disks) fill(this.#disk);
     else if (disk.writing !== null) fill(this.#disk, `writing ${disk.writing} …`);
     else fill(this.#disk, `disk: ${disk.text}`);
-    // Hide a tally that is out of date. After a takeover, the band of the majority shows the votes for the newer proposal.
+    // Hide a tally that is out of date. After a takeover, the band of the majority shows the votes for the newer
+    // proposal.
     const counted = moment.majorities.findLast((majority) => majority.drink === drink?.value)?.id;
     const isStale = isLearned && tally?.asksFor === "votes" && (tally.id !== counted || isNextPromise);
     this.#renderYes(isStale ? null : tally, moment.nodes.size, visibility);

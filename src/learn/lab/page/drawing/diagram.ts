@@ -42,7 +42,9 @@ export class Diagram {
     new ResizeObserver(() => this.#draw()).observe(this.#list);
   }
 
-  /** Shows a chart, and shades the events after the ID `current`, unless that is `null`, and those up to the ID `since`. */
+  /**
+   * Shows a chart, and shades the events after the ID `current`, unless that is `null`, and those up to the ID `since`.
+   */
   show(chart: Chart, current: number | null, since = -1): void {
     const hasMoved = current !== this.#current || since !== this.#since;
     [this.#chart, this.#current, this.#since] = [chart, current, since];

@@ -63,7 +63,9 @@ function drawStops(rows: readonly Row[], width: number): SVGElement[] {
   });
 }
 
-/** Draws a line at the time at which a value is chosen. If its label had to move down, a second line connects the two. */
+/**
+ * Draws a line at the time at which a value is chosen. If its label had to move down, a second line connects the two.
+ */
 function drawRule({ event, y, labels }: Row, width: number): SVGElement {
   const label = labels.find(({ role }) => role === "chosen");
   const tie = label === undefined ? "" : ` M${label.x},${y} V${label.y}`;

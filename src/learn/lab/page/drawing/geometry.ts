@@ -93,8 +93,8 @@ export function placeMessages(
 }
 
 /**
- * Returns a free place for a message; `null` if there is none near its wire. It prefers to lie on its wire close to the sender, moves
- * sideways if the wire is full, and keeps off the `others`.
+ * Returns a free place for a message; `null` if there is none near its wire. It prefers to lie on its wire close to the
+ * sender, moves sideways if the wire is full, and keeps off the `others`.
  */
 function onWire(
   [from, to]: Wire,
@@ -112,7 +112,8 @@ function onWire(
   for (let far = length / 2 % 4; far < length; far += 4) {
     for (let step = -24; step <= 24; step++) {
       const aside = step * reach / 5;
-      // A message that lies off its wire should be near the wire's middle, because only there is it clear which wire it belongs to.
+      // A message that lies off its wire should be near the wire's middle, because only there is it clear which wire it
+      // belongs to.
       const cost = Math.abs(aside) * 3 + (Math.abs(step) > 4 ? 1000 + 3 * Math.abs(far - length / 2) : far);
       if (best !== null && cost >= best.cost) continue;
       const box = { ...size, x: from.x + along.x * far - along.y * aside, y: from.y + along.y * far + along.x * aside };

@@ -214,7 +214,8 @@ export class Stage {
     const messages = new Map<number, HTMLElement>();
     for (const flight of flights) {
       const old = this.#messages.get(flight.id);
-      // Reuse an element only if its text is the same. Another run uses the same IDs, and a lesson may reveal more of a message.
+      // Reuse an element only if its text is the same. Another run uses the same IDs, and a lesson may reveal more of a
+      // message.
       const isCurrent = old?.dataset.key === keyOf(flight, this.#visibility!);
       const message = isCurrent ? old! : this.element.appendChild(this.#createMessage(flight));
       messages.set(flight.id, message);

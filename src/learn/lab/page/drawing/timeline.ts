@@ -48,7 +48,8 @@ export class Timeline {
     const { visibility, covers, visible } = this.stage;
     const { index } = visible!;
     if (history === undefined || visibility === null) return;
-    // The charted range moves in steps of 100 moments, so that the rows stay where they are while the user steps through them.
+    // The charted range moves in steps of 100 moments, so that the rows stay where they are while the user steps
+    // through them.
     const all = withoutIdle(history.slice(0, end + 1), visibility);
     const middle = Math.round(all.findLastIndex((moment) => moment.index <= index) / 100) * 100;
     const moments = all.slice(Math.max(middle - MAX_CHARTED_DISTANCE, 0), middle + MAX_CHARTED_DISTANCE + 1);

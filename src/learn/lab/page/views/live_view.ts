@@ -57,7 +57,9 @@ export class LiveView extends StageView {
     for (const source of this.#sources) source.close();
   }
 
-  /** Connects to the attached nodes. Only `paxos lab --attach` has any; other pages show the command that starts them. */
+  /**
+   * Connects to the attached nodes. Only `paxos lab --attach` has any; other pages show the command that starts them.
+   */
   async #begin(): Promise<void> {
     const { attached, program = "paxos" } = await attachment();
     if (this.hasLeft) return;

@@ -43,10 +43,12 @@ export function actionsFor(selection: Selection, moment: Moment): Action[] {
 function nodeActions(name: string, { nodes, cuts }: Moment): Action[] {
   const { isDown, trouble, retry, tally, drink } = nodes.get(name)!;
   const isCut = [...nodes.keys()].some((other) => cuts.has(`${name}>${other}`));
-  // Offer to wipe a disk only if the other voters are a majority, because no rule protects a cluster whose majority loses its disks.
+  // Offer to wipe a disk only if the other voters are a majority, because no rule protects a cluster whose majority
+  // loses its disks.
   const mayWipe = 2 * [...nodes.values()].filter((node) => node.hasVote && node.name !== name).length > nodes.size;
   const isPaused = trouble === "paused";
-  // Offer a retry only for a client's value. The retry timer also runs during each lease renewal, when the button would flicker.
+  // Offer a retry only for a client's value. The retry timer also runs during each lease renewal, when the button would
+  // flicker.
   const isProposing = tally !== null &&
     (retry === "backoff" || tally.asksFor === "promises" || drink?.chosenBy == null);
   return [

@@ -25,7 +25,10 @@ export abstract class StageView implements View {
   protected hasLeft = false;
   #ignoreKeys = () => {};
 
-  /** `place`, such as "Lesson 1 of 13", precedes the title in the heading. `label` is the accessible name of the caption. */
+  /**
+   * `place`, such as "Lesson 1 of 13", precedes the title in the heading. `label` is the accessible name of the
+   * caption.
+   */
   constructor(place: string, public title: string, label: string, taps: Taps = {}) {
     this.stage = new Stage(taps);
     this.player = new Player(this.stage);
@@ -42,7 +45,10 @@ export abstract class StageView implements View {
     this.player.skip();
   }
 
-  /** Adds the chains and the diagram of the run. A phone has room for the diagram only in place of the stage, so it gets a switch. */
+  /**
+   * Adds the chains and the diagram of the run. A phone has room for the diagram only in place of the stage, so it gets
+   * a switch.
+   */
   protected addTimeline(goTo?: (index: number) => void): Timeline {
     this.stage.element.after(chainTable(this.stage));
     const timeline = new Timeline(this.stage, goTo);
