@@ -1,17 +1,17 @@
 // Runs a machine's code for an entry that is not chosen yet, and leaves the replicated state as it is.
 import type { ChainState } from "./chain_state.ts";
-import type { Output, Update, Write } from "./entry.ts";
-import { READS_PER_CHANGE, type Rows, runCommand, runUpgrade, withinLimit, Workspace } from "./keyed/workspace.ts";
-import type { Item, Program } from "./keyed/program.ts";
+import type { Output, Update } from "./entry.ts";
+import { Workspace } from "./keyed/workspace.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade, withinLimit } from "./keyed/outputs.ts";
+import type { Program } from "./keyed/program.ts";
 import { utf8Bytes } from "./limits.ts";
 import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
 import { REFUSALS } from "./refusals.ts";
 import type { CommandPlace } from "./state_machine.ts";
 import { Contents } from "./store/contents.ts";
-import { isBefore } from "./store/key_order.ts";
-import { SortedMap } from "./store/sorted_map.ts";
 import { patchBetween } from "./text_patch.ts";
 import { fromJson } from "./json.ts";
+import { Overlay } from "./keyed/overlay.ts";
 
 /**
  * Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used
@@ -110,39 +110,4 @@ export function speculateUpgrade(state: ChainState, place: Omit<CommandPlace, "p
   } catch (error) {
     return { refusal: describeBuiltInError(error) ?? refusalOf(error) };
   }
-}
-
-/** The store as it will be after the earlier commands of an entry that is not chosen yet. */
-export class Overlay implements Rows {
-  /** A deleted key has `null`. */
-  readonly #written = new SortedMap<Write>(() => 0);
-
-  constructor(private readonly rows: Rows) {}
-
-  add(writes: readonly Write[]): void {
-    for (const write of writes) this.#written.set(write[0], write);
-  }
-
-  get(key: string): Item | undefined {
-    const written = this.#written.get(key);
-    return written === undefined ? this.rows.get(key) : exists(written) ? written : undefined;
-  }
-
-  *from(start: string): Generator<Item, void> {
-    const written = this.#written.from(start);
-    let next = written.next().value;
-    for (const row of this.rows.from(start)) {
-      let isReplaced = false;
-      for (; next && !isBefore(row[0], next[0]); next = written.next().value) {
-        isReplaced = next[0] === row[0];
-        if (exists(next)) yield next;
-      }
-      if (!isReplaced) yield row;
-    }
-    for (; next; next = written.next().value) if (exists(next)) yield next;
-  }
-}
-
-function exists(write: Write): write is readonly [string, string] {
-  return write[1] !== null;
 }

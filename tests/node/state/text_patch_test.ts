@@ -1,7 +1,5 @@
 import { Random } from "../../../src/machine/random.ts";
 import { jsonBytes } from "../../../src/node/state/limits.ts";
-import { Overlay } from "../../../src/node/state/speculation.ts";
-import { Contents } from "../../../src/node/state/store/contents.ts";
 import { applyPatch, patchBetween } from "../../../src/node/state/text_patch.ts";
 import { assert, assertEquals } from "../../assert.ts";
 
@@ -30,28 +28,4 @@ Deno.test("a patch for distant changes of a large object is small", () => {
   items.push({ id: 5000, state: "open", owner: null });
   const patch = patchBetween(old, JSON.stringify({ next: 1000, items }));
   assert(jsonBytes(patch) < 600, JSON.stringify(patch).slice(0, 1000));
-});
-
-Deno.test("an overlay reads like the table with its writes applied", () => {
-  const random = new Random(2);
-  const key = () => String(random.below(30));
-  for (let round = 0; round < 300; round++) {
-    const base = new Contents().rows;
-    const expected = new Contents().rows;
-    for (let count = random.below(20); count > 0; count--) {
-      const row = [key(), "old", 1] as const;
-      for (const table of [base, expected]) table.put(row[0], row);
-    }
-    const overlay = new Overlay(base);
-    for (let count = random.below(20); count > 0; count--) {
-      const name = key();
-      const value = random.chance(0.5) ? null : "new";
-      overlay.add([[name, value]]);
-      expected.put(name, value === null ? undefined : [name, value, 1]);
-    }
-    const start = key();
-    const pairs = (rows: Iterable<readonly unknown[]>) => Array.from(rows, (row) => row.slice(0, 2));
-    assertEquals(pairs(overlay.from(start)), pairs(expected.from(start)));
-    assertEquals(overlay.get(start)?.[1], expected.get(start)?.[1]);
-  }
 });

@@ -8,7 +8,8 @@ import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreLimits, StoreSize } from "../store/writer.ts";
 import { isLong, keepResult } from "./long_results.ts";
-import { READS_PER_CHANGE, runCommand, runUpgrade, Workspace } from "./workspace.ts";
+import { Workspace } from "./workspace.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade } from "./outputs.ts";
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */

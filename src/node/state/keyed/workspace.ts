@@ -1,13 +1,10 @@
-import type { Output, Update, Write } from "../entry.ts";
-import { itemTooLarge, keyError, MAX_CALL_WEIGHT, MAX_CHANGE_BYTES } from "../limits.ts";
+import type { Write } from "../entry.ts";
+import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../limits.ts";
 import { REFUSALS } from "../refusals.ts";
 import { OVERHEAD_BYTES } from "../store/changes.ts";
 import { compareKeys } from "../store/key_order.ts";
 import { SortedMap } from "../store/sorted_map.ts";
-import type { Item, Keys, Program } from "./program.ts";
-import { valueBytes } from "../sizes.ts";
-import type { CommandPlace } from "../state_machine.ts";
-import { POSITIONS } from "../store/steps.ts";
+import type { Item, Keys } from "./program.ts";
 
 /** What a call reads. */
 export interface Rows {
@@ -88,34 +85,4 @@ export class Workspace implements Keys {
     this.weight = Math.min(this.weight + key.length + (value?.length ?? 0) + OVERHEAD_BYTES, this.maxWeight);
     if (this.weight === this.maxWeight) throw new Error(REFUSALS.callTooLarge.text(this.maxWeight));
   }
-}
-
-// Turns a call of a keyed machine into its output, without changing the store.
-
-/** Reading is this much cheaper than a change, when it comes to filling an instance. */
-export const READS_PER_CHANGE = 10;
-
-/** Runs a command, or a timer, which deletes itself and has no client for a result. Throws what the command throws. */
-export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
-  if (update.timer !== undefined) keys.set(update.timer, null);
-  const result = program.command(keys, update, place);
-  const { writes } = keys;
-  return result === undefined || update.timer !== undefined ? { writes } : { writes, result };
-}
-
-/** Runs `upgrade` as the only change of an instance. */
-export function runUpgrade(
-  program: Program,
-  keys: Workspace,
-  old: unknown,
-  place: Omit<CommandPlace, "position">,
-): Output {
-  program.upgrade(keys, old, { ...place, position: POSITIONS - 1 });
-  return { writes: keys.writes };
-}
-
-/** Refuses writes that the store would refuse for their size. An entry with them might not fit in a message. */
-export function withinLimit(output: Output): Output {
-  const bytes = output.writes!.reduce((sum: number, write: Write) => sum + valueBytes(write), 0);
-  return bytes <= MAX_CHANGE_BYTES ? output : { refusal: REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES) };
 }

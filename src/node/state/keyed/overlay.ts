@@ -1,0 +1,40 @@
+import type { Write } from "../entry.ts";
+import type { Rows } from "./workspace.ts";
+import type { Item } from "./program.ts";
+import { isBefore } from "../store/key_order.ts";
+import { SortedMap } from "../store/sorted_map.ts";
+
+/** The store as it will be after the earlier commands of an entry that is not chosen yet. */
+export class Overlay implements Rows {
+  /** A deleted key has `null`. */
+  readonly #written = new SortedMap<Write>(() => 0);
+
+  constructor(private readonly rows: Rows) {}
+
+  add(writes: readonly Write[]): void {
+    for (const write of writes) this.#written.set(write[0], write);
+  }
+
+  get(key: string): Item | undefined {
+    const written = this.#written.get(key);
+    return written === undefined ? this.rows.get(key) : exists(written) ? written : undefined;
+  }
+
+  *from(start: string): Generator<Item, void> {
+    const written = this.#written.from(start);
+    let next = written.next().value;
+    for (const row of this.rows.from(start)) {
+      let isReplaced = false;
+      for (; next && !isBefore(row[0], next[0]); next = written.next().value) {
+        isReplaced = next[0] === row[0];
+        if (exists(next)) yield next;
+      }
+      if (!isReplaced) yield row;
+    }
+    for (; next; next = written.next().value) if (exists(next)) yield next;
+  }
+}
+
+function exists(write: Write): write is readonly [string, string] {
+  return write[1] !== null;
+}
