@@ -7,7 +7,7 @@ import type {
   QuorumCheck,
   RollbackDetector,
   Voter,
-} from "./node/replica/deprecated.ts";
+} from "./node/replica/compat/released_types.ts";
 import type { Diagnostic, DiagnosticKind } from "./node/protocol/diagnostic.ts";
 import type { LeaseView, PeerProgress } from "./node/protocol/messages.ts";
 import type { NodeView } from "./node/replica/node_view.ts";

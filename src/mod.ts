@@ -186,7 +186,7 @@ export type {
   StateChecksums,
   Upgrade,
   Voter,
-} from "./node/replica/deprecated.ts";
+} from "./node/replica/compat/released_types.ts";
 export type { Chain };
 export type { ChainState, Snapshot } from "./node/state/chain_state.ts";
 export type { IdleSessions } from "./node/replica/idle_sessions.ts";

@@ -1,5 +1,5 @@
 // The job description and messages shared by `paxos sim` and its workers.
-import { NameClashError } from "../../node/replica/name_clashes.ts";
+import { NameClashError } from "../../node/replica/compat/name_clashes.ts";
 import { DEFAULT_SETTINGS } from "../../node/replica/ports.ts";
 import type { Composition } from "../../server/host/server.ts";
 import { ReplicatedValue } from "../../node/service/replicated_value.ts";

@@ -1,5 +1,5 @@
 import type { Chain } from "../replica/chain.ts";
-import type { FormerName } from "../replica/deprecated.ts";
+import type { FormerName } from "../replica/compat/released_types.ts";
 
 /** The part of `Chain` that the client request handlers use. */
 export type ChainView =

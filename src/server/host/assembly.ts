@@ -1,6 +1,6 @@
 // Builds a server's parts from its configuration.
 import process from "node:process";
-import { blameNameClash } from "../../node/replica/name_clashes.ts";
+import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
 import { flowOf, isTransfer, type PeerMessage } from "../../node/protocol/messages.ts";
 import type { Owner } from "../../node/replica/node_state.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";

@@ -1,4 +1,4 @@
-import { describeOutdated } from "../../node/replica/versions/outdated_peers.ts";
+import { describeOutdated } from "../../node/replica/compat/outdated_peers.ts";
 import type { Diagnostic, DiagnosticKind } from "../../node/protocol/diagnostic.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { Refused } from "../../system/security/message_security.ts";

@@ -1,5 +1,5 @@
 import { Heartbeats } from "../../node/replica/peers/heartbeats.ts";
-import { V1_PEERS, type V1Peers } from "../../node/replica/versions/protocol_v1.ts";
+import { V1_PEERS, type V1Peers } from "../../node/replica/compat/protocol_v1.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";

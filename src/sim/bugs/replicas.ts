@@ -1,5 +1,5 @@
 // Planted bugs that trust a wrong replica, an old copy of a disk or a dead cluster.
-import { V1Peers } from "../../node/replica/versions/protocol_v1.ts";
+import { V1Peers } from "../../node/replica/compat/protocol_v1.ts";
 import { Identity } from "../../node/replica/membership/identity.ts";
 import { RollbackDetector } from "../../node/replica/membership/rollback_detector.ts";
 import type { SnapshotHeader } from "../../node/protocol/messages.ts";

@@ -1,5 +1,5 @@
 // Planted bugs in catching up by slices.
-import { V1Peers } from "../../node/replica/versions/protocol_v1.ts";
+import { V1Peers } from "../../node/replica/compat/protocol_v1.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../node/protocol/messages.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";

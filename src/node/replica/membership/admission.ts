@@ -1,6 +1,6 @@
 import type { Applicant, JoinMessage } from "../../protocol/messages.ts";
 import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import { V1_PEERS } from "../versions/protocol_v1.ts";
+import { V1_PEERS } from "../compat/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Upgrade } from "../versions/upgrade.ts";

@@ -1,6 +1,6 @@
 import { compareProposalIds, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../../protocol/messages.ts";
-import { ROLLBACK_CHECK_TIMEOUT, V1_PEERS } from "../versions/protocol_v1.ts";
+import { ROLLBACK_CHECK_TIMEOUT, V1_PEERS } from "../compat/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";

@@ -3,7 +3,7 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { JoinMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { type MemberChange, OPEN_SEAT } from "../../state/members.ts";
-import { V1_PEERS } from "../versions/protocol_v1.ts";
+import { V1_PEERS } from "../compat/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";

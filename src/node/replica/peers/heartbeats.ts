@@ -4,7 +4,7 @@ import type { Hello } from "../../protocol/messages.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { SaveTimes } from "./save_times.ts";
 import type { NodeView } from "../node_view.ts";
-import { V1_PEERS, V1Peers } from "../versions/protocol_v1.ts";
+import { V1_PEERS, V1Peers } from "../compat/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { USUAL_MACHINE } from "../../state/state_machine.ts";
 import type { Context } from "../context.ts";

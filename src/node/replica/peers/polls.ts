@@ -1,7 +1,7 @@
 import type { Position, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
-import { V1_PEERS } from "../versions/protocol_v1.ts";
+import { V1_PEERS } from "../compat/protocol_v1.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 

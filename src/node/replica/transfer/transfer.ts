@@ -9,7 +9,7 @@ import type { Identity } from "../membership/identity.ts";
 import { isTransfer, type PeerMessage, type SnapshotMessage, type SyncMessage } from "../../protocol/messages.ts";
 import type { TransferReport } from "../../protocol/status_reports.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
-import { isPrematureSnapshot } from "../versions/protocol_v1.ts";
+import { isPrematureSnapshot } from "../compat/protocol_v1.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
 import { Stage } from "./stage.ts";
 

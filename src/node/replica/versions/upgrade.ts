@@ -6,8 +6,8 @@ import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import type { NodeView } from "../node_view.ts";
-import { OUTDATED_PEERS, OutdatedPeers } from "./outdated_peers.ts";
-import { V1_PEERS } from "./protocol_v1.ts";
+import { OUTDATED_PEERS, OutdatedPeers } from "../compat/outdated_peers.ts";
+import { V1_PEERS } from "../compat/protocol_v1.ts";
 
 /**
  * The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it.

@@ -1,17 +1,17 @@
 // What programs written for 0.1 to 0.3 expect of a node: the former names of its parts, a way from each part to all
 // others, and that a subclass can replace a part by overriding its field.
-import { Bootstrap as BootstrapPart } from "./membership/bootstrap.ts";
-import { ClusterTime as ClusterTimePart } from "./cluster_time.ts";
-import { Heartbeats as HeartbeatsPart } from "./peers/heartbeats.ts";
-import { MachineVersions as MachineVersionsPart } from "./versions/machine_versions.ts";
-import { Polls as PollsPart } from "./peers/polls.ts";
-import { QuorumCheck as QuorumCheckPart } from "./peers/quorum_check.ts";
-import { RollbackDetector as RollbackDetectorPart } from "./membership/rollback_detector.ts";
-import { StateChecksums as StateChecksumsPart } from "./peers/state_checksums.ts";
-import { Upgrade as UpgradePart } from "./versions/upgrade.ts";
-import { Voter as VoterPart } from "./membership/voter.ts";
-import { DEFAULT_CLASSES, type PartClasses, Parts } from "./parts.ts";
-import type { NodeView } from "./node_view.ts";
+import { Bootstrap as BootstrapPart } from "../membership/bootstrap.ts";
+import { ClusterTime as ClusterTimePart } from "../cluster_time.ts";
+import { Heartbeats as HeartbeatsPart } from "../peers/heartbeats.ts";
+import { MachineVersions as MachineVersionsPart } from "../versions/machine_versions.ts";
+import { Polls as PollsPart } from "../peers/polls.ts";
+import { QuorumCheck as QuorumCheckPart } from "../peers/quorum_check.ts";
+import { RollbackDetector as RollbackDetectorPart } from "../membership/rollback_detector.ts";
+import { StateChecksums as StateChecksumsPart } from "../peers/state_checksums.ts";
+import { Upgrade as UpgradePart } from "../versions/upgrade.ts";
+import { Voter as VoterPart } from "../membership/voter.ts";
+import { DEFAULT_CLASSES, type PartClasses, Parts } from "../parts.ts";
+import type { NodeView } from "../node_view.ts";
 
 /** The former name of each renamed field. */
 const FORMER_NAMES: Readonly<Record<string, string>> = {

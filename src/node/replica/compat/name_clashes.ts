@@ -1,7 +1,7 @@
 // Releases 0.2 to 0.4 added members to the node classes, whose names an older subclass may use for something else. An
 // override is told from such a clash by whether the node can run with it. The lists are final: later members are
 // private or have symbol keys.
-import type { Parts } from "./parts.ts";
+import type { Parts } from "../parts.ts";
 
 /** Whether the node can run with this value of a member. */
 type Fits = (value: unknown, node: Parts) => boolean;
