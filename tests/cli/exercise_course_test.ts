@@ -1,5 +1,5 @@
 // What a teacher's script relies on.
-import { withinCpuTime } from "../../src/cli/exercise/verdict.ts";
+import { withinCpuTime } from "../../src/cli/exercise/cpu_limit.ts";
 import { CORRECT } from "../learn/exercises/lazy_answers.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";

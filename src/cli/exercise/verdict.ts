@@ -1,29 +1,19 @@
 // Runs a learner's code against the goals.
-import { cpuUsage } from "node:process";
 import { format } from "node:util";
 import { type Goal, type Grade, grade } from "../../learn/exercises/goal.ts";
 import { storyOf } from "../../learn/exercises/narration.ts";
 import type { Story } from "../../learn/exercises/story.ts";
 import { ConfigurationError } from "../../system/platform/errors.ts";
-import { runWithin } from "../../system/platform/run_within.ts";
 import { withoutRealTime } from "../../server/user_code/user_file.ts";
 import { confine } from "./confine.ts";
 import { type Answer, blame, partsOf } from "./files.ts";
+import { withinCpuTime } from "./cpu_limit.ts";
 
 /** The CPU time that one goal may take. The slowest goal normally takes a second or two. */
 const GOAL_CPU_MS = 30_000;
 /** Limits what one event of a story shows of the answer's own output. */
 const MAX_PRINTED_LINES = 3;
 const MAX_PRINTED_LENGTH = 100;
-/** The timeout is a little longer than the limit, so that a quiet host needs only one attempt. */
-const SLACK = 1.25;
-/** Bounds how much longer the next attempt may take. */
-const MAX_GROWTH = 8;
-/**
- * An attempt that gets less than this share of a core counts as suspended. After two such attempts, the code counts as
- * blocked.
- */
-const IDLE_SHARE = 0.005;
 
 export interface GoalResult {
   readonly goal: Goal;
@@ -74,27 +64,4 @@ export function gradeSafely(
     `${files}: the goal "${goal.name}" did not end within ${limitMs / 1000} s of CPU time. Look for an endless loop: ` +
       "simulated time stands still while your code runs, so wait with this.out.setTimer.",
   );
-}
-
-function processCpuMs(): number {
-  const { user, system } = cpuUsage();
-  return (user + system) / 1000;
-}
-
-/**
- * Returns the result of `run`, or `null` if it blocks or needs more CPU time than `limitMs`. Only elapsed time can
- * interrupt a loop, so on a busy host `run` is started again with a longer timeout. It must be repeatable.
- */
-export function withinCpuTime<T>(limitMs: number, run: () => T, cpuMs: () => number = processCpuMs): T | null {
-  let idleAttempts = 0;
-  for (let timeoutMs = SLACK * limitMs;;) {
-    const startMs = cpuMs();
-    const results: T[] = [];
-    runWithin(timeoutMs, () => results.push(run()));
-    const usedMs = cpuMs() - startMs;
-    if (usedMs > limitMs) return null;
-    if (results.length > 0) return results[0]!;
-    if (usedMs >= IDLE_SHARE * timeoutMs) timeoutMs *= Math.min(SLACK * limitMs / usedMs, MAX_GROWTH);
-    else if (++idleAttempts === 2) return null;
-  }
 }

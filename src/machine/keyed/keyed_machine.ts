@@ -1,9 +1,9 @@
 import type { Update } from "../../node/state/entry.ts";
 import { CommandWriter } from "../../node/state/keyed/command_writer.ts";
 import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } from "../../node/state/keyed/program.ts";
-import { TIME_DIGITS, TIMER_PREFIX, timersIn } from "../../node/state/keyed/timer_rows.ts";
+import { timersIn } from "../../node/state/keyed/timer_rows.ts";
 import { Workspace } from "../../node/state/keyed/workspace.ts";
-import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES, MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
+import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
 import { describeBuiltInError, refusalOf } from "../../node/state/machine_errors.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import {
@@ -18,10 +18,9 @@ import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { Store } from "../../node/state/store/store.ts";
 import { Handlers, momentAt, synchronous } from "../handlers.ts";
 import { timersArgument } from "../timers_argument.ts";
-import { checkJson, StoredCollection } from "./collection.ts";
+import { StoredCollection } from "./collection.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
-import { REFUSALS } from "../../node/state/refusals.ts";
-import { parseCommands } from "../calls.ts";
+import { timersOf } from "./timers.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -55,46 +54,6 @@ function createProgram(definition: KeyedFunctions): Program {
       const { rows } = new Contents();
       rows.load(saved);
       return open(new Workspace(rows, false, Infinity));
-    },
-  };
-}
-
-const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
-
-/**
- * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
- */
-function timersOf(keys: Keys, commands: object, { instanceNumber, position, now }: CommandPlace): Timers {
-  let count = 0;
-  return {
-    schedule(at, name, argument) {
-      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
-      // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
-      // too, as in a unit test.
-      if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
-        throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
-      }
-      const call = argument === undefined ? [name] : [name, argument];
-      checkJson(call, 0);
-      const value = JSON.stringify(call);
-      parseCommands({ value }, Object.keys(commands), false);
-      if (utf8Bytes(value) > MAX_TIMER_BYTES) {
-        throw new Error(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
-      }
-      const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
-      for (;;) {
-        const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
-        // A restored timer may come from a cluster that has used this instance number too.
-        if (keys.get(TIMER_PREFIX + id) !== null) continue;
-        keys.set(TIMER_PREFIX + id, value);
-        return id;
-      }
-    },
-    cancel(id) {
-      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
-      const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
-      if (isPending) keys.set(TIMER_PREFIX + id, null);
-      return isPending;
     },
   };
 }

@@ -4,7 +4,7 @@ import { isQuery } from "../state/keyed/program.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
 import { TIME_LIMIT, type TimeLimit } from "../replica/commands/time_limit.ts";
 import type { Asker } from "../replica/pending_updates.ts";
-import type { ClientRequest, ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
+import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
 import { budgetOf } from "./answer_budget.ts";
@@ -104,43 +104,4 @@ export function defaultKeyValue({ state }: Pick<ChainView, "state">): Pick<Value
 /** Builds a redirect to a node; `null` if there is no target. */
 export function redirection({ state: { members } }: ChainView, to: string | null): RedirectedResult | null {
   return to === null ? null : { result: "redirected", master: to, address: members.find(to)?.address ?? "" };
-}
-
-// What clients hear from a node that has no state to serve: it differs from that of the majority, or has not arrived
-// yet.
-
-/** Tells the client to ask another node, if this one must not handle the request. Returns whether it did. */
-export function rejectIfUnavailable(node: ChainView, asker: Asker, { operation }: ClientRequest): boolean {
-  const reason = node.stateChecksums.verdict ?? node.machines.code.verdict ?? whyEmpty(node);
-  if (reason === null || operation === "status" || operation === "explain") return false;
-  if (!["propose", "remove", "advance", "watch", "changes"].includes(operation)) {
-    refuse(node, asker, "busy", reason);
-    return true;
-  }
-  // A refusal would mean "not chosen", but this node may have proposed an earlier copy of the request.
-  redirectToServingPeer(node, asker);
-  return true;
-}
-
-/**
- * Redirects to a peer that serves, or stays silent. It never refuses: a client that watches an idle key would hear
- * nothing else, and give up.
- */
-export function redirectToServingPeer(node: ChainView, asker: Asker): void {
-  const donor = node.transfer.report?.from;
-  const peer = node.peers.find((name) => donor === undefined ? isServing(node, name) : name === donor);
-  const redirect = redirection(node, peer ?? null);
-  if (redirect !== null) respond(node, asker, redirect);
-}
-
-/** A local read would report that no key exists, for as long as the transfer takes. */
-function whyEmpty({ name, state, transfer }: ChainView): string | null {
-  return transfer.knowsCluster && state.members.isFounding
-    ? `node ${name} is still receiving the store: try again later, or ask another node`
-    : null;
-}
-
-function isServing({ heartbeats }: ChainView, name: string): boolean {
-  const hello = heartbeats.of(name);
-  return hello !== null && hello.outvotedAt === undefined;
 }

@@ -18,33 +18,7 @@ import { LogBudget } from "./log_budget.ts";
 import { HIDDEN_NOTICE, IdleFilter } from "./idle_filter.ts";
 import { START_NOTICE, StartFilter } from "./start_filter.ts";
 import { describeTransfer } from "../../node/service/capacity.ts";
-
-/** A transfer that ends sooner is not worth a line. */
-const SILENT_MS = 1000;
-const MIN_PAUSE_MS = 2000;
-/** The pause grows with the transfer's age, so that one that never ends cannot fill a disk. */
-const PAUSE_PER_AGE = 0.25;
-
-/** Thins out the progress of a transfer, which the node reports after every slice. */
-class TransferFilter {
-  #current: { readonly beganMs: number; dueMs: number; isShown: boolean } | null = null;
-
-  constructor(private readonly now: () => number) {}
-
-  /** Returns whether to print a `receiving` event, or whether a `caught_up` event ends progress that was printed. */
-  shows({ kind }: NodeEvent): boolean {
-    if (kind !== "receiving") {
-      const isShown = this.#current?.isShown ?? false;
-      if (kind === "caught_up" || kind === "chosen") this.#current = null;
-      return isShown && kind === "caught_up";
-    }
-    const nowMs = this.now();
-    const current = this.#current ??= { beganMs: nowMs, dueMs: nowMs + SILENT_MS, isShown: false };
-    if (nowMs < current.dueMs) return false;
-    current.dueMs = nowMs + Math.max(MIN_PAUSE_MS, PAUSE_PER_AGE * (nowMs - current.beganMs));
-    return current.isShown = true;
-  }
-}
+import { TransferFilter } from "./transfer_filter.ts";
 
 export interface LogStyle {
   readonly name: string;

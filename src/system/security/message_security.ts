@@ -11,7 +11,8 @@ import {
   hintOf,
   MAX_KEYS,
 } from "./encrypted.ts";
-import { decodeProbe, decodeSigned, encodeProbe, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
+import { decodeSigned, encodeSigned, type SignedMessage, TAG_DIGITS } from "./signed.ts";
+import { decodeProbe, encodeProbe } from "./version_1_probe.ts";
 
 /**
  * A message's format and secret fingerprint, such as `chacha-3f2a9c01`. A response uses the protection of its request,

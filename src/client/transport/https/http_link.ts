@@ -7,6 +7,7 @@ import { isLongPoll } from "../retry_timing.ts";
 import { type Link, type Pending, withClusterId } from "../link.ts";
 import { type Endpoint, Endpoints, isAboutRequest } from "./endpoints.ts";
 import type { Failure } from "./poster.ts";
+import { Lane } from "./lane.ts";
 
 export { Endpoints };
 
@@ -171,35 +172,5 @@ export class HttpLink implements Link {
     const count = (this.#liveCopies.get(request.update) ?? 0) + change;
     this.#liveCopies.set(request.update, count);
     return count;
-  }
-}
-
-/** The maximum number of open requests for one node. More connections would cost more in handshakes than they gain. */
-const MAX_ACTIVE = 32;
-const RECENT_ANSWER_MS = 250;
-
-/**
- * Limits the open requests for one node. Each node has its own lane, so that a silent one cannot block the failover.
- */
-class Lane {
-  #active = 0;
-  #answeredAtMs = 0;
-  readonly #waiting: (() => void)[] = [];
-
-  /** Whether the node has answered just now, in which case the queued requests need no failover. */
-  get hasJustAnswered(): boolean {
-    return performance.now() - this.#answeredAtMs < RECENT_ANSWER_MS;
-  }
-
-  async run<T>(request: () => Promise<T>): Promise<T> {
-    if (++this.#active > MAX_ACTIVE) await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    const result = await request();
-    this.#active--;
-    this.#waiting.shift()?.();
-    return result;
-  }
-
-  answered(): void {
-    this.#answeredAtMs = performance.now();
   }
 }

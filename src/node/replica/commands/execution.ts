@@ -11,7 +11,7 @@ import { outputBytes, updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import { DEFER } from "../pending_updates.ts";
 import type { Room } from "../room/room.ts";
-import { USUAL_BYTES_PER_MS } from "../entry_size.ts";
+import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
 import { Reservation } from "./reservation.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";

@@ -1,0 +1,49 @@
+import type { Keys } from "../../node/state/keyed/program.ts";
+import { TIME_DIGITS, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
+import type { CommandPlace } from "../../node/state/state_machine.ts";
+import { revisionAt } from "../../node/state/store/steps.ts";
+import { checkJson } from "./collection.ts";
+import type { Timers } from "./definition.ts";
+import { REFUSALS } from "../../node/state/refusals.ts";
+import { parseCommands } from "../calls.ts";
+
+const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
+
+/**
+ * Returns the timers as one call sees them. Their IDs sort by time, and then in the order in which they were scheduled.
+ */
+export function timersOf(keys: Keys, commands: object, { instanceNumber, position, now }: CommandPlace): Timers {
+  let count = 0;
+  return {
+    schedule(at, name, argument) {
+      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
+      // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
+      // too, as in a unit test.
+      if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
+        throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
+      }
+      const call = argument === undefined ? [name] : [name, argument];
+      checkJson(call, 0);
+      const value = JSON.stringify(call);
+      parseCommands({ value }, Object.keys(commands), false);
+      if (utf8Bytes(value) > MAX_TIMER_BYTES) {
+        throw new Error(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
+      }
+      const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
+      for (;;) {
+        const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
+        // A restored timer may come from a cluster that has used this instance number too.
+        if (keys.get(TIMER_PREFIX + id) !== null) continue;
+        keys.set(TIMER_PREFIX + id, value);
+        return id;
+      }
+    },
+    cancel(id) {
+      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
+      const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
+      if (isPending) keys.set(TIMER_PREFIX + id, null);
+      return isPending;
+    },
+  };
+}
