@@ -5,7 +5,6 @@ import type { Terminal } from "../../src/cli/shared/terminal.ts";
 import { definitionOf } from "../../src/cli/sim/machine_definition.ts";
 import { tallyLines } from "../../src/cli/sim/tallies.ts";
 import { type Collection, collection, defineMachine, type StateMachine } from "../../src/machine/machine.ts";
-import { isFetch } from "../../src/node/protocol/messages.ts";
 import { BRIEF_STORM_MS } from "../../src/sim/faults/fault_profile.ts";
 import { replay } from "../../src/sim/shrink/replay.ts";
 import { record } from "../../src/sim/shrink/schedule.ts";
@@ -13,6 +12,7 @@ import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
+import { isFetch } from "../../src/node/protocol/sync.ts";
 
 type MachineClass = new () => StateMachine;
 

@@ -4,7 +4,7 @@ import { FlowLoop } from "../../src/node/flow/flow_loop.ts";
 import { EffectLoop } from "../../src/node/replica/effect_loop.ts";
 import type { Entry, Update } from "../../src/node/state/entry.ts";
 import { ChangeLog } from "../../src/node/replica/log/change_log.ts";
-import { isFetch, type PeerMessage } from "../../src/node/protocol/messages.ts";
+import type { PeerMessage } from "../../src/node/protocol/messages.ts";
 import { decodeState, encodeState } from "../../src/node/replica/node_state.ts";
 import {
   type Announcement,
@@ -17,6 +17,7 @@ import {
 import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
 import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
+import { isFetch } from "../../src/node/protocol/sync.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";

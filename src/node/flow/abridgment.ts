@@ -75,7 +75,7 @@ const PATHS = {
   forward: ["updates"],
 } as const;
 
-/** Returns where a message may have updates or changes. */
+/** Returns where a message may have updates or changes. It may be unvalidated, so `classifySync` does not apply. */
 function pathIn(message: unknown): readonly string[] {
   const { type, piece } = Object(message) as { type?: unknown; piece?: unknown };
   if (type === "accept" || type === "promise" || type === "snapshot") return PATHS[type];

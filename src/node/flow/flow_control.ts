@@ -4,6 +4,7 @@ import { type Links, SMALL_BYTES } from "../replica/links.ts";
 import { randomId } from "../replica/storage_id.ts";
 import type { Ack, Chunk, Flow, StreamKind } from "../protocol/chunks.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
+import { flowSync, helloOf, isFetch, isSync } from "../protocol/sync.ts";
 import type { Update } from "../state/entry.ts";
 import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
 import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
@@ -124,7 +125,9 @@ export class FlowControl implements Links {
   // Sending.
 
   send(to: string, given: PeerMessage): void {
-    const message = reportsFlowControl(given) ? { ...given, has: given.fetch ? this.#large.undecidedIds : [] } : given;
+    const message = reportsFlowControl(given)
+      ? { ...given, has: isFetch(given) ? this.#large.undecidedIds : [] }
+      : given;
     const link = this.#links.get(to);
     if (link === undefined) return this.host.send(to, message);
     const content = abridge(message, this.#large, link.peerHas);
@@ -164,15 +167,14 @@ export class FlowControl implements Links {
   }
 
   #wrap(flow: Flow): PeerMessage {
-    const { clusterId } = this.node.state;
-    return { type: "sync", instanceNumber: 0, flow, ...(clusterId !== undefined && { clusterId }) };
+    return flowSync(flow, this.node.state.clusterId);
   }
 
   // Receiving.
 
   /** Returns the messages for the node. */
   receive(from: string, message: PeerMessage): readonly PeerMessage[] {
-    if (message.type !== "sync" || message.flow === undefined) return [this.#noteSender(from, message)];
+    if (!isSync(message, "flow")) return [this.#noteSender(from, message)];
     const { chunk, ack, abridged, wants } = message.flow;
     if (!this.#links.has(from)) this.#connect(from);
     if (ack !== undefined) this.#receiveAck(from, ack);
@@ -188,7 +190,7 @@ export class FlowControl implements Links {
   /** Learns whether the peer has flow control. */
   #noteSender(from: string, message: PeerMessage): PeerMessage {
     this.#links.get(from)?.heard();
-    const hello = message.type === "sync" ? message.hello : undefined;
+    const hello = helloOf(message);
     if (!reportsFlowControl(message)) {
       // The peer runs another release now. If it was downgraded, it ignores chunks, and its first heartbeat would not
       // show that.
@@ -202,7 +204,7 @@ export class FlowControl implements Links {
     else {
       const link = this.#links.get(from) ?? this.#connect(from)!;
       if (hello !== undefined) link.peerProgram = hello.program;
-      if (message.fetch !== undefined) link.peerHas = message.has;
+      if (isFetch(message)) link.peerHas = message.has;
       // Add a millisecond, because the timestamps are rounded.
       else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
     }
@@ -272,7 +274,7 @@ export class FlowControl implements Links {
       return [];
     }
     const { instanceNumber, peers } = this.node;
-    const isForwarded = message.type === "sync" && message.piece === undefined;
+    const isForwarded = isSync(message, "forward");
     const isCurrent = "proposalId" in message && [0, 1].includes(message.instanceNumber - instanceNumber);
     if (missing.length > 0 && (isForwarded || isCurrent) && peers.includes(from)) {
       if (isCurrent) this.#held.set(from, content);

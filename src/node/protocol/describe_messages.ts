@@ -1,12 +1,13 @@
 // Describes messages, and the entries and values in them, in words.
-import { RELEASE_PROBE } from "./positions.ts";
+import { classifyPoll } from "./positions.ts";
 import type { Entry } from "../state/entry.ts";
 import { describeKey, describeParts, describeUpdate, formatCommand } from "../state/entry_text.ts";
-import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage } from "./messages.ts";
+import type { Fetch, LeaseView, PeerMessage, Place, Slice, SnapshotMessage, SyncMessage } from "./messages.ts";
 import type { ClientRequest, ClientResult } from "./requests.ts";
 import type { Command } from "../state/state_machine.ts";
 import type { NamedValue } from "../state/values.ts";
 import { formatProposalId, type ProposalId } from "../../paxos/instance/proposal_id.ts";
+import { classifySync } from "./sync.ts";
 
 /** The longest value that is shown whole, in characters. */
 const MAX_VALUE_LENGTH = 24;
@@ -43,18 +44,12 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
     case "snapshot":
       return `snapshot of @${message.instanceNumber}, ${describeSnapshot(message)}${describeLease(message.lease)}`;
     case "sync":
-      if (message.fetch !== undefined) return describeFetch(message.fetch);
-      if (message.piece !== undefined) return `slice, ${describeSlice(message.piece.slice)}`;
-      if (message.hello !== undefined) return `hello, knows version ${message.hello.version}`;
-      if (message.flow !== undefined) return `flow control: ${Object.keys(message.flow)}`;
-      if (message.removal !== undefined) return `forwards the removal of ${message.removal.name}`;
-      if (message.updates !== undefined) return `forwards ${describeEntry(message, write)}`;
-      return `sync, is at @${message.instanceNumber}${describeDecided(message)}`;
+      return describeSync(message, write);
     case "join":
       if (message.for !== undefined) return `forwards the request to admit ${message.for.name}`;
       return message.instead === null ? "asks for a snapshot" : "asks for a snapshot and admission";
     case "position_request":
-      if (message.poll === RELEASE_PROBE.poll) return "poll for a heartbeat";
+      if (classifyPoll(message) === "release probe") return "poll for a heartbeat";
       if (message.extension !== undefined) return "poll to extend the lease";
       return message.wantsTicket ? "poll for a successor" : "poll";
     case "position": {
@@ -62,6 +57,28 @@ export function describeMessage(message: PeerMessage, write = describeWrite): st
       const accepted = hasAccepted ? "something" : "none";
       return `poll answer: is at @${instanceNumber}${voter === null ? ", no vote" : ""}, accepted ${accepted}`;
     }
+  }
+}
+
+function describeSync(message: SyncMessage, write: typeof describeWrite): string {
+  const { kind, sync } = classifySync(message);
+  switch (kind) {
+    case "fetch":
+      return describeFetch(sync.fetch);
+    case "piece":
+      return `slice, ${describeSlice(sync.piece.slice)}`;
+    case "heartbeat":
+      return `hello, knows version ${sync.hello.version}`;
+    case "flow":
+      return `flow control: ${Object.keys(sync.flow)}`;
+    case "forward":
+      return `forwards ${sync.removal ? `the removal of ${sync.removal.name}` : describeEntry(sync, write)}`;
+    case "position":
+    case "decision":
+    case "run":
+    case "overlong":
+    case "successor":
+      return `sync, is at @${sync.instanceNumber}${describeDecided(sync)}`;
   }
 }
 

@@ -28,7 +28,10 @@ export interface Place extends BasePosition {
 /** A message of Paxos together with its instance. */
 export type ChainMessage = PaxosMessage<Entry> & Place;
 
-/** Tells a peer which instance the sender has reached. Then the one that is behind can catch up. */
+/**
+ * Without optional fields, tells a peer which instance the sender has reached, so that the one that is behind can catch
+ * up. Most of those fields make it another kind of message, such as a heartbeat. `sync.ts` lists the kinds.
+ */
 export interface SyncMessage extends Typed<"sync">, Place {
   /** Makes the message a heartbeat. Protocol version 1 nodes drop such messages. */
   readonly hello?: Hello;
@@ -53,7 +56,11 @@ export interface SyncMessage extends Typed<"sync">, Place {
    * @internal
    */
   readonly overlong?: Overlong;
-  /** @internal */
+  /**
+   * In a reply to another cluster: the clusters that the sender's has replaced in a recovery.
+   *
+   * @internal
+   */
   readonly successor?: Successor;
   /**
    * Asks for a piece of a store that has a quota.
@@ -173,33 +180,6 @@ export interface Fetch {
   readonly cursor: Cursor | null;
   /** The value that the final snapshot must have as its `answers`. */
   readonly answers: string | null;
-}
-
-/**
- * Returns whether a message asks for a slice. Its sender has then begun a transfer, made progress, or timed out.
- *
- * @internal
- */
-export function isFetch(message: PeerMessage): boolean {
-  return message.type === "sync" && message.fetch !== undefined;
-}
-
-/**
- * Returns whether a message asks for a slice, or has one that is not the last.
- *
- * @internal
- */
-export function isTransfer(message: PeerMessage): boolean {
-  return message.type === "sync" && (message.fetch ?? message.piece) !== undefined;
-}
-
-/**
- * Returns the fields of flow control, if it is such a message.
- *
- * @internal
- */
-export function flowOf(message: PeerMessage): Flow | undefined {
-  return message.type === "sync" ? message.flow : undefined;
 }
 
 /**

@@ -35,11 +35,40 @@ export interface PositionMessage extends Position, Typed<"position"> {
   readonly extended?: number;
 }
 
+// Poll numbers. Every release echoes the number in its answer, so the number also says what a poll is for.
+
 /**
- * A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. Real polls count up from below
- * 2 ** 40.
+ * The number of a request whose answers `Polls` does not collect. By itself, it tests whether a peer is reachable. With
+ * `wantsTicket` it prepares a leadership transfer, and with `extension` it extends a lease.
  */
+export const UNTRACKED_POLL = 0;
+
+/** Ordinary polls count up from a random number below this one, which is far below the special numbers. */
+export const POLL_START_RANGE: number = 2 ** 40;
+
+/** Added to the number of a poll that only serves a status request, so that the text logs can leave it out. */
+export const STATUS_POLLS: number = 2 ** 44;
+
+/** A poll that releases up to 0.4 answer like any other, and later ones with a heartbeat. */
 export const RELEASE_PROBE: PositionRequestMessage = { type: "position_request", poll: 2 ** 48 };
 
-/** Added to the number of a poll that only serves a status request. Every release answers it like any other poll. */
-export const STATUS_POLLS: number = 2 ** 44;
+/**
+ * A poll with an extra key, which release 0.1 drops. A peer that answers only `RELEASE_PROBE` is therefore of that
+ * release.
+ */
+export const CONTROL_PROBE: PositionRequestMessage = {
+  ...RELEASE_PROBE,
+  poll: RELEASE_PROBE.poll + 1,
+  wantsTicket: false,
+};
+
+/** What the number of a poll says about its purpose. */
+export type PollKind = "untracked" | "ordinary" | "status" | "release probe" | "control probe";
+
+/** Returns the kind of poll that a request or an answer belongs to. */
+export function classifyPoll({ poll }: PositionRequestMessage | PositionMessage): PollKind {
+  if (poll === UNTRACKED_POLL) return "untracked";
+  if (poll < STATUS_POLLS) return "ordinary";
+  if (poll < RELEASE_PROBE.poll) return "status";
+  return poll === RELEASE_PROBE.poll ? "release probe" : "control probe";
+}

@@ -12,6 +12,7 @@ import { instanceAfter } from "../protocol/instance_numbers.ts";
 import * as lifecycle from "./lifecycle.ts";
 import { LINKS } from "./links.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
+import { isSync } from "../protocol/sync.ts";
 import { blameNameClash, refuseNameClashes } from "./compat/name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
@@ -188,7 +189,7 @@ export class Chain extends Components {
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
-    if (message.type === "sync" && message.hello !== undefined) this.#entrySize.heard(from, message.instanceNumber);
+    if (isSync(message, "heartbeat")) this.#entrySize.heard(from, message.instanceNumber);
     if ("decidedId" in message) this.learnFromPeer(from, message);
     route(this, from, message);
   }

@@ -2,8 +2,9 @@
 import { EXECUTION } from "./commands/execution.ts";
 import { TIME_LIMIT } from "./commands/time_limit.ts";
 import type { Parts } from "./parts.ts";
-import { type ChainMessage, isTransfer, type PeerMessage } from "../protocol/messages.ts";
+import type { ChainMessage, PeerMessage, SyncMessage } from "../protocol/messages.ts";
 import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
+import { classifySync, isSync } from "../protocol/sync.ts";
 
 /** Hooks for the polls that extend a lease. An override of `receive` would lengthen the path of every vote. */
 export const CONFIRM_EXTENSION: unique symbol = Symbol("confirm extension");
@@ -18,9 +19,12 @@ interface PollHooks {
 /** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
 export function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | null {
   if (!node.stateChecksums.allows(message)) return null;
-  if (message.type === "sync" && isTransfer(message)) {
-    if (message.fetch !== undefined) node.donor.receiveFetch(from, message.fetch);
-    else node.transfer.receiveSlice(from, message);
+  if (isSync(message, "fetch")) {
+    node.donor.receiveFetch(from, message.fetch);
+    return null;
+  }
+  if (isSync(message, "piece")) {
+    node.transfer.receiveSlice(from, message);
     return null;
   }
   node.donor.heard(from, message);
@@ -43,10 +47,7 @@ export function route(node: Parts & PollHooks, from: string, message: Exclude<Pe
   switch (message.type) {
     case "sync":
       node.bootstrap.heard(from);
-      if (message.hello !== undefined) return node.heartbeats.receive(from, message.hello);
-      if (message.run !== undefined) return node[EXECUTION].receive(message.run);
-      if (message.overlong !== undefined) return node[TIME_LIMIT].remember(message.overlong);
-      return node.comparePositions(from, message.instanceNumber);
+      return routeSync(node, from, message);
     case "snapshot": {
       if (!node.bootstrap.hear(from, message)) return node.out.drop("snapshot: of another cluster");
       node.catchUp(from, message);
@@ -65,5 +66,22 @@ export function route(node: Parts & PollHooks, from: string, message: Exclude<Pe
       node.quorumCheck.receivePosition(from, message);
       node[POSITION_HEARD]?.(from, message);
       return node.clients.redirectAll();
+  }
+}
+
+function routeSync(node: Parts, from: string, message: SyncMessage): void {
+  const { kind, sync } = classifySync(message);
+  switch (kind) {
+    case "heartbeat":
+      return node.heartbeats.receive(from, sync.hello);
+    case "run":
+      return node[EXECUTION].receive(sync.run);
+    case "overlong":
+      return node[TIME_LIMIT].remember(sync.overlong);
+    default:
+      // `Chain.receive` has already learned a decision. `StableLeader`, `screen`, `Identity` and `FlowControl` take the
+      // other kinds earlier. One that gets here, as a forward does in a node without that strategy, is only a position.
+      kind satisfies "position" | "decision" | "forward" | "fetch" | "piece" | "successor" | "flow";
+      return node.comparePositions(from, sync.instanceNumber);
   }
 }

@@ -4,6 +4,7 @@ import type { Entry } from "../state/entry.ts";
 import type { Chain } from "../replica/chain.ts";
 import type { TimerName } from "../replica/outbox.ts";
 import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
+import { decisionSync } from "../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
 export const ANNOUNCE = "tell";
@@ -112,7 +113,7 @@ export function DistinguishedLearner<B extends Constructor<Chain>>(Base: B, only
       this.#isUnannounced = false;
       this.out.cancelTimer(ANNOUNCE);
       // Like an answer to a client, this needs no save unless the quorum may include an unsaved vote.
-      const message = { type: "sync", instanceNumber, decidedId } as const;
+      const message = decisionSync(instanceNumber, decidedId);
       for (const peer of this.peers) this.out.send(peer, message, this.#isUrgent && !this.out.hasVoted);
     }
   };

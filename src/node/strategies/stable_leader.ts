@@ -6,7 +6,8 @@ import type { Outbox, TimerName } from "../replica/outbox.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { isCommand } from "../state/keyed/program.ts";
 import { reasonToDrop } from "../replica/inbound.ts";
-import type { ChainMessage, PeerMessage, SnapshotMessage, SyncMessage } from "../protocol/messages.ts";
+import type { ChainMessage, PeerMessage, SnapshotMessage } from "../protocol/messages.ts";
+import { type ForwardedChange, forwardSync, isSync, type Sync } from "../protocol/sync.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import { DistinguishedLearner } from "./distinguished_learner.ts";
 import { GroupCommit } from "./group_commit.ts";
@@ -161,7 +162,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
      * Returns the removal or skip in an entry, for forwarding. Under load, a distant node's own prepares would always
      * come too late.
      */
-    #changeToForward(entry: Entry | null): Pick<SyncMessage, "removal" | "skipTo"> | null {
+    #changeToForward(entry: Entry | null): ForwardedChange | null {
       if (!this.state.rules.forwardsChanges || !this.isUnderLoad()) return null;
       if (entry?.skipTo !== undefined) return { skipTo: entry.skipTo };
       const change = entry?.members?.find(({ kind }) => kind === "remove");
@@ -186,8 +187,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (change !== null) this.#changeForwardedAt = instanceNumber;
       // The message reveals no vote, and no peer records its instance as this node's progress.
       const needsNoSave = !this.out.hasVoted && this.decidedId !== null;
-      // Setting `decidedId` makes sure that only verified members of this cluster exchange the message.
-      this.out.send(leader, { type: "sync", instanceNumber, decidedId: null, updates, ...change }, needsNoSave);
+      this.out.send(leader, forwardSync(instanceNumber, updates, change), needsNoSave);
       this.#wait();
     }
 
@@ -218,7 +218,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     override receive(from: string, message: PeerMessage): void {
       if (from === this.name || reasonToDrop(this, from, message) !== null) return super.receive(from, message);
-      if (message.type === "sync" && message.updates !== undefined) return this.#receiveForwarded(from, message);
+      if (isSync(message, "forward")) return this.#receiveForwarded(from, message);
       super.receive(from, message);
       const { proposer, acceptor } = this.paxos;
       // A slow peer's nack is always late. Only a new prepare wins its vote back.
@@ -244,7 +244,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
     }
 
-    #receiveForwarded(from: string, { updates = [], removal, skipTo }: SyncMessage): void {
+    #receiveForwarded(from: string, { updates, removal, skipTo }: Sync<"forward">): void {
       const untilMs = this.env.now() + this.settings.takeoverMs;
       this.#forwardedUntilMs = this.env.now() + FORWARD_RESENDS * this.resendMs;
       if (this.voters.includes(from)) this.#forwarders.add(from);

@@ -1,7 +1,7 @@
 // Builds a server's parts from its configuration.
 import process from "node:process";
 import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
-import { flowOf, isTransfer, type PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Owner } from "../../node/replica/node_state.ts";
 import type { NodeOptions } from "../../node/replica/ports.ts";
 import { rulesOf } from "../../node/state/rules.ts";
@@ -29,6 +29,7 @@ import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { statePath, StateStore } from "../../system/storage/state_store.ts";
 import { TimerMarker } from "../../system/storage/timer_marker.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
+import { helloOf, isFetch, isSync } from "../../node/protocol/sync.ts";
 import { VERSION } from "../../version.ts";
 import { Timers } from "../../system/platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
@@ -188,10 +189,11 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     node.heartbeats.mixesWith(peer) ||
     // A node's heartbeats count only once it has the cluster ID, so let through the messages by which it gets that ID.
     (message.clusterId !== node.state.clusterId &&
-      (message.type === "join" || message.type === "snapshot" || isTransfer(message) || !!flowOf(message))) ||
+      (message.type === "join" || message.type === "snapshot" || isFetch(message) || isSync(message, "piece") ||
+        isSync(message, "flow"))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a
     // recovery.
-    (message.type === "sync" && (message.hello?.follows ?? message.successor) !== undefined);
+    helloOf(message)?.follows !== undefined || isSync(message, "successor");
   const allEncrypt = () => rulesOf(node.state.version).sealsMessages;
   const disconnected = (client: string) => node.watchers.release(client);
   const messenger = new Messenger({

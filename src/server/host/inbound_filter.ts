@@ -1,4 +1,5 @@
-import { flowOf, type PeerMessage, type SyncMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage, SyncMessage } from "../../node/protocol/messages.ts";
+import { flowOf, FOREIGN_REPLY_INSTANCE, foreignReplySync } from "../../node/protocol/sync.ts";
 import type { Input } from "../../node/replica/ports.ts";
 import {
   ANY_CLUSTER,
@@ -174,8 +175,10 @@ export class InboundFilter {
     if (clusterId === undefined || (message.clusterId ?? clusterId) === clusterId || message.type === "join") {
       return this.transport.onPeerMessage(peer, origin);
     }
-    if (message.type !== "sync" || message.instanceNumber === 0 || origin.connection !== null) return;
-    const reply = this.options.foreignReply?.() ?? { type: "sync", instanceNumber: 0 };
+    if (message.type !== "sync" || message.instanceNumber === FOREIGN_REPLY_INSTANCE || origin.connection !== null) {
+      return;
+    }
+    const reply = this.options.foreignReply?.() ?? foreignReplySync();
     this.#reply(origin.from, peer, { ...reply, clusterId });
   }
 
@@ -193,7 +196,7 @@ export class InboundFilter {
    */
   #reportMismatch({ from: peer, message }: FromPeer, mismatch: string, { from }: Origin): void {
     this.options.monitor.onMismatch(peer, mismatch);
-    if (message.type === "join") this.#reply(from, peer, { type: "sync", instanceNumber: 0 });
+    if (message.type === "join") this.#reply(from, peer, foreignReplySync());
   }
 
   #reply(address: Deno.NetAddr, peer: string, message: PeerMessage): void {

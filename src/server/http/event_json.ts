@@ -1,5 +1,6 @@
 // Events of a node as JSON, for `serve --log json` and `/events`.
 import type { Slice } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import { describeEntry, type Entry } from "../../node/state/entry.ts";
 import { describeApplied, whyNoEffect } from "../../node/state/entry_text.ts";
 import type { NodeState } from "./node_view.ts";
@@ -58,7 +59,7 @@ function stableText(entry: Entry): string {
 
 /** Returns a message for a log, without what only a large store sends: the content of a slice, and very long values. */
 export function loggedMessage(message: Message): Record<string, unknown> {
-  if ("piece" in message && message.piece !== undefined) {
+  if ("type" in message && isSync(message, "piece")) {
     return shortened({ ...message, piece: { ...message.piece, slice: summaryOf(message.piece.slice) } });
   }
   const slice = "slice" in message ? message.slice : undefined;

@@ -1,8 +1,9 @@
 import type { Entry } from "../../node/state/entry.ts";
 import { instanceAfter } from "../../node/protocol/instance_numbers.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../node/protocol/messages.ts";
-import { RELEASE_PROBE, STATUS_POLLS } from "../../node/protocol/positions.ts";
+import { classifyPoll, UNTRACKED_POLL } from "../../node/protocol/positions.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import { classifySync, isSync } from "../../node/protocol/sync.ts";
 import { setBounded } from "../../node/replica/bounded_map.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 
@@ -71,7 +72,7 @@ export class IdleFilter {
       return false;
     }
     if (isStatusPoll(message)) return true;
-    if (message.type === "position_request" && message.poll > 0 && message.poll < STATUS_POLLS) {
+    if (message.type === "position_request" && classifyPoll(message) === "ordinary") {
       if (message.poll <= (this.#polls.get(to) ?? 0)) return true;
       this.#polls.set(to, message.poll);
     }
@@ -188,7 +189,7 @@ export class IdleFilter {
       case "accepted":
         return this.#isHidden(message.instanceNumber);
       case "sync":
-        return Boolean(message.decidedId) && this.#isHidden(message.instanceNumber - 1);
+        return isSync(message, "decision") && this.#isHidden(message.instanceNumber - 1);
       default:
         return false;
     }
@@ -228,20 +229,22 @@ export class IdleFilter {
   }
 }
 
-/** Poll 0 is the heartbeat of a node that reaches no quorum. */
+/** An untracked poll is the heartbeat of a node that reaches no quorum. */
 function isHeartbeat(message: PeerMessage): boolean {
-  if (message.type === "sync") return message.hello !== undefined;
-  if (message.type === "position_request") return message.poll === 0 && !message.wantsTicket;
-  return message.type === "position" && message.poll === 0 && message.ticket === undefined;
+  if (message.type === "sync") return isSync(message, "heartbeat");
+  if (message.type === "position_request") return message.poll === UNTRACKED_POLL && !message.wantsTicket;
+  return message.type === "position" && message.poll === UNTRACKED_POLL && message.ticket === undefined;
 }
 
 /**
- * Whether the message tells nothing but its sender's instance. Between nodes at the same instance, it is a heartbeat.
+ * Whether the log shows nothing of the message but its sender's instance. Between nodes at the same instance, it is a
+ * heartbeat.
  */
-function isBareSync({ decidedId, updates, fetch, piece }: SyncMessage): boolean {
-  return !(decidedId ?? updates ?? fetch ?? piece);
+function isBareSync(message: SyncMessage): boolean {
+  const { kind } = classifySync(message);
+  return kind !== "decision" && kind !== "forward" && kind !== "fetch" && kind !== "piece";
 }
 
 function isStatusPoll(message: PeerMessage): boolean {
-  return "poll" in message && message.poll >= STATUS_POLLS && message.poll < RELEASE_PROBE.poll;
+  return "poll" in message && classifyPoll(message) === "status";
 }

@@ -1,4 +1,5 @@
 import type { Message } from "../host/log.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 
 /** Printed in place of the hidden messages. */
 export const START_NOTICE = "new node: it asks its peers for admission; --verbose shows those messages";
@@ -62,6 +63,6 @@ export class StartFilter {
 
 function servesClient(message: Message): boolean {
   if (!("type" in message)) return "operation" in message;
-  const updates = message.type === "accept" ? message.value.updates : message.type === "sync" ? message.updates : [];
-  return Boolean(updates?.length);
+  if (message.type === "accept") return Boolean(message.value.updates?.length);
+  return isSync(message, "forward") && message.updates.length > 0;
 }

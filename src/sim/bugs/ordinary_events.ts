@@ -2,6 +2,7 @@
 import { FollowingNode } from "../../mod.ts";
 import { InstanceSkip } from "../../node/replica/instance_skip.ts";
 import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
 import { ChainState } from "../../node/state/chain_state.ts";
 import type { Update } from "../../node/state/entry.ts";
@@ -52,7 +53,7 @@ class RefusesLaterUpdatesState extends ChainState {
 /** As leader, takes only updates from its peers. */
 class IgnoresForwardedChangesNode extends FollowingNode {
   override receive(from: string, message: PeerMessage): void {
-    if (message.type !== "sync") return super.receive(from, message);
+    if (!isSync(message, "forward")) return super.receive(from, message);
     const { removal: _removal, skipTo: _skipTo, ...rest } = message;
     super.receive(from, rest);
   }

@@ -3,6 +3,7 @@ import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
 import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 import type { History } from "./history.ts";
@@ -82,7 +83,7 @@ export class ApartChecker implements Checker {
     if (message.type === "snapshot" && message.instanceNumber > 0) {
       this.#origins.set(textOf(message.snapshot.members), this.#clusters.get(name)!);
     }
-    if (!("hello" in message)) return this.#check(name, (checker) => checker.sent?.(name, message));
+    if (!isSync(message, "heartbeat")) return this.#check(name, (checker) => checker.sent?.(name, message));
     this.#notifyAll((checker) => checker.sent?.(name, message));
     return null;
   }

@@ -1,5 +1,6 @@
 // Corrupts a replica on purpose, and checks that intact replicas are never declared wrong.
 import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import type { Snapshot } from "../../node/state/chain_state.ts";
 import type { MemberList } from "../../node/state/members.ts";
 import type { Violation } from "../world/events.ts";
@@ -29,7 +30,7 @@ export class ChecksumChecker implements Checker {
   readonly #first = new Map<number, { readonly name: string; readonly sum: number }>();
 
   sent(name: string, message: PeerMessage): Violation | null {
-    if (message.type !== "sync" || message.hello?.checksum === undefined) return null;
+    if (!isSync(message, "heartbeat") || message.hello.checksum === undefined) return null;
     const { checksum, earlierChecksums = [] } = message.hello;
     for (const [instanceNumber, sum] of [...earlierChecksums, [checksum.instanceNumber, checksum.sum] as const]) {
       const first = this.#first.get(instanceNumber) ?? { name, sum };

@@ -1,4 +1,5 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import type { Effect } from "../../node/replica/ports.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import { type Member, OPEN_SEAT } from "../../node/state/members.ts";
@@ -15,7 +16,7 @@ export class VersionChecker implements Checker {
   constructor(readonly chain: TrueChain) {}
 
   sent(name: string, message: PeerMessage): null {
-    if (message.type !== "sync" || message.hello === undefined) return null;
+    if (!isSync(message, "heartbeat")) return null;
     const { memory, version } = message.hello;
     const versions = getOrInsert(this.#advertised, name, () => new Map<string | null, number>());
     if (version <= (versions.get(memory) ?? 1)) return null;

@@ -4,6 +4,7 @@ import { corrupted, isCorrupt } from "../checkers/divergence.ts";
 import type { Datagram } from "../world/datagram.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
 import type { Drill } from "./drill.ts";
+import { positionSync } from "../../node/protocol/sync.ts";
 
 const INSPECTOR = "inspector";
 const RULE = "a replica that differs from a majority withdraws until its state file is replaced, and no other does";
@@ -42,7 +43,7 @@ export function corruptOneReplica(drill: Drill): void {
     const request = { operation: "get", local: true, requestId: INSPECTOR, timeoutMs: intervalMs } as const;
     host.push({ kind: "request", from: INSPECTOR, request });
     const { clusterId } = victim!.state;
-    const message = { type: "sync", instanceNumber: 0, ...(clusterId && { clusterId }) } as const;
+    const message = { ...positionSync(0), ...(clusterId && { clusterId }) };
     host.push({ kind: "message", from: victim!.peers[0]!, message });
     driver.runUntil(() => false, intervalMs);
     if (hasRetired()) return;

@@ -1,5 +1,5 @@
 import { isStall } from "../../node/protocol/diagnostic.ts";
-import { flowOf } from "../../node/protocol/messages.ts";
+import { flowOf } from "../../node/protocol/sync.ts";
 import { STALL_MS } from "../../node/service/progress.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import type { Datagram } from "../world/datagram.ts";

@@ -2,6 +2,7 @@
 // its few writes.
 import type { Step } from "../../node/state/store/steps.ts";
 import type { Drill } from "./drill.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 
 /** An upper bound on the weight of a short new key, including its share of an instance's overhead. */
 const KEY_WEIGHT = 200;
@@ -34,8 +35,8 @@ export function catchUpUnderLoad(drill: Drill): void {
   const hasCaughtUp = () => drill.node(late)!.instanceNumber >= missed;
   let isPageSent = false;
   drill.inspect = ({ to, content }) => {
-    if (to !== late || content.kind !== "peer" || content.message.type !== "sync") return;
-    isPageSent ||= content.message.piece?.slice.page !== undefined;
+    if (to !== late || content.kind !== "peer" || !isSync(content.message, "piece")) return;
+    isPageSent ||= content.message.piece.slice.page !== undefined;
   };
   drill.step({ kind: "restart", node: late });
   for (let pages = 0; pages < MAX_PAGES; pages++) {

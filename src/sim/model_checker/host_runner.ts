@@ -1,5 +1,6 @@
 import type { EffectLoop } from "../../node/replica/effect_loop.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import { encodeState } from "../../node/replica/node_state.ts";
 import type { Effect, Input, Outside, Store } from "../../node/replica/ports.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
@@ -155,7 +156,7 @@ export class HostRunner {
     return {
       send: (to, message) => {
         // Heartbeats only matter for protocol upgrades, which the models do not cover.
-        if (!this.#isResuming && !("hello" in message)) this.#sent.push({ to, message });
+        if (!this.#isResuming && !isSync(message, "heartbeat")) this.#sent.push({ to, message });
       },
       respond: () => {},
       setTimer: () => {},

@@ -1,4 +1,5 @@
-import { flowOf, type PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { flowOf } from "../../node/protocol/sync.ts";
 import { type Datagram, sizeOf } from "./datagram.ts";
 
 /** A larger message needs TCP between hosts. */

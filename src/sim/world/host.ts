@@ -1,7 +1,8 @@
 import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/replica/clock.ts";
 import { EffectLoop } from "../../node/replica/effect_loop.ts";
-import { isFetch, type PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { isFetch } from "../../node/protocol/sync.ts";
 import { ChangeLog } from "../../node/replica/log/change_log.ts";
 import {
   checkInvariants,

@@ -1,4 +1,5 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import { decodeState } from "../../node/replica/node_state.ts";
 import type { Announcement } from "../../node/replica/ports.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
@@ -34,7 +35,7 @@ export class Observer {
   }
 
   sent(name: string, message: PeerMessage): void {
-    if (message.type === "sync" && message.flow !== undefined) return;
+    if (isSync(message, "flow")) return;
     if (message.type === "sync" && isCorrupt(this.hosts.get(name)!.node?.state.members.save())) return;
     if (message.clusterId === EARLIER_CLUSTER) return;
     this.#forgetIfCloned(name);

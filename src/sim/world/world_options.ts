@@ -1,4 +1,5 @@
-import { isFetch, isTransfer, type PeerMessage } from "../../node/protocol/messages.ts";
+import type { PeerMessage } from "../../node/protocol/messages.ts";
+import { isSync } from "../../node/protocol/sync.ts";
 import type { ApartChecker } from "../checkers/apart.ts";
 import type { Checker } from "../checkers/checker.ts";
 import type { TrueChain } from "../checkers/true_chain.ts";
@@ -43,9 +44,10 @@ export interface WorldOptions {
  * `slice` in a transfer.
  */
 export function typeOf(message: PeerMessage): string {
-  if (message.type === "sync" && message.hello !== undefined) return "hello";
-  if (message.type === "sync" && message.flow !== undefined) return Object.keys(message.flow)[0]!;
-  if (isTransfer(message)) return isFetch(message) ? "fetch" : "slice";
+  if (isSync(message, "heartbeat")) return "hello";
+  if (isSync(message, "flow")) return Object.keys(message.flow)[0]!;
+  if (isSync(message, "fetch")) return "fetch";
+  if (isSync(message, "piece")) return "slice";
   return message.type === "snapshot" && message.answers !== null ? "welcome" : message.type;
 }
 

@@ -1,6 +1,7 @@
 import { Reassembly } from "../../../src/node/flow/reassembly.ts";
 import { Random } from "../../../src/machine/random.ts";
-import { flowOf, type PeerMessage } from "../../../src/node/protocol/messages.ts";
+import type { PeerMessage } from "../../../src/node/protocol/messages.ts";
+import { flowOf } from "../../../src/node/protocol/sync.ts";
 import { toStreamText } from "../../../src/node/flow/stream_text.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { isChosen, SlowCluster } from "../../support/slow_cluster.ts";

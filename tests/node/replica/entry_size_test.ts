@@ -1,12 +1,12 @@
 // Entries grow on slow links. All rates are in virtual time, at a round trip of 100 ms unless a test says otherwise.
 import { FollowingNode, MasterNode } from "../../../src/mod.ts";
-import { flowOf } from "../../../src/node/protocol/messages.ts";
 import { jsonBytes, MAX_DATAGRAM_BYTES } from "../../../src/node/state/limits.ts";
 import { POSITIONS } from "../../../src/node/state/store/steps.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { longTest } from "../../permissions.ts";
 import { ClosedLoop } from "../../support/closed_loop.ts";
 import { type ClusterOptions, VirtualCluster } from "../../support/virtual_cluster.ts";
+import { flowOf } from "../../../src/node/protocol/sync.ts";
 
 const VALUE = "x".repeat(4000);
 /** Entries of the usual size carry this many such values a second. */

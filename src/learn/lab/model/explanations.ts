@@ -2,6 +2,7 @@
 import { compareProposalIds, formatProposalId, sameProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 import { listOf } from "./verdict.ts";
+import { isSync } from "../../../node/protocol/sync.ts";
 
 /** Returns what the message would do to its receiver now. */
 export function explainFlight({ from, to, message, drink }: Flight, { nodes, cuts }: Moment): string {
@@ -11,8 +12,10 @@ export function explainFlight({ from, to, message, drink }: Flight, { nodes, cut
   if (receiver.state === null) return `${to} is down, so it will be lost.`;
   if (receiver.trouble === "paused") return `${to} is paused: the message waits there.`;
   if (message.type === "sync") {
-    if (message.hello) return `With a hello, ${from} tells which protocol versions it knows.`;
-    if (message.decidedId) return `With this sync, ${from} tells ${to} what @${message.instanceNumber - 1} has chosen.`;
+    if (isSync(message, "heartbeat")) return `With a hello, ${from} tells which protocol versions it knows.`;
+    if (isSync(message, "decision")) {
+      return `With this sync, ${from} tells ${to} what @${message.instanceNumber - 1} has chosen.`;
+    }
     return `With a sync, ${from} says that it is at @${message.instanceNumber}, and asks whether it has missed anything.`;
   }
   if (message.type === "snapshot") {

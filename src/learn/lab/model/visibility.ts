@@ -1,6 +1,7 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
 import { describeMessage } from "../../../node/protocol/describe_messages.ts";
+import { isSync } from "../../../node/protocol/sync.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
@@ -45,8 +46,8 @@ export function isSeen(flight: Flight, moment: Moment, visibility: Visibility): 
   if (moment.cuts.has(`${from}>${to}`)) return false;
   if (!isCharted(flight, visibility)) return false;
   if (message.type === "join") return !receiver.isDown && !sender.hasVote;
-  if (message.type === "sync" && message.hello) return false;
-  if (message.type === "sync" && !message.decidedId) {
+  if (isSync(message, "heartbeat")) return false;
+  if (message.type === "sync" && !isSync(message, "decision")) {
     return !visibility.late && sender.instanceNumber < receiver.instanceNumber && !receiver.isDown;
   }
   const isBehind = receiver.instanceNumber < ("instanceNumber" in message ? message.instanceNumber : 0);
@@ -121,7 +122,7 @@ export function labelOf(
   // A sync also carries greetings and the like, which have names of their own.
   const [kind] = /^poll answer|^\w+/.exec(describeMessage(message))!;
   if (message.type !== "sync" || kind !== "sync") return [kind, ""];
-  if (!message.decidedId) return chain ? ["sync,", `is at @${message.instanceNumber}`] : [kind, ""];
+  if (!isSync(message, "decision")) return chain ? ["sync,", `is at @${message.instanceNumber}`] : [kind, ""];
   return ["sync,", `${chain ? `@${message.instanceNumber - 1} chose` : "chosen:"} ${topic ?? "other things"}`];
 }
 

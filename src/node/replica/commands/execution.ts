@@ -1,4 +1,5 @@
 import type { CommandRun } from "../../protocol/messages.ts";
+import { runSync } from "../../protocol/sync.ts";
 import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { isCommand } from "../../state/keyed/program.ts";
@@ -121,7 +122,7 @@ export class Execution {
     // Sharing a large output takes time too.
     const isSlow = tookMs >= SLOW_MS + Math.floor(outputBytes(run.outputs.at(-1)!) / USUAL_BYTES_PER_MS);
     this.#rememberRun(run, isSlow);
-    if (isSlow) tellPeers(this.node, { run });
+    if (isSlow) tellPeers(this.node, runSync(this.node.instanceNumber, run));
     return { ...run, reserves };
   }
 

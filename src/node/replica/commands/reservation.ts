@@ -5,6 +5,7 @@ import type { Context } from "../context.ts";
 import { fnv1a } from "../peers/checksum.ts";
 import { HOLDS } from "../pending_updates.ts";
 import { tellPeers } from "./time_limit.ts";
+import { positionSync, runSync } from "../../protocol/sync.ts";
 
 export const RESERVATION_ENDS = "reservation";
 export const RESERVATION_CHECK = "reservation check";
@@ -86,7 +87,7 @@ export class Reservation {
   check(): void {
     const { instanceNumber, out, peers, proposals } = this.node;
     if (proposals[HOLDS] !== this.isCommand) return;
-    if (proposals.size > 0) { for (const peer of peers) out.send(peer, { type: "sync", instanceNumber }); }
+    if (proposals.size > 0) { for (const peer of peers) out.send(peer, positionSync(instanceNumber)); }
     out.setTimer(RESERVATION_CHECK, CHECK_INTERVAL_MS);
   }
 
@@ -104,7 +105,7 @@ export class Reservation {
    */
   expire(): void {
     const { instanceNumber, state: { now } } = this.node;
-    if (this.#isOwn) tellPeers(this.node, { run: { instanceNumber, now, updates: [], outputs: [] } });
+    if (this.#isOwn) tellPeers(this.node, runSync(instanceNumber, { instanceNumber, now, updates: [], outputs: [] }));
     this.#isOwn = false;
     this.end();
   }

@@ -1,5 +1,6 @@
-import type { Overlong, SyncMessage } from "../../protocol/messages.ts";
+import type { Overlong } from "../../protocol/messages.ts";
 import { OPEN_ID, TCP_ID_SUFFIX } from "../../protocol/requests.ts";
+import { overlongSync, type Sync } from "../../protocol/sync.ts";
 import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
@@ -136,7 +137,7 @@ export class TimeLimit {
     const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong.text(name, this.#limitMs) };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
-    tellPeers(this.node, { overlong });
+    tellPeers(this.node, overlongSync(this.node.instanceNumber, overlong));
     return overlong.text;
   }
 
@@ -171,12 +172,8 @@ function captureOutcome<T>(run: () => T): () => T {
   }
 }
 
-/**
- * Broadcasts news about a call. Setting `decidedId` makes sure that only verified members of this cluster exchange the
- * message.
- */
-export function tellPeers(node: NodeView, news: Pick<SyncMessage, "run" | "overlong">): void {
-  const message = { type: "sync", instanceNumber: node.instanceNumber, decidedId: null, ...news } as const;
+/** Broadcasts news about a call, if the protocol version has such messages. */
+export function tellPeers(node: NodeView, message: Sync<"run"> | Sync<"overlong">): void {
   if (node.state.rules.carriesOutputs) { for (const peer of node.peers) node.out.send(peer, message); }
 }
 

@@ -1,17 +1,13 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import type { PeerMessage, PositionRequestMessage } from "../../protocol/messages.ts";
+import type { PeerMessage } from "../../protocol/messages.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
-import { RELEASE_PROBE } from "../../protocol/positions.ts";
+import { classifyPoll, CONTROL_PROBE, RELEASE_PROBE } from "../../protocol/positions.ts";
+import { isSync } from "../../protocol/sync.ts";
 import { answersProbe } from "./protocol_v1.ts";
 
 /** The number of requests to join after which a peer without a heartbeat is probed. The first five take 1.5 seconds. */
 const JOINS_BEFORE_PROBE = 6;
-/**
- * A poll with an extra key, which release 0.1 drops. A peer that answers only the other probe is therefore of that
- * release.
- */
-const CONTROL_PROBE: PositionRequestMessage = { ...RELEASE_PROBE, poll: RELEASE_PROBE.poll + 1, wantsTicket: false };
 /** How many probes a peer must answer, and no `CONTROL_PROBE`, before message loss is an unlikely explanation. */
 const ANSWERS_OF_V1 = 5;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
@@ -52,14 +48,15 @@ export class OutdatedPeers {
   heard(from: string, message: PeerMessage): void {
     if (message.type === "join" && message.for === undefined) {
       if (message.clusterId === undefined || this.#peers.has(from)) this.#heardJoin(from);
-    } else if (message.type === "sync" && message.hello !== undefined) {
+    } else if (isSync(message, "heartbeat")) {
       // Forget a peer that has joined, because another host may take its name later.
       if (message.clusterId !== undefined && message.hello.version >= this.#requiredVersion) this.#peers.delete(from);
       else this.#peer(from).version = message.hello.version;
-    } else if (message.type === "position" && message.poll >= RELEASE_PROBE.poll) {
+    } else if (message.type === "position" && classifyPoll(message) === "control probe") {
+      this.#peer(from).version ??= Infinity;
+    } else if (answersProbe(message)) {
       const peer = this.#peer(from);
-      if (!answersProbe(message)) peer.version ??= Infinity;
-      else if (peer.joins >= JOINS_BEFORE_PROBE && ++peer.answers >= ANSWERS_OF_V1) peer.version ??= 1;
+      if (peer.joins >= JOINS_BEFORE_PROBE && ++peer.answers >= ANSWERS_OF_V1) peer.version ??= 1;
     }
   }
 

@@ -1,7 +1,8 @@
 // Workarounds for peers of 0.1, which only speak protocol version 1. They send no `hello`, and log and drop every one
 // they receive.
 import type { Hello, PeerMessage, PositionMessage } from "../../protocol/messages.ts";
-import { RELEASE_PROBE } from "../../protocol/positions.ts";
+import { classifyPoll, RELEASE_PROBE } from "../../protocol/positions.ts";
+import { isSync } from "../../protocol/sync.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 
@@ -56,10 +57,10 @@ export class V1Peers {
   consumes(from: string, message: PeerMessage): boolean {
     switch (message.type) {
       case "sync":
-        if (message.hello !== undefined) this.#probed.delete(from);
+        if (isSync(message, "heartbeat")) this.#probed.delete(from);
         return false;
       case "position_request":
-        if (message.poll !== RELEASE_PROBE.poll || this.node.options.newestVersion === 1) return false;
+        if (classifyPoll(message) !== "release probe" || this.node.options.newestVersion === 1) return false;
         this.heartbeats.ask(from);
         return true;
       case "position":
@@ -91,5 +92,5 @@ export function isPrematureSnapshot(message: PeerMessage): boolean {
 }
 
 export function answersProbe(message: PeerMessage): boolean {
-  return message.type === "position" && message.poll === RELEASE_PROBE.poll;
+  return message.type === "position" && classifyPoll(message) === "release probe";
 }

@@ -3,6 +3,7 @@ import type { Entry } from "../../state/entry.ts";
 import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../protocol/messages.ts";
 import type { ClientAddress } from "../ports.ts";
 import type { ClientRequest } from "../../protocol/requests.ts";
+import { FOREIGN_REPLY_INSTANCE, helloOf } from "../../protocol/sync.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Context } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";
@@ -72,14 +73,15 @@ export class Identity {
       // An applicant that switches clusters may give up a seat, so invite it only if it is likely to be admitted here.
       const invites = type === "join" && (this.#hearsMajority || node.state.members.isVoter(from, message.memory));
       if (invites) node.sendSnapshot(from, message.memory);
-      // A peer that is not a member would never learn of the conflict. Instance 0 marks a reply, which gets none.
-      const isUninformed = type === "sync" && message.instanceNumber > 0 && !node.peers.includes(from);
+      // A peer that is not a member would never learn of the conflict.
+      const isUninformed = type === "sync" && message.instanceNumber !== FOREIGN_REPLY_INSTANCE &&
+        !node.peers.includes(from);
       if (isUninformed) node.out.send(from, this.reply);
       if (type === "sync") this.succession.hearForeign(from, theirs, message);
       node.out.drop(`${type}: of a cluster with another ID`);
     }
     const hasChain = type === "sync" && (theirs !== undefined || message.instanceNumber > 0);
-    if (own !== undefined && hasChain) this.#record(from, theirs, message.hello);
+    if (own !== undefined && hasChain) this.#record(from, theirs, helloOf(message));
     return false;
   }
 
@@ -89,7 +91,7 @@ export class Identity {
    * @internal
    */
   get reply(): SyncMessage {
-    return { type: "sync", instanceNumber: 0, ...this.succession.reply(this.#hearsMajority) };
+    return this.succession.reply(this.#hearsMajority);
   }
 
   /** Returns whether the snapshot makes this node turn to its cluster. */

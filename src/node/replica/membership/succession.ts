@@ -1,6 +1,7 @@
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
 import type { Hello, SyncMessage } from "../../protocol/messages.ts";
 import type { Predecessor, Successor } from "../../protocol/successor.ts";
+import { foreignReplySync, helloOf, isSync } from "../../protocol/sync.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
@@ -46,23 +47,29 @@ export class Succession {
   }
 
   /**
-   * Returns the fields of a reply to another cluster. A node that hears no majority claims no members, and so outranks
+   * Returns the reply to another cluster. A node that hears no majority claims no members, and so outranks
    * nobody.
    */
-  reply(hearsMajority: boolean): Pick<SyncMessage, "successor"> {
+  reply(hearsMajority: boolean): SyncMessage {
     const { predecessors, own: { address }, node: { peers } } = this;
     const members = hearsMajority ? peers.length + 1 : 0;
-    return predecessors.length === 0 ? {} : { successor: { predecessors, address, members } };
+    return foreignReplySync(predecessors.length === 0 ? undefined : { predecessors, address, members });
   }
 
   /** Handles a message from a node of another cluster. */
-  hearForeign(from: string, clusterId: string, { instanceNumber, hello, successor }: SyncMessage): void {
+  hearForeign(from: string, clusterId: string, message: SyncMessage): void {
     const recoveredAt = instanceOf(this.predecessors, clusterId);
     if (recoveredAt !== undefined) {
-      return this.#compare(from, instanceNumber + Number(!!hello?.progress?.acceptedId), recoveredAt);
+      return this.#compare(
+        from,
+        message.instanceNumber + Number(!!helloOf(message)?.progress?.acceptedId),
+        recoveredAt,
+      );
     }
+    if (!isSync(message, "successor")) return;
+    const { successor } = message;
     // A node that was never admitted has nothing to serve, and turns to the new cluster by itself.
-    if (successor === undefined || !this.own.wasMember || this.#hasEnded || !this.isPeer(from, successor)) return;
+    if (!this.own.wasMember || this.#hasEnded || !this.isPeer(from, successor)) return;
     const text = this.reasonToEnd(from, successor);
     if (text === null) return;
     this.#hasEnded = true;

@@ -1,6 +1,7 @@
 import { setBounded } from "../bounded_map.ts";
 import { LINKS } from "../links.ts";
 import type { Hello } from "../../protocol/messages.ts";
+import { heartbeatSync } from "../../protocol/sync.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { SaveTimes } from "./save_times.ts";
 import type { NodeView } from "../node_view.ts";
@@ -188,6 +189,6 @@ export class Heartbeats {
   #send(name: string, pauseMs: number, asks = false): void {
     const { instanceNumber, env, out } = this.node;
     this.#sent.set(name, { atMs: env.now(), pauseMs });
-    out.send(name, { type: "sync", instanceNumber, hello: { ...this.helloTo(name), ...(asks && { asks }) } });
+    out.send(name, heartbeatSync(instanceNumber, { ...this.helloTo(name), ...(asks && { asks }) }));
   }
 }

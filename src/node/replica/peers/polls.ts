@@ -1,4 +1,5 @@
 import type { Position, PositionMessage, PositionRequestMessage } from "../../protocol/messages.ts";
+import { POLL_START_RANGE } from "../../protocol/positions.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 import type { QuorumCheck } from "./quorum_check.ts";
 import { V1_PEERS } from "../compat/protocol_v1.ts";
@@ -51,7 +52,7 @@ export class Polls {
    */
   begin(answered: () => void, offset = 0): Poll {
     // Start at a random number, so that replies to polls from before a restart do not match.
-    if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * 2 ** 40);
+    if (this.#lastNumber === 0) this.#lastNumber = Math.floor(this.node.env.random() * POLL_START_RANGE);
     const answers = new Map<string, Position>();
     const poll: Poll = { number: offset + ++this.#lastNumber, answers, answered };
     this.#open.set(poll.number, poll);

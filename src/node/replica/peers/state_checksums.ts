@@ -1,5 +1,6 @@
 import type { Hello, PeerMessage, StateChecksum } from "../../protocol/messages.ts";
 import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { isSync } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
 import { checksumText, comparedState, fnv1a } from "./checksum.ts";
@@ -83,8 +84,7 @@ export class StateChecksums {
   /** Returns whether the message may be sent or received. An outvoted node exchanges only heartbeats and polls. */
   allows(message: PeerMessage): boolean {
     if (this.#outvotedAt === undefined) return true;
-    return message.type === "position" || message.type === "position_request" ||
-      (message.type === "sync" && message.hello !== undefined);
+    return message.type === "position" || message.type === "position_request" || isSync(message, "heartbeat");
   }
 
   /** Returns the heartbeat fields with the latest checksums, or with the verdict. */

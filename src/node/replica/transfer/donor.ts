@@ -4,6 +4,7 @@ import type { Contents } from "../../state/store/contents.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { Fetch, PeerMessage, Slice } from "../../protocol/messages.ts";
+import { pieceSync } from "../../protocol/sync.ts";
 
 /**
  * Cuts the store into slices for peers. It keeps nothing about a transfer, so any node can continue one.
@@ -45,7 +46,7 @@ export class Donor {
     const [slice, weight] = this.cut(contents, since ?? -1, cursor);
     // A full session table and a full slice do not fit in one message.
     if (weight <= node.sizes.slice && this.#isLastSlice(slice, cursor)) node.sendHead(from, answers, slice);
-    else node.out.send(from, { type: "sync", instanceNumber, piece: { slice, size: contents.digest } });
+    else node.out.send(from, pieceSync(instanceNumber, slice, contents.digest));
   }
 
   /**

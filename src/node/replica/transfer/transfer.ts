@@ -6,8 +6,9 @@ import type { Context } from "../context.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Bootstrap } from "../membership/bootstrap.ts";
 import type { Identity } from "../membership/identity.ts";
-import { isTransfer, type PeerMessage, type SnapshotMessage, type SyncMessage } from "../../protocol/messages.ts";
+import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
 import type { TransferReport } from "../../protocol/status_reports.ts";
+import { classifySync, fetchSync } from "../../protocol/sync.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
 import { isPrematureSnapshot } from "../compat/protocol_v1.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
@@ -98,7 +99,8 @@ export class Transfer {
    */
   allows(message: PeerMessage): boolean {
     if (this.#receiving?.timeouts !== 0 || message.type !== "sync") return true;
-    return isTransfer(message) || (message.hello ?? message.updates ?? message.decidedId) !== undefined;
+    const { kind } = classifySync(message);
+    return kind !== "position" && kind !== "successor";
   }
 
   /** Returns the snapshot to pass on, with all that is needed to install it; `null` if something is missing. */
@@ -236,7 +238,7 @@ export class Transfer {
     const { instanceNumber, out } = this.node;
     const { stage: { clusterId: of, upTo: since, cursor }, answers, waitMs } = receiving;
     receiving.donor = donor;
-    out.send(donor, { type: "sync", instanceNumber, fetch: { of, since, cursor, answers } });
+    out.send(donor, fetchSync(instanceNumber, { of, since, cursor, answers }));
     out.setTimer("fetch", waitMs);
   }
 

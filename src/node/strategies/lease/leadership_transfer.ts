@@ -3,6 +3,7 @@ import type { Chain } from "../../replica/chain.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
+import { UNTRACKED_POLL } from "../../protocol/positions.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Leasing } from "./master_lease.ts";
@@ -41,7 +42,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       if (!leaves || !this.isMaster) return;
       // Skip peers without a heartbeat: protocol version 1 has no tickets.
       for (const peer of this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer))) {
-        out.send(peer, { type: "position_request", poll: 0, wantsTicket: true });
+        out.send(peer, { type: "position_request", poll: UNTRACKED_POLL, wantsTicket: true });
       }
     }
 

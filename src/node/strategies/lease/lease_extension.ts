@@ -2,6 +2,7 @@ import type { Chain } from "../../replica/chain.ts";
 import type { Outbox, TimerName } from "../../replica/outbox.ts";
 import { POSITION_HEARD } from "../../replica/inbound.ts";
 import type { ChainMessage, PositionMessage } from "../../protocol/messages.ts";
+import { UNTRACKED_POLL } from "../../protocol/positions.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import type { Lease } from "./lease.ts";
@@ -91,7 +92,9 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
     #ask(names: readonly string[]): void {
       const extension = { instanceNumber: this.instanceNumber, number: this.#polls };
       // It leaves before the save, as an accept does. Nobody would confirm it after that accept.
-      for (const name of names) this.out.send(name, { type: "position_request", poll: 0, extension }, true);
+      for (const name of names) {
+        this.out.send(name, { type: "position_request", poll: UNTRACKED_POLL, extension }, true);
+      }
       this.expectReplies(names.filter((name) => name !== this.name));
       this.out.setTimer("extension", TIMEOUT_SHARE * this.lease.windowMs);
     }
@@ -100,7 +103,7 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
       if (message.extended === this.#polls) this.#unconfirmed.delete(from);
       const poll = this.#poll;
       // Late confirmations count too: in a latency spike, they arrive before the votes for the renewal that followed.
-      if (poll === null || message.poll !== 0 || !this.isMaster) return;
+      if (poll === null || message.poll !== UNTRACKED_POLL || !this.isMaster) return;
       if (message.extended === undefined) return this.#renewThroughChain();
       if (message.extended !== this.#polls || message.instanceNumber !== this.instanceNumber) return;
       if (this.state.members.isVoter(from, message.voter)) poll.missing.delete(from);

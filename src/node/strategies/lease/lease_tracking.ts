@@ -1,6 +1,7 @@
 import type { Chain } from "../../replica/chain.ts";
 import { CONFIRM_EXTENSION } from "../../replica/inbound.ts";
 import type { PositionRequestMessage, SnapshotMessage } from "../../protocol/messages.ts";
+import { UNTRACKED_POLL } from "../../protocol/positions.ts";
 import type { Constructor } from "../../../paxos/strategies/constructor.ts";
 import { Lease } from "./lease.ts";
 
@@ -26,7 +27,7 @@ export function LeaseTracking<B extends Constructor<Chain>>(Base: B): B & Constr
       const { lease, out, polls: { position } } = this;
       const holder = lease.holder(this.env.now());
       if (position.hasAccepted || holder?.node !== from || holder.windowMs === undefined) return false;
-      out.send(from, { type: "position", poll: 0, ...position, extended: extension.number });
+      out.send(from, { type: "position", poll: UNTRACKED_POLL, ...position, extended: extension.number });
       // The master counts from its first request, so a repetition need not delay its successor.
       const id = `${extension.instanceNumber} ${extension.number}`;
       if (id === this.#confirmed) return true;
