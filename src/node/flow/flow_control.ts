@@ -1,3 +1,26 @@
+// On a slow link, one large message would delay the votes and lease renewals behind it until they time out, and their
+// retransmissions would add to the queue. Flow control keeps that queue short. `Link` paces the chunks to one peer,
+// `Reassembly` joins them, and `LargeUpdates` sends updates ahead of their proposals. This file routes among them.
+//
+// Each peer is in one of two states:
+//
+// - Without a link: it gets every message as it is. Peers start here, and those before release 0.5 stay here.
+// - With a link: a message is first abridged, which replaces its large updates with IDs. If it still exceeds a packet,
+//   `#needsStream` decides whether it becomes a stream. Repetitions of a stream are dropped while it is on its way.
+//
+// A peer gets a link when it sends `has` or a flow message. It loses the link when `has` is missing where it is due
+// (see `reportsFlowControl`), or when a heartbeat without it names another program. A chain that runs at protocol
+// version 1 creates no links.
+//
+// An incoming message is reassembled, expanded and then passed to the node. If an accept or promise for this instance
+// or the next names an unknown update, it is held while the sender is asked for that update.
+//
+// Invariants:
+//
+// - The node sees no chunks or IDs. A rebuilt message is validated like one from the network.
+// - An entry or a slice arrives complete or not at all. Only a forward may lose updates, which its sender repeats.
+// - Otherwise, messages are only delayed, reordered or dropped, which Paxos tolerates. So none of this state is saved.
+// - At most one message is held for each peer.
 import { setBounded } from "../replica/bounded_map.ts";
 import type { Chain } from "../replica/chain.ts";
 import { type Links, SMALL_BYTES } from "../replica/links.ts";
@@ -15,8 +38,9 @@ import { classify, reportsFlowControl } from "./messages.ts";
 import { Reassembly } from "./reassembly.ts";
 import { fromStreamText, toStreamText } from "./stream_text.ts";
 
-/** The fraction of the window that an entry may fill, and the fraction above which a single update counts as large. */
+/** The fraction of the window that an entry may fill. */
 const ENTRY_SHARE = 0.9;
+/** The fraction of the window above which a single update counts as large. */
 const LARGE_SHARE = 0.5;
 /** Maximum number of messages of one kind that wait for a link. */
 const MAX_QUEUED = 8;
@@ -45,9 +69,6 @@ export interface FlowHost {
 /**
  * Keeps large messages from holding up small ones. It stands between a node and the network, and sees messages only
  * after the save.
- *
- * A message is sent as it is if it fits in a chunk and repeats no other. Otherwise it becomes a stream, and its
- * repetitions are dropped while that is on its way. Peers of earlier releases get every message as it is.
  */
 export class FlowControl implements Links {
   readonly #links = new Map<string, Link>();
@@ -60,8 +81,10 @@ export class FlowControl implements Links {
   readonly #lastUnstreamedKeys = new Map<string, string>();
   /** Each peer's latest message that names an update which has not arrived. */
   readonly #held = new Map<string, unknown>();
+  /** The last streamed message with its text, so that a broadcast is encoded once. */
   #lastStream: { readonly content: unknown; readonly text: string } | null = null;
   #reviewedInInstance = -1;
+  /** When the last chunk or probe was sent to any peer. */
   #activeAtMs = -Infinity;
   /**
    * When a chunk of a proposal with large outputs last arrived; `null` if none is arriving. A prepare meanwhile would
@@ -88,6 +111,7 @@ export class FlowControl implements Links {
     const { env, peers, quorumSize } = this.node;
     if (env.now() - this.#activeAtMs > MAX_CONGESTION_MS) return 0;
     const timesMs = peers.flatMap((name) => this.#links.get(name)?.roundTripMs(MAX_CONGESTION_MS) ?? []);
+    // This node is part of the quorum, so the slowest peer that it needs has the index `quorumSize - 2`.
     return timesMs.sort((a, b) => a - b)[quorumSize - 2] ?? 0;
   }
 

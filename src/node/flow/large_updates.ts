@@ -1,3 +1,26 @@
+// Sends each large update to the peers before it is proposed. Accepts and promises then name it by an ID, so they stay
+// small, and other writes and lease renewals are decided in the meantime.
+//
+// An update goes through these phases:
+//
+// - kept: it is only stored, as when it has arrived from a peer. `FlowControl.mayPropose` queues it once this node
+//   wants to propose it.
+// - queued: it waits until few enough updates are ahead of it (`MAX_AHEAD`). If the window grows meanwhile so that it
+//   is no longer large, it is released, and travels in its accept.
+// - sending: it is streamed to the peers that lack it, until a majority has it and the wait for the others is over.
+// - ready: it may be proposed. A peer's message that names it makes it ready from any phase (see `expand`).
+//
+// An update is needed while it is in this node's queue, its vote or its accept. Once it is not, its streams are
+// cancelled, it returns to kept unless it is ready, and it may be evicted.
+//
+// Invariants:
+//
+// - The node sees and saves only whole updates, so safety does not depend on who keeps one here.
+// - A needed update is not evicted.
+// - An ID always names the same content. A retry shares the first attempt's ID only if the two are equal.
+// - `holders` is a hint. A peer that has lost an update asks for it with `wants`.
+//
+// Source: Biely, Milosevic, Santos and Schiper, *S-Paxos*, SRDS 2012.
 import type { Chain } from "../replica/chain.ts";
 import { randomId } from "../replica/storage_id.ts";
 import { MAX_NAMED } from "../state/limits.ts";
@@ -5,27 +28,23 @@ import type { Update } from "../state/entry.ts";
 import type { Link } from "./link.ts";
 import { toStreamText } from "./stream_text.ts";
 
-/**
- * Undecided updates are sent until there are `MAX_AHEAD` of them and they fill as many windows. More would only delay
- * the votes. Updates below and above `BULK_BYTES` are counted separately, so that the largest ones do not hold up the
- * others.
- */
+/** Undecided updates are sent until there are this many and they fill as many windows. More would only delay votes. */
 const MAX_AHEAD = 2;
+/** Updates from this size on are counted separately for `MAX_AHEAD`, so that they do not hold up the others. */
 const BULK_BYTES = 100_000;
-/**
- * How long, and up to what total size, this node keeps updates for its peers, which may still propose one or fetch its
- * changes.
- */
+/** How long this node keeps an update for its peers, which may still propose it or fetch its changes. */
 const KEEP_MS = 30_000;
+/** Maximum total size of those updates, by whether this node has applied them. The newest are kept. */
 const MAX_KEPT_BYTES = { open: 32_000_000, applied: 6_000_000 };
 /**
- * A peer outside the majority would have to fetch the update again, so the proposal waits for it: for `SHORT_WAIT`
- * times as long as the majority took, or `MAX_WAIT` times once the peer has received `LONG_WAIT_SHARE` of it. Meanwhile
- * that peer has the whole uplink.
+ * A peer outside the majority would have to fetch the update again, so the proposal waits for it, until sending has
+ * taken this many times as long as the majority took. Meanwhile that peer has the whole uplink.
  */
-const LONG_WAIT_SHARE = 1 / 2;
 const SHORT_WAIT = 1.6;
+/** The same factor for a peer that is likely to finish. */
 const MAX_WAIT = 3;
+/** A peer counts as likely to finish once it has received this fraction of the update. */
+const LONG_WAIT_SHARE = 1 / 2;
 /**
  * A lower bound on the measured sending time. On a fast link, scheduling delays exceed the time that the update takes.
  */
@@ -42,18 +61,13 @@ export interface LargeUpdate {
   readonly holders: Set<string>;
   /** It is `ready` once a majority has it, or a peer has proposed or forwarded it. */
   phase: "kept" | "queued" | "sending" | "ready";
+  /** When it was recorded, or last entered the phase `sending`. */
   sinceMs: number;
   /** How long this node took to send it to a majority. */
   tookMs?: number | undefined;
 }
 
-/**
- * Sends each large update to the peers before it is proposed. Accepts and promises then name it by an ID, so they stay
- * small, and other writes and lease renewals are decided in the meantime. The node sees only whole updates, so safety
- * does not depend on who keeps one.
- *
- * Source: Biely, Milosevic, Santos and Schiper, *S-Paxos*, SRDS 2012.
- */
+/** The large updates that this node has, and the progress of sending them. */
 export class LargeUpdates {
   readonly #byId = new Map<string, LargeUpdate>();
   readonly #byTag = new Map<string, LargeUpdate>();

@@ -1,3 +1,27 @@
+// Delivers long texts to one peer without filling the queues on the way. Silence may only mean that the link is slow,
+// so a timeout sends an empty probe instead of more data. A chunk is repeated once a later one, or a probe, has
+// overtaken it. While TCP delivers nothing, chunks are small enough for UDP. So any message arrives wherever a vote
+// does.
+//
+// The number of timeouts in a row gives the state. Their effects add up, and any acknowledgment resets the count.
+//
+// - Healthy, at 0: nothing is overdue.
+// - Late, from 1: only probes are sent.
+// - TCP blocked, from `TCP_TIMEOUTS`: the link changes to UDP. It stays there, even when it is healthy again, until
+//   something that was sent over TCP is acknowledged.
+// - Silent, above `TCP_TIMEOUTS`: UDP has failed too, so proposals stop waiting for this peer.
+// - Down, from `DOWN_TIMEOUTS`: each timeout drops all streams but those of updates.
+//
+// A range of a stream moves from `unsent` to `#flights`, and back if it is lost.
+//
+// Invariants:
+//
+// - `#inFlight` is the total length of `#flights`, which may include chunks of cancelled streams.
+// - Text is sent only while `#inFlight` is below the window.
+// - A stream is complete only when the peer reports all of it. Acknowledgments for each chunk are not enough, because
+//   the peer may have restarted in between.
+//
+// Source: RFC 9002, section 6.
 import type { Ack, Chunk, StreamKind } from "../protocol/chunks.ts";
 import { MAX_DATAGRAM_BYTES } from "../state/limits.ts";
 import { Window } from "./window.ts";
@@ -8,16 +32,30 @@ export const PACKET_BYTES = 1080;
 const PACKET_UNITS = 820;
 /** Linux's default receive buffer holds about 90 full datagrams. */
 const MAX_UDP_WINDOW = 72 * PACKET_UNITS;
+/** Over TCP, a window is split into this many chunks, within the limits on their size. */
 const CHUNKS_PER_WINDOW = 4;
+/** The first timeout. It doubles with each further one in a row. */
 const MIN_TIMEOUT_MS = 200;
+/** The limit of that doubling, and of the round trip from which a timeout is computed. */
 const MAX_TIMEOUT_MS = 1000;
-/** After these numbers of timeouts in a row, TCP counts as blocked, and the peer as down. */
+/** A timeout lasts at least this many round trips. */
+const TIMEOUT_ROUND_TRIPS = 3;
+/** After this many timeouts in a row, TCP counts as blocked. */
 const TCP_TIMEOUTS = 2;
+/** After this many timeouts in a row, the peer counts as down. */
 const DOWN_TIMEOUTS = 5;
+/** A window that has not been used for this long is reset. */
 const IDLE_RESTART_MS = 3000;
+/** The window counts as used when at least this fraction of a full chunk is in flight. */
+const USED_CHUNK_SHARE = 1 / 2;
+/** The interval at which traffic causes a probe of TCP while that is blocked. */
 const TCP_PROBE_MS = 250;
 /** A chunk counts as lost once another is acknowledged that was sent more than a round trip plus this time after it. */
 const REORDER_MS = 10;
+/** The most bytes that a UTF-16 unit takes in UTF-8. */
+const MAX_BYTES_PER_UNIT = 3;
+/** A chunk that exceeds a packet is shortened by this many extra units, so that it fits after fewer attempts. */
+const TRIM_UNITS = 16;
 
 type Range = readonly [from: number, to: number];
 
@@ -38,6 +76,7 @@ interface Flight {
   readonly stream: Stream;
   readonly range: Range;
   readonly sentAtMs: number;
+  /** How much was unacknowledged when it was sent, including itself. */
   readonly inFlight: number;
 }
 
@@ -50,15 +89,7 @@ export interface LinkHost {
   sizeOf(chunk: Chunk): number;
 }
 
-/**
- * Sends streams to one peer, in chunks and within a window.
- *
- * Silence may only mean that the link is slow, so a timeout sends an empty probe. A chunk is repeated once a later one
- * has overtaken it. While TCP delivers nothing, chunks are small enough for UDP. So any message arrives wherever a vote
- * does.
- *
- * Source: RFC 9002, section 6.
- */
+/** Sends streams to one peer, in chunks and within a window. */
 export class Link {
   readonly window: Window = new Window();
   /** Oldest first. */
@@ -73,8 +104,11 @@ export class Link {
   #inFlight = 0;
   #usesTcp = true;
   #timeouts = 0;
+  /** When the current timeout began. */
   #waitsSinceMs = 0;
+  /** When TCP was last probed. */
   #probedAtMs = -Infinity;
+  /** When an acknowledgment last adjusted the window. */
   #measuredAtMs = -Infinity;
   #usedAtMs = -Infinity;
   #turn = 0;
@@ -181,7 +215,7 @@ export class Link {
       if (isOwn && from === offset && flight.sentAtMs === sentAtMs) {
         this.window.acknowledged(to - from, flight.inFlight, this.#queuedElsewhere(sentAtMs), nowMs - sentAtMs);
         this.#measuredAtMs = nowMs;
-        if (flight.inFlight >= this.chunkUnits / 2) this.#usedAtMs = nowMs;
+        if (flight.inFlight >= this.chunkUnits * USED_CHUNK_SHARE) this.#usedAtMs = nowMs;
       } else if (!isOwn || to > upTo || flight.sentAtMs > sentAtMs) {
         if (flight.sentAtMs >= lostBeforeMs) return true;
         flight.stream.unsent.unshift(flight.range);
@@ -210,7 +244,7 @@ export class Link {
   checkTimeout(): void {
     const nowMs = this.host.now();
     const backoffMs = Math.min(MIN_TIMEOUT_MS * 2 ** this.#timeouts, MAX_TIMEOUT_MS);
-    const limitMs = Math.max(backoffMs, Math.min(3 * this.window.roundTripMs, 3 * MAX_TIMEOUT_MS));
+    const limitMs = Math.max(backoffMs, TIMEOUT_ROUND_TRIPS * Math.min(this.window.roundTripMs, MAX_TIMEOUT_MS));
     if (!this.isActive || nowMs - this.#waitsSinceMs < limitMs) return;
     this.#waitsSinceMs = nowMs;
     if (++this.#timeouts >= TCP_TIMEOUTS) this.giveUpTcp();
@@ -268,8 +302,7 @@ export class Link {
       const chunk = { id, kind, length: text.length, offset, text: text.slice(offset, offset + units), sentAtMs, tcp };
       const excess = tcp ? 0 : this.host.sizeOf(chunk) - PACKET_BYTES;
       if (excess <= 0 || units === 1) return chunk;
-      // A UTF-16 unit takes up to three bytes.
-      units = Math.max(units - Math.ceil(excess / 3) - 16, 1);
+      units = Math.max(units - Math.ceil(excess / MAX_BYTES_PER_UNIT) - TRIM_UNITS, 1);
     }
   }
 }

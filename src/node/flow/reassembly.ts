@@ -1,8 +1,9 @@
 import { setBounded } from "../replica/bounded_map.ts";
 import type { Chunk, StreamKind } from "../protocol/chunks.ts";
 
-/** Limits on incomplete streams. Without a secret, anybody can send chunks. */
+/** Maximum number of incomplete streams. Without a secret, anybody can send chunks. */
 const MAX_STREAMS = 256;
+/** Their maximum total size in UTF-16 units, including `CHUNK_COST` for each chunk. */
 const MAX_UNITS = 16_000_000;
 /** What a chunk takes in memory besides its text. */
 const CHUNK_COST = 100;

@@ -7,8 +7,9 @@ export const MAX_SKIP_TO: number = 2 ** 41;
 /** How many instances a recovery skips if its copy is already ahead of the clock. */
 export const FALLBACK_GAP: number = 10_000_000;
 
-/** The starts of 2026 and 2034, in Unix milliseconds. */
+/** When the clock is at instance 0: the start of 2026, in Unix milliseconds. */
 const EPOCH_MS = 1_767_225_600_000;
+/** When the clock slows down: the start of 2034. */
 const SLOW_FROM_MS = 2_019_686_400_000;
 /**
  * The clock counts this many instances per millisecond until 2034, and then one, so that it stays below `MAX_SKIP_TO`

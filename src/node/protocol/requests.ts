@@ -67,8 +67,8 @@ export interface ListRequest extends Request<"list"> {
   /** Lists only the keys after this one. */
   readonly after?: string;
   /**
-   * Lists only the first key of each folder. A folder ends at the first separator after the prefix. That of `after` is
-   * skipped.
+   * Lists only the first key of each folder. A folder ends at the first separator after the prefix. The folder that
+   * contains `after` is skipped, so that no folder appears on two pages.
    */
   readonly separator?: string;
   /**

@@ -9,8 +9,9 @@ const TIMER = "group commit";
 
 /** Without a wait, a client that writes again at once is in one of this many consecutive entries. */
 const CYCLE_ENTRIES = 3;
-/** The numbers of clients for which waiting pays. Few clients care more about latency, and many fill entries anyway. */
+/** The fewest clients for which waiting pays. Fewer care more about latency. */
 const MIN_GROUP = 8;
+/** The most clients for which waiting pays. More fill the entries anyway. */
 const MAX_GROUP = 256;
 /** The share of the group that ends the wait, so that an occasional writer is not waited for. */
 const GROUP_SHARE = 31 / 32;

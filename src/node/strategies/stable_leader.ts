@@ -1,3 +1,30 @@
+// A leader without an election. Proposers that compete preempt each other, so a node that sees a peer propose forwards
+// its updates to that peer. The peer's promises then stay valid, and it can skip phase 1.
+//
+// A node is in one of three states:
+//
+// - Proposing: `forwardsTo()` is `null`, and the node proposes its updates itself. This is the state of the leader, and
+//   of every node in an idle cluster without `keepsLeader`.
+// - Following: `forwardsTo()` names a peer, and the node expects nothing from it.
+// - Waiting: it expects a decision from that peer. `#waitsSinceMs` is set, and the `forward` timer runs.
+//
+// Transitions:
+//
+// - Proposing to following: a peer's prepare or accept has the highest ID so far, or is for a later instance. That sets
+//   `#leader`, but `forwardsTo` decides each time whether forwarding is worth it.
+// - Following to waiting: the node forwards something, or would otherwise start phase 1.
+// - Waiting to following: one of its updates is chosen, or an instance is decided while it has nothing pending.
+// - Waiting to proposing: the timer expires while a decision is still needed. Without load, the node then forwards
+//   nothing until one of its updates is chosen, or it has none left.
+// - Following or waiting to proposing: the node sends an accept of its own.
+//
+// Invariants:
+//
+// - Safety does not depend on who leads. Nodes may disagree about that, and none of this state is saved.
+// - A node never follows itself.
+// - Forwarding leaves an update in its sender's queue, so a lost message or a dead leader only delays it.
+// - An update is forwarded only by a node that got it from a client, so it cannot circle among followers.
+// - `#forwardedAt` and `#changeForwardedAt` refer to the current `#leader`. A new one is sent everything again.
 import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
@@ -22,12 +49,12 @@ export interface Leading {
   forwardsTo(): string | null;
 }
 
-/**
- * A cluster is under load once this many entries with updates were chosen within `LOAD_WINDOW_MS`, plus their round
- * trips.
- */
+/** A cluster is under load once this many entries with updates were chosen within the load window. */
 const LOAD_ENTRIES = 4;
+/** The default length of that window on a network without delay. */
 const LOAD_WINDOW_MS = 400;
+/** The window grows by this many round trips for each entry, or a distant cluster could never be under load. */
+const ROUND_TRIPS_PER_ENTRY = 3;
 /** A forwarded update that is still pending after this many instances was probably lost. */
 const RESEND_INSTANCES = 4;
 /**
@@ -37,6 +64,18 @@ const RESEND_INSTANCES = 4;
 const TAKEOVER_RESENDS = 8;
 /** The longest wait for a forwarded update, in the same unit. */
 const FORWARD_RESENDS = 5;
+/** The wait for a takeover is randomly longer by up to this fraction, so that the followers do not start together. */
+const TAKEOVER_JITTER = 1 / 4;
+/** The shortest wait for a forwarded update, as a multiple of `backoffMinMs`. */
+const FORWARD_BACKOFFS = 2;
+/** What a busy leader adds to that wait, in round trips and multiples of the longest recent wait. */
+const BUSY_WAIT = { roundTrips: 4, usualWaits: 3 };
+/** What an idle leader adds to it. Such a leader sends its accept at once, or after the save that it is in. */
+const IDLE_WAIT = { roundTrips: 2, saves: 2 };
+/** The follower's saves add to it too: it hears nothing meanwhile, and may vote twice before its update is chosen. */
+const OWN_SAVES = 2;
+/** Each wait shrinks the longest recent one by this factor, so an outlier is halved after about 35 waits. */
+const USUAL_WAIT_DECAY = 0.98;
 
 /**
  * Multi-Paxos without a lease. Under load, the latest proposer skips phase 1, and the other nodes forward their updates
@@ -51,6 +90,7 @@ const FORWARD_RESENDS = 5;
 export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B): B & Constructor<Leading> {
   return class StableLeader extends GroupCommit(DistinguishedLearner(SingleRoundTrip(Base), true)) implements Leading {
     declare readonly out: Outbox<TimerName>;
+    /** When the latest entries with updates were chosen, oldest first. */
     #chosenAtMs: number[] = new Array(LOAD_ENTRIES).fill(-Infinity);
     /** The peer that has proposed most recently; `null` if that is this node, or if the peer took too long. */
     #leader: string | null = null;
@@ -58,7 +98,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
     #forwardedAt = new WeakMap<Update, number>();
     /** The instance in which an operator's change was last forwarded; `null` if none waits. */
     #changeForwardedAt: number | null = null;
+    /** When the current wait for the leader began; `null` if there is none. */
     #waitsSinceMs: number | null = null;
+    /** The instance in which it began. */
     #waitsSinceInstance = 0;
     /** Whether a wait for the leader has timed out, and no update of this node has been chosen since. */
     #hasTimedOut = false;
@@ -75,7 +117,7 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     isUnderLoad(): boolean {
       const windowMs = (this.settings.loadWindowMs ?? LOAD_WINDOW_MS) +
-        3 * LOAD_ENTRIES * this.heartbeats.roundTrips.quorumMs;
+        ROUND_TRIPS_PER_ENTRY * LOAD_ENTRIES * this.heartbeats.roundTrips.quorumMs;
       // A leader that skips phase 1 would starve nodes that cannot forward.
       return this.state.rules.forwardsUpdates && this.env.now() - this.#chosenAtMs[0]! < windowMs;
     }
@@ -200,18 +242,16 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
 
     #setForwardTimer(): void {
       const { heartbeats, out, roundTripMs, resendMs, settings: { backoffMinMs } } = this;
-      // An idle leader sends its accept at once, or after the save that it is in.
       const leaderMs = this.isUnderLoad()
-        ? 4 * roundTripMs + 3 * this.#usualWaitMs
-        : 2 * roundTripMs + 2 * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
-      // This node hears nothing while it saves, and may have to vote twice before its update is chosen.
-      const ownMs = 2 * (heartbeats.saveTimes.ownMs ?? 0);
-      out.setTimer("forward", Math.min(2 * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs) + ownMs);
+        ? BUSY_WAIT.roundTrips * roundTripMs + BUSY_WAIT.usualWaits * this.#usualWaitMs
+        : IDLE_WAIT.roundTrips * roundTripMs + IDLE_WAIT.saves * (heartbeats.of(this.#leader!)?.saveMs ?? 0);
+      const ownMs = OWN_SAVES * (heartbeats.saveTimes.ownMs ?? 0);
+      out.setTimer("forward", Math.min(FORWARD_BACKOFFS * backoffMinMs + leaderMs, FORWARD_RESENDS * resendMs) + ownMs);
     }
 
     #stopWaiting(): void {
       if (this.#waitsSinceMs === null) return;
-      this.#usualWaitMs = Math.max(this.env.now() - this.#waitsSinceMs, 0.98 * this.#usualWaitMs);
+      this.#usualWaitMs = Math.max(this.env.now() - this.#waitsSinceMs, USUAL_WAIT_DECAY * this.#usualWaitMs);
       this.#waitsSinceMs = null;
       this.out.cancelTimer("forward");
     }
@@ -241,7 +281,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const isDue = this.#waitsSinceMs !== null && this.instanceNumber <= this.#waitsSinceInstance + 1;
       if (isDue && from === this.#leader && !this.isUnderLoad()) this.#setForwardTimer();
       const waitMs = Math.min(TAKEOVER_RESENDS * this.resendMs, this.settings.takeoverMs);
-      if (this.paxos.acceptor.acceptedId !== null) this.out.setTimer("takeover", waitMs * (1 + this.env.random() / 4));
+      if (this.paxos.acceptor.acceptedId !== null) {
+        this.out.setTimer("takeover", waitMs * (1 + this.env.random() * TAKEOVER_JITTER));
+      }
     }
 
     #receiveForwarded(from: string, { updates, removal, skipTo }: Sync<"forward">): void {

@@ -1,4 +1,29 @@
-// What a node knows about the lease, measured by its own clock. The safety of the chain does not depend on it.
+// What a node knows about the lease, measured by its own clock. The safety of the chain does not depend on it, but a
+// master's local reads do. Nodes never compare clocks: each one measures the same duration, and the master starts
+// first.
+//
+// The state consists of deadlines, so it also changes as time passes:
+//
+// - None: no lease is valid, and the node may vote for anyone.
+// - Unknown, until `waitUntilMs`: the node may have missed a grant, and votes for nobody.
+// - Held, until `known.untilMs`: it votes only for the holder.
+// - Master, until `masterUntilMs`: the lease is held by this node, which may also act on it.
+//
+// Transitions:
+//
+// - To unknown: `begin` after a restart during a lease, or `skipped` after a snapshot. A master stays master if the
+//   snapshot still names it, with a lease that is no shorter.
+// - Unknown to held or none: `hear` adopts a peer's view. Without one, the wait runs out.
+// - To held: `learn`. It leads to master instead if the lease is this node's, and `originate` preceded it in the same
+//   instance.
+// - Master to held, and held to none: the deadline passes. `age` brings the master's deadline closer after a suspend.
+//   `LeaseExtension` and `LeaseTracking` postpone the deadlines through `restore`.
+//
+// Invariants, with their rules in docs/internals/safety.md:
+//
+// - The master counts from a time before any node could learn the lease (L1), and stops `LEASE_MARGIN` early (L4).
+// - Being the holder does not make a node master. Without an `origin`, it cannot tell how old the lease is (L8).
+// - No deadline survives a restart. Only a duration is saved, for which the node then abstains (L3).
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Holder } from "../../state/entry.ts";
 import { LeaseGuard } from "../../replica/lease_guard.ts";

@@ -1,3 +1,15 @@
+// Keeps an idle cluster from writing to its disks for every renewal of the lease. A master is in one of three states:
+//
+// - Renewing: it renews through the chain. An entry with nothing but its renewal makes it idle.
+// - Idle: `#idleAt` is the current instance. When the next renewal is due, it starts a poll, unless that is likely to
+//   fail or `MAX_IDLE_MS` has passed. Any other entry, or a rival's prepare, returns it to renewing.
+// - Polling: `#poll` is set. Once every voter has confirmed, it moves its deadlines and is idle again. After a refusal,
+//   or a timeout at which a quorum has confirmed, it proposes a renewal. Without a quorum, it keeps asking.
+//
+// Invariants:
+//
+// - The master counts the extension from its first request, and each voter from its answer, so the master's ends first.
+// - A confirmation counts only for its own poll and instance, and only while this node is still master.
 import type { Chain } from "../../replica/chain.ts";
 import type { Outbox, TimerName } from "../../replica/outbox.ts";
 import { POSITION_HEARD } from "../../replica/inbound.ts";
@@ -26,9 +38,14 @@ export function LeaseExtension<B extends Constructor<Chain & { readonly lease: L
     #idleSinceMs = 0;
     /** Whether the lease may last longer than the chain says. */
     #isExtended = false;
+    /** The open poll: the time that it would add to the lease, and the voters that have yet to confirm it. */
     #poll: { readonly gainMs: number; readonly missing: Set<string> } | null = null;
+    /** The number of the latest extension, which its confirmations echo. */
     #polls = 0;
-    /** The peers that have not confirmed the latest poll, even after its instance. */
+    /**
+     * The peers that still owe a confirmation. Unlike `#poll`, this outlasts decisions: until they have confirmed a
+     * request, the master renews through the chain instead of waiting for them again.
+     */
     #unconfirmed = new Set<string>();
 
     override learn(entry: Entry): void {

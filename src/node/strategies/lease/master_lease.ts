@@ -1,3 +1,29 @@
+// The election and renewal of a master. An election is an ordinary instance whose entry has a `lease`, so Paxos picks
+// the winner. `Lease` keeps the deadlines, and this strategy acts on them.
+//
+// A node is in one of three states:
+//
+// - Follower: it may not vote for itself, as while another node holds the lease or the lease is unknown. It redirects
+//   clients to the master, if it knows one.
+// - Candidate: it may vote for itself, but is not master. Each time the `election` timer expires, it proposes a lease
+//   for itself. A rival's new proposal postpones the timer.
+// - Master: it proposes updates, and renews the lease when that is due.
+//
+// Transitions:
+//
+// - Follower to candidate: the lease, or the wait for an unknown one, ends.
+// - Candidate to master: the lease that it has proposed is chosen. If it had to adopt an old lease for itself in phase
+//   1, it stays a candidate and proposes a new one at once.
+// - Candidate or master to follower: another node's lease is chosen, or this node loses its vote.
+// - Master to candidate: its time runs out before a renewal succeeds.
+// - Follower to master: the master hands over its lease (`LeadershipTransfer`).
+//
+// Invariants:
+//
+// - `isMaster` reads the clocks on every call, so a late timer cannot prolong a lease. `#wasMaster` and `#lastHolder`
+//   serve only to report changes.
+// - Only a master puts updates into a new entry. A candidate may still have to finish an entry that has some.
+// - `tendLease` runs after every decision and snapshot, and keeps the `lease` timer set for the next deadline.
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
 import { sameProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
@@ -22,15 +48,20 @@ export interface Leasing {
   tendLease(): void;
 }
 
-/**
- * Candidates delay randomly to avoid duels, by at most this fraction of the lease and at most `MAX_ELECTION_SPREAD_MS`.
- */
+/** Candidates delay randomly to avoid duels, by at most this fraction of the lease. */
 const ELECTION_SPREAD = 1 / 4;
+/** The limit of that delay for a long lease. */
 const MAX_ELECTION_SPREAD_MS = 100;
-/** How long a node waits after it has voted for another candidate, in milliseconds. */
+/** The fraction of the lease that a candidate gets to win, before this node tries again. Jitter may double it. */
+const CANDIDACY_SHARE = 1 / 2;
+/** The limit of that time for a long lease, before jitter. */
 const MAX_CANDIDACY_MS = 500;
 /** The minimum wait for another candidate, in round trips: two for the election and one to learn the result. */
 const CANDIDACY_ROUND_TRIPS = 3;
+/** An entry that is proposed anyway carries a renewal that is due within this many round trips. */
+const EARLY_RENEWAL_ROUND_TRIPS = 3;
+/** The time that may pass between the readings of the two clocks. A smaller change does not count as a suspend. */
+const CLOCK_TOLERANCE_MS = 1;
 
 /**
  * Elects one master at a time. Only the master proposes updates, in a single round trip.
@@ -47,6 +78,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     #wasMaster = false;
     #lastHolder: Holder | null = null;
     #isCandidate = false;
+    /** The deadline for which the `lease` timer is set; `null` if it is not running. */
     #timerAtMs: number | null = null;
     /** The last observed `nowAtLatest() - now()`. An increase indicates a suspend. */
     #aheadMs = 0;
@@ -62,8 +94,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
       const nowMs = this.env.now();
       const aheadMs = (this.env.nowAtLatest?.() ?? nowMs) - nowMs;
       const sleptMs = aheadMs - this.#aheadMs;
-      // Up to a millisecond may pass between the two clock readings.
-      if (Math.abs(sleptMs) < 1) return;
+      if (Math.abs(sleptMs) < CLOCK_TOLERANCE_MS) return;
       this.#aheadMs = aheadMs;
       if (sleptMs > 0) this.lease.age(sleptMs);
     }
@@ -82,7 +113,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     override nextEntry(): Entry | null {
       const entry = super.nextEntry();
       // Piggyback the renewal on an update slightly early, because an instance of its own would delay the next update.
-      const earlyMs = entry === null ? 0 : 3 * this.heartbeats.roundTrips.quorumMs;
+      const earlyMs = entry === null ? 0 : EARLY_RENEWAL_ROUND_TRIPS * this.heartbeats.roundTrips.quorumMs;
       if (this.isMaster && !this.lease.isRenewalDue(this.env.now() + earlyMs)) return entry;
       const { updates, ...rest } = entry ?? {};
       const self = { node: this.name, memory: this.voter.storageId };
@@ -199,7 +230,7 @@ export function MasterLease<B extends Constructor<Chain>>(Base: B): B & Construc
     #deferElection(): void {
       if (!this.#isCandidate) return;
       const delayMs = Math.max(
-        Math.min(this.lease.windowMs / 2, MAX_CANDIDACY_MS),
+        Math.min(this.lease.windowMs * CANDIDACY_SHARE, MAX_CANDIDACY_MS),
         CANDIDACY_ROUND_TRIPS * this.heartbeats.roundTrips.quorumMs,
       );
       this.out.setTimer("election", delayMs * (1 + this.env.random()));

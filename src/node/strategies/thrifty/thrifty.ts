@@ -1,3 +1,24 @@
+// A decision needs only a quorum, so the other followers can vote later, for many instances with one save. This
+// strategy filters the node's effects: the chain still broadcasts, and some copies are held back.
+//
+// Under load, each voting peer is in one of two states:
+//
+// - In the quorum: it is sent everything at once. A peer enters `#quorum` with a vote or an answer that was still
+//   needed, and displaces the peer whose last such answer is oldest.
+// - Spare: its polls may be held, and also its accepts if its latest vote had `mayLag`.
+//
+// A peer's held messages are released when one for it cannot be held, as at a limit, when the load ends, or when the
+// timer expires. That timer has three states (`#timed`):
+//
+// - A held message still lacks answers: the quorum has `HEDGE_MS` and a round trip to give them.
+// - "idle": only decided accepts are held. They wait `IDLE_MS` for the next one.
+// - `null`: nothing is held.
+//
+// Invariants:
+//
+// - The messages to one peer keep their order. Only polls that have ended are dropped.
+// - The timer runs whenever something is held, so a failure in the quorum only delays a decision.
+// - A retransmitted accept is never held, nor is one with a lease or a membership change.
 import type { Chain } from "../../replica/chain.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import type { Effect, Input } from "../../replica/ports.ts";
@@ -19,11 +40,14 @@ const HEDGE_MS = 3;
 const IDLE_MS = 6;
 /** The longest time without a message to a spare peer, so that it stays close and can prove to be the faster one. */
 const MAX_LAG_MS = 25;
+/** A second limit on that time, as a fraction of the shortest retransmission timeout. */
+const MAX_LAG_SHARE = 1 / 2;
 
 type Send = Extract<Effect, { kind: "send" }>;
 
-/** What may be held for one peer. It arrives as a burst, which must fit in the peer's receive buffer. */
+/** Maximum number of messages held for one peer. They arrive as a burst, which must fit in its receive buffer. */
 const MAX_COUNT = 24;
+/** Maximum total size of their updates, for the same reason. */
 const MAX_BYTES = 64_000;
 
 /** The accepts and polls that one peer has not been sent yet, oldest first. */
@@ -67,6 +91,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
     #quorum: readonly string[] = [];
     /** What the timer is set for. */
     #timed: Send | "idle" | null = null;
+    /** Whether the timer has expired since the last `takeEffects`. */
     #hasTimedOut = false;
 
     override step(input: Input): void {
@@ -136,7 +161,7 @@ export function Thrifty<B extends Constructor<Chain>>(Base: B): B {
     #holds(send: Send, held: HeldRequests, nowMs: number): boolean {
       if (this.#quorum.includes(send.to) || this.#quorum.length < this.quorumSize - 1) return false;
       const { message, beforeSave } = send;
-      const sinceMs = nowMs - Math.min(MAX_LAG_MS, this.settings.retransmitMinMs / 2);
+      const sinceMs = nowMs - Math.min(MAX_LAG_MS, this.settings.retransmitMinMs * MAX_LAG_SHARE);
       if (message.type === "position_request") {
         // A follower's read may need a decision that only the leader knows.
         const isFollowing = (this.paxos.acceptor.acceptedId?.node ?? this.name) !== this.name;
