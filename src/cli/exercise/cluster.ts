@@ -11,7 +11,7 @@ import {
 } from "../../learn/exercises/exercise_chain.ts";
 import { compose, WITH_LEASE, WITH_SKIPPING } from "../../learn/exercises/parts.ts";
 import type { Message } from "../../learn/exercises/run.ts";
-import { describeEffect, describeMessage } from "../../learn/exercises/wording.ts";
+import { describeMessage, noteOf } from "../../learn/exercises/wording.ts";
 import { openSocket, receiveAll } from "../../system/net/datagram_socket.ts";
 import { ConfigurationError, isNamed, NetworkError, StateError, UsageError } from "../../system/platform/errors.ts";
 import { dirname, join } from "../../system/platform/paths.ts";
@@ -107,7 +107,7 @@ export const serve: Command = command({
       respond: (client, response) => send(Number(client), response),
       setTimer: (timer, delayMs, fire) => timers.set(timer, delayMs, () => guarded(fire)),
       cancelTimer: (timer) => timers.cancel(timer),
-      announce: (effect: BaseEffect) => say(`${name} ${describeEffect(effect)}`),
+      announce: (effect: BaseEffect) => say(`${name} ${noteOf(effect).text}`),
       stopped() {},
     });
     say(`${name} runs ${answers.map(({ path }) => path).join(", ")}`);

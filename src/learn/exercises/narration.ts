@@ -1,6 +1,6 @@
 // Tells a failed run as a short story.
 import type { Failure } from "./goal.ts";
-import type { Run, RunEvent } from "./run.ts";
+import type { Note, Run, RunEvent } from "./run.ts";
 import type { Story, StoryEvent } from "./story.ts";
 import { describeMessage, describeSending, describeTime } from "./wording.ts";
 
@@ -43,8 +43,8 @@ function effectOf({ sent, notes, instanceNumber = Infinity }: RunEvent, hasSyncs
     said.filter((message) => (message.instanceNumber > instanceNumber) === isLater).map(describeSending)
   );
   // List the answer to a client last. It may be sent before the decision is announced, which waits for a save.
-  const isAnswer = (note: string) => Number(note.startsWith("answers"));
-  const phases = [early!, notes.toSorted((a, b) => isAnswer(a) - isAnswer(b)), later!];
+  const isAnswer = ({ kind }: Note) => Number(kind === "answer");
+  const phases = [early!, notes.toSorted((a, b) => isAnswer(a) - isAnswer(b)).map(({ text }) => text), later!];
   return phases.flatMap((phase) => [...new Set(phase)]).join(", ");
 }
 

@@ -141,7 +141,7 @@ export class Referee {
   #choose(instanceNumber: number, proposal: Proposal, event: RunEvent): void {
     const first = this.chosen.get(instanceNumber);
     if (first !== undefined && isSame(first.value, proposal.value)) return;
-    event.notes.push(`${describeEntry(proposal.value)} is now chosen`);
+    event.notes.push({ text: `${describeEntry(proposal.value)} is now chosen` });
     if (first === undefined) return void this.chosen.set(instanceNumber, proposal);
     const text = `Instance ${instanceNumber} chose two values: ${tally(first)}, and ${tally(proposal)}.`;
     this.violate(text, event, { hasTwoValues: true });

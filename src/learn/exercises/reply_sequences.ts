@@ -78,7 +78,7 @@ function failureOf(
   error: unknown,
 ): Failure {
   run.events.push(...replies.map(({ from, message }, index): RunEvent => {
-    const notes = printed[index]?.map((line) => `prints: ${line}`) ?? [];
+    const notes = printed[index]?.map((line) => ({ text: `prints: ${line}` })) ?? [];
     const place = { index, atMs: index, node: "A", sent: [], notes };
     return from === "A"
       ? { ...place, kind: "note", label: `prepares and promises ${formatProposalId(message.proposalId)}` }

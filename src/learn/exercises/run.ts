@@ -21,9 +21,14 @@ export type RunEvent = Occurrence & {
   readonly instanceNumber?: number | undefined;
   /** What the node sent in response, also to itself. A broadcast appears once. */
   readonly sent: Message[];
-  /** Its other consequences, in words. */
-  readonly notes: string[];
+  /** Its other consequences. */
+  readonly notes: Note[];
 };
+
+/** A consequence of an event. Only those that a goal or a story looks for have a kind. */
+export type Note =
+  | { readonly kind: "chosen"; readonly text: string; readonly entry: Entry }
+  | { readonly kind?: "caught_up" | "answer"; readonly text: string };
 
 export interface Request {
   readonly value: string;

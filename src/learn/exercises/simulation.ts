@@ -8,7 +8,8 @@ import type { NodeClass } from "./parts.ts";
 import { MASTER, type MessageStep, type OutageStep, type Plan, type RequestStep } from "./plan.ts";
 import { Referee } from "./referee.ts";
 import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } from "./run.ts";
-import { describeEffect, describeEntry, describeTime, MARKS } from "./wording.ts";
+import { describeEntry, describeTime, MARKS, noteOf } from "./wording.ts";
+import { InvariantViolation } from "../../paxos/chain/invariant.ts";
 
 /** The limits of one run: about ten times what the longest plan takes with the shipped strategies. */
 const MAX_EVENTS = 20_000;
@@ -123,13 +124,13 @@ export class Simulation implements Run {
       }
       this.#checkMasters();
     } catch (error) {
-      // The chain's own checks catch some wrong votes before the referee sees them.
-      const [, rule] = error instanceof Error && /^invariant violated: (.*?)\. /.exec(error.message) || [];
       if (error instanceof Miscount) this.#referee.miscounted(error, this.events);
-      else if (rule === undefined) this.thrown = { error };
-      else this.#referee.violate(`The chain stopped ${name}, which broke this rule: ${rule}.`, event);
+      else if (error instanceof InvariantViolation) {
+        // The chain's own checks catch some wrong votes before the referee sees them.
+        this.#referee.violate(`The chain stopped ${name}, which broke this rule: ${error.rule}.`, event);
+      } else this.thrown = { error };
     }
-    for (const line of this.candidate.takeOutput()) event.notes.push(`prints: ${line}`);
+    for (const line of this.candidate.takeOutput()) event.notes.push({ text: `prints: ${line}` });
     if (this.events.length < MAX_EVENTS && this.sendings.length < MAX_EVENTS && this.work < MAX_WORK) return;
     const activity = `${this.events.length} events and ${this.sendings.length} messages`;
     const text = `The nodes never come to rest: ${activity} in ${describeTime(this.nowMs)}.`;
@@ -215,7 +216,7 @@ export class Simulation implements Run {
         if (response.result !== "chosen") return void (request.isAbandoned = true);
         request.tookMs = this.nowMs - request.atMs;
         this.#answeredInstances = Math.max(this.#answeredInstances, response.instanceNumber + 1);
-        this.#currentEvent.notes.push("answers its client");
+        this.#currentEvent.notes.push({ kind: "answer", text: "answers its client" });
       },
       setTimer: (timer, delayMs, fire) => {
         timers.set(timer, fire);
@@ -226,7 +227,7 @@ export class Simulation implements Run {
         });
       },
       cancelTimer: (timer) => void timers.delete(timer),
-      announce: (effect) => void this.#currentEvent.notes.push(describeEffect(effect)),
+      announce: (effect) => void this.#currentEvent.notes.push(noteOf(effect)),
       stopped() {},
     };
   }
@@ -272,7 +273,7 @@ export class Simulation implements Run {
     if (node !== (last?.node ?? null)) {
       this.masters.push({ node, event });
       const [name, verb] = node === null ? [last!.node, "is no longer master"] : [node, "is master"];
-      if (event.kind !== "crash") event.notes.push(name === event.node ? verb : `${name} ${verb}`);
+      if (event.kind !== "crash") event.notes.push({ text: name === event.node ? verb : `${name} ${verb}` });
     }
     if (masters.length > 1) {
       return this.#referee.violate(`${masters.join(" and ")} are both master at ${Math.round(this.nowMs)} ms.`, event);

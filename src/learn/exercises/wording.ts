@@ -2,7 +2,7 @@
 import type { BaseEffect } from "../../paxos/chain/ports.ts";
 import { formatProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Entry } from "./exercise_chain.ts";
-import type { Message } from "./run.ts";
+import type { Message, Note } from "./run.ts";
 
 /** How a story marks the beginning and the end of an outage. */
 export const MARKS = {
@@ -11,9 +11,9 @@ export const MARKS = {
   "late timers": ["timers are held up", "timers run again"],
 } as const;
 
-export function describeEntry(entry: Entry | null): string {
+export function describeEntry(entry: Entry | null, leaseLabel = "a lease for"): string {
   if (typeof entry === "string") return entry === "" ? '""' : entry;
-  return typeof entry?.master === "string" ? `a lease for ${entry.master}` : `${JSON.stringify(entry)}`;
+  return typeof entry?.master === "string" ? `${leaseLabel} ${entry.master}` : `${JSON.stringify(entry)}`;
 }
 
 /** Returns a text such as "accept 1.A tea @0". */
@@ -22,7 +22,7 @@ export function describeMessage(message: Message): string {
   if (!("proposalId" in message)) return `${message.type}${place}`;
   const head = `${message.type} ${formatProposalId(message.proposalId)}`;
   if (message.type === "accept") {
-    return `${head} ${describeEntry(message.value).replace(/^a lease for/, "lease")}${place}`;
+    return `${head} ${describeEntry(message.value, "lease")}${place}`;
   }
   return `${head}${place}`;
 }
@@ -48,11 +48,11 @@ export function describeSending(message: Message): string {
 }
 
 /** Returns what a node reports about itself, such as "learns tea @0". */
-export function describeEffect(effect: BaseEffect): string {
-  const { kind, entry, instanceNumber, reason } = effect as BaseEffect & Record<string, unknown>;
-  if (kind === "chosen") return `learns ${describeEntry(entry as Entry)} @${instanceNumber}`;
-  if (kind === "caught_up") return `catches up to instance ${instanceNumber}`;
-  return kind === "dropped" ? `drops a message (${reason})` : kind;
+export function noteOf(effect: BaseEffect): Note {
+  const { kind, entry, instanceNumber, reason } = effect as BaseEffect & Record<string, unknown> & { entry: Entry };
+  if (kind === "chosen") return { kind, entry, text: `learns ${describeEntry(entry)} @${instanceNumber}` };
+  if (kind === "caught_up") return { kind, text: `catches up to instance ${instanceNumber}` };
+  return { text: kind === "dropped" ? `drops a message (${reason})` : kind };
 }
 
 type Vote = Pick<Message & { type: "promise" }, "acceptedId" | "acceptedValue">;

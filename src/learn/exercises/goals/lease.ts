@@ -127,7 +127,9 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
   // Leave a stale read as it is: it has its own hint, and involves only one master.
   if (violation.hint !== undefined) return violation;
   const learning = (holder: string) => (event: RunEvent) =>
-    event.notes.some((note) => note.startsWith(`learns a lease for ${holder}`));
+    event.notes.some((note) =>
+      note.kind === "chosen" && typeof note.entry === "object" && note.entry?.master === holder
+    );
   // After a pause, the node with the older lease may be the second to become master.
   const [learned, newer] = masters.slice(-2)
     .flatMap(({ node }) => events.findLast((event) => event.node === node && learning(node)(event)) ?? [])
@@ -137,7 +139,7 @@ function explainOverlap({ masters, events }: Run, violation: Problem): Problem {
   const next = newer.node;
   let proposed = learned;
   while (proposed.kind === "message") proposed = events[proposed.sentBy]!;
-  const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.startsWith("catches up"));
+  const isSnapshot = (event: RunEvent) => event.notes.some((note) => note.kind === "caught_up");
   const heard = events.findLast((event) =>
     event.node === next && (event.kind === "restart" || isSnapshot(event) || learning(old)(event))
   );

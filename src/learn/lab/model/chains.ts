@@ -75,7 +75,7 @@ function cellOf({ reached, known, drink: held, isDown, was, disk }: NodeView, co
     return { state: "learned", text: drink ?? column.lease ?? "other", drink };
   }
   // For a node that is down, show its vote only if that is on its disk.
-  const vote = isDown ? (disk.text.includes(`${was} `) ? was : null) : held?.chosenBy === null ? held.value : null;
+  const vote = isDown ? (disk.vote === was ? was : null) : held?.chosenBy === null ? held.value : null;
   if (reached === column.first && vote !== null) return { state: "accepted", text: vote, drink: vote };
   return { state: reached !== null && column.first < front ? "missing" : "open", text: "", drink: null };
 }

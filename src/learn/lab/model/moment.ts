@@ -41,6 +41,8 @@ export interface Tally {
 export interface DiskView {
   /** In words, such as "promised 1.C, tea 1.A". */
   readonly text: string;
+  /** The value that the disk holds as accepted, and not yet as chosen. */
+  readonly vote?: string;
   /** The content that is being saved; `null` if there is none. */
   readonly writing: string | null;
 }

@@ -94,28 +94,36 @@ function idIn({ acceptor: { promisedId } }: NodeState): string | null {
 
 function diskOf(host: Host): DiskView {
   const { disk, node, options } = host;
-  const durable = disk.rotten ? "damaged" : disk.durable === null ? "empty" : textOf(host.copyOfDisk!);
+  const durable = disk.rotten
+    ? { text: "damaged" }
+    : disk.durable === null
+    ? { text: "empty" }
+    : contentOf(host.copyOfDisk!);
   // A node takes no step while it saves, so its current state is the one being written.
-  const writing = disk.writing && textOf(options.logsChanges ? JSON.stringify(wholeStateOf(node!)) : disk.writing.text);
-  return { text: durable, writing: writing === durable ? null : writing };
+  const writing = disk.writing &&
+    contentOf(options.logsChanges ? JSON.stringify(wholeStateOf(node!)) : disk.writing.text).text;
+  return { ...durable, writing: writing === durable.text ? null : writing };
 }
 
-const texts = new Map<string, string>();
+type DiskContent = Omit<DiskView, "writing">;
+
+const contents = new Map<string, DiskContent>();
 
 /** Describes a state file. The result is cached. */
-function textOf(file: string): string {
-  let text = texts.get(file);
-  if (text !== undefined) return text;
+function contentOf(file: string): DiskContent {
+  const cached = contents.get(file);
+  if (cached !== undefined) return cached;
   const state = JSON.parse(file) as NodeState;
   const drink = drinkIn(state);
   const promised = idIn(state);
   const value = drink && (drink.id === null ? drink.value : `${drink.value} ${drink.id}`);
   // Omit the promise beside a learned value, and beside a value that was accepted under the same ID.
   const isPromised = promised !== null && drink?.id !== promised && (drink === null || drink.chosenBy === null);
-  text = [isPromised && `promised ${promised}`, value].filter(Boolean).join(", ") || "nothing yet";
-  if (texts.size > 2000) texts.clear();
-  texts.set(file, text);
-  return text;
+  const text = [isPromised && `promised ${promised}`, value].filter(Boolean).join(", ") || "nothing yet";
+  const content = drink?.id ? { text, vote: drink.value } : { text };
+  if (contents.size > 2000) contents.clear();
+  contents.set(file, content);
+  return content;
 }
 
 function tallyOf({ node }: Host): Tally | null {
