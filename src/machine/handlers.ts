@@ -47,11 +47,14 @@ export class Handlers {
   }
 }
 
+/** A function of a machine has returned a promise. */
+export class AsyncFunctionError extends Error {}
+
 /** Returns the result of a function, unless it is a promise. */
 export function synchronous(name: string, result: unknown, kind = "command"): unknown {
   if (!(result instanceof Promise)) return result;
   result.catch(() => {});
-  throw new Error(`${name} must not be async: a ${kind} cannot wait`);
+  throw new AsyncFunctionError(`${name} must not be async: a ${kind} cannot wait`);
 }
 
 export function momentAt({ instanceNumber, position, now }: CommandPlace): Moment {

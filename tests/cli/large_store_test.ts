@@ -176,7 +176,9 @@ longTest("large values pass through the commands, and doctor understands their s
   assertThrows(() => checkSegments(path, log, 0), StateDamage);
   const doctor = async () =>
     JSON.parse((await run("", "doctor", "--json", "--state-dir", servers.directory)).printed[0]!);
-  assertMatch((await doctor()).findings[0].text, /is damaged: .*segment.* missing/);
+  const [finding] = (await doctor()).findings;
+  assertMatch(finding.text, /is damaged: .*segment.* missing/);
+  assertMatch(finding.next, /^move the state file A.json, not the segment, away/);
   assertEquals(leftoversOf("A", path, false), []);
   Deno.renameSync(path, `${path}.damaged`);
   const notices = (await doctor()).notices.filter(({ kind }: { kind: string }) => kind === "unused_segments");

@@ -93,6 +93,19 @@ Deno.test("the dry run finds each kind of bug in a keyed machine, with the fewes
   }
 });
 
+Deno.test("the dry run recognizes an async command by its promise, not by the words of a refusal", () => {
+  const mistakeOf = (step: () => unknown) => {
+    const Machine = defineMachine({ name: "counter", collections: Correct.definition.collections, commands: { step } });
+    const { mistake, isGuessed } = dryRun(() => new Machine());
+    return mistake && { isGuessed };
+  };
+  assertEquals(mistakeOf(() => Promise.resolve()), { isGuessed: false });
+  const refuse = () => {
+    throw new Error("a payment must not be async");
+  };
+  assertEquals(mistakeOf(refuse), null);
+});
+
 Deno.test("a single-object machine passes despite async and false, and its tally explains the refusals", () => {
   const Machine = defineMachine({ ...Single.definition, commands: { async add() {} }, check: () => false });
   const { mistake, tallies } = dryRun(() => new Machine());

@@ -122,7 +122,7 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
     case "damaged": {
       // If a segment is damaged, moving the state file away is enough, because the node then starts a new segment
       // directory.
-      const what = why?.includes("segment") ? `the state file ${name}.json, not the segment,` : "the file";
+      const what = probe.isInSegment ? `the state file ${name}.json, not the segment,` : "the file";
       return ["damaged_state", `${file} is damaged: ${why}`, `move ${what} away, and the others readmit it: ${start}`];
     }
     case "foreign":

@@ -27,6 +27,8 @@ export interface Inspection {
   readonly process: { readonly pid: number; readonly isStopped: boolean } | null;
   readonly state: "usable" | "none" | "damaged" | "foreign" | "unreadable";
   readonly why: string | null;
+  /** Whether the damage is in a segment, while the state file is intact. */
+  readonly isInSegment?: boolean;
   /** Whether the state file was written with master leases enabled. */
   readonly hasLease: boolean;
   /** Whether the state directory has no trace of the node, not even a lock file. */
@@ -123,12 +125,14 @@ function processOf(lockPath: string): Inspection["process"] {
 function readState(
   path: string,
   owner: { name: string; cluster: string },
-): Pick<Inspection, "state" | "why" | "hasLease" | "unreadSegments" | "replacement"> {
+): Pick<Inspection, "state" | "why" | "isInSegment" | "hasLease" | "unreadSegments" | "replacement"> {
   const unusable = (state: Inspection["state"], why: string | null) => ({ state, why, hasLease: false });
+  let isDecoded = false;
   try {
     const newest = newestText(Deno.readFileSync(path));
     if ("damage" in newest) return unusable("damaged", newest.damage);
     const { leaseWindowMs, log, memory } = decodeState(newest.text, owner);
+    isDecoded = true;
     const unreadSegments = log ? checkSegments(path, log) : 0;
     const marker = new ReplacementMarker({ path, machine: REAL_HOST }, memory);
     const reason = marker.read();
@@ -137,6 +141,7 @@ function readState(
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return unusable("none", null);
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));
+    if (isDecoded) return { ...unusable("damaged", error.message), isInSegment: true };
     return unusable(error.kind === "foreign" ? "foreign" : "damaged", error.message);
   }
 }

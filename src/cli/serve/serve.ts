@@ -105,7 +105,7 @@ export const serve: Command = command(DESCRIPTION, async (typed, terminal) => {
     };
     return await runNode(name, single, { ...given, ...defaults }, terminal);
   } catch (error) {
-    if (error instanceof ReportedError) error.message = nameVariables(error.message, DESCRIPTION.options, typed, given);
+    if (error instanceof ReportedError) error.message = nameVariables(error, DESCRIPTION.options, typed, given);
     if (given.log !== "json" || !(error instanceof ReportedError) || error instanceof UsageError) throw error;
     terminal.note(logLine(name ?? "", "error", { text: error.message, exit_code: error.exitCode }));
     return error.exitCode;

@@ -11,6 +11,7 @@ import {
   textOf,
   variableOf,
 } from "../../system/config/environment.ts";
+import { detailOf } from "../../system/platform/errors.ts";
 
 type Options = Readonly<Record<string, string>>;
 type Arguments = Readonly<Record<string, string | boolean | undefined>>;
@@ -71,10 +72,11 @@ export function withVariables<G extends Arguments>(
   return { given: given as G, warnings };
 }
 
-/** Adds to a message the variables behind the options that it names. */
-export function nameVariables(message: string, options: Options, typed: Arguments, given: Arguments): string {
+/** Returns the message of an error, with the variables behind the options that it names. */
+export function nameVariables(error: Error, options: Options, typed: Arguments, given: Arguments): string {
+  const { message } = error;
   const named = new Set(message.match(/(?<=--)[a-z-]+/g));
-  if (message.startsWith("There is no node ")) named.add("NODE");
+  if (detailOf(error)?.code === "unknown_node") named.add("NODE");
   const origins = [...variablesOf(options)].filter(([name]) => named.has(name) && given[name] !== typed[name])
     .map(([name, variable]) => formsOf(variable).find((form) => given[name] === `$${form}`) ?? variable);
   return origins.length === 0 ? message : `${origins.join(", ")}: ${message}`;

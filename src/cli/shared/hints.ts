@@ -1,6 +1,6 @@
 // Points users who bring habits from other key-value stores to the right command.
 import type { PaxosClient } from "../../client/client.ts";
-import { ConfigurationError, ignoreErrors } from "../../system/platform/errors.ts";
+import { ConfigurationError, detailOf, ignoreErrors } from "../../system/platform/errors.ts";
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { asTyped, quoted } from "./self.ts";
 import type { Terminal } from "./terminal.ts";
@@ -29,10 +29,10 @@ export function suggestSynonym(word: string, group: string, synonyms: Synonyms):
 /** Returns an error handler for a command whose NODE may really be a key, unless `key` was given too. */
 export function hintKey(verb: string, node: string | undefined, key: string | undefined): (error: unknown) => never {
   return (error) => {
-    if (!(error instanceof ConfigurationError) || !error.message.startsWith("There is no node")) throw error;
-    if (key !== undefined || error.message.includes(" Did you mean ")) throw error;
+    const detail = detailOf(error);
+    if (detail?.code !== "unknown_node" || detail.isMiscased || key !== undefined) throw error;
     const line = `paxos kv ${verb} ${asArgument(node ?? "")}${verb === "put" ? " VALUE" : ""}`;
-    throw new ConfigurationError(`${error.message.replace(/ To use a key.*/, "")} If it is a key: ${line}`);
+    throw new ConfigurationError(`${detail.statement} If it is a key: ${line}`);
   };
 }
 

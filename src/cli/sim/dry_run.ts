@@ -5,7 +5,6 @@ import { excerpt } from "../../node/protocol/describe_messages.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
 import { definitionOf } from "./machine_definition.ts";
 import {
-  ASYNC_RULE,
   type Diagnosis,
   type Failure,
   MIN_ROUND,
@@ -63,7 +62,7 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
       const mistake = pair.run(command, tallies);
       if (mistake === null) continue;
       const shrunk = shrink(createMachine, commands, mistake);
-      return { mistake: shrunk, isGuessed: isGuessed && shrunk.why !== ASYNC_RULE, tallies };
+      return { mistake: shrunk, isGuessed: isGuessed && !shrunk.failsForAnyArgument, tallies };
     }
   }
   return { mistake: null, isGuessed: false, tallies };

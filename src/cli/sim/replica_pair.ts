@@ -14,6 +14,7 @@ import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
 import { fromJson } from "../../node/state/json.ts";
+import { AsyncFunctionError } from "../../machine/handlers.ts";
 
 /** The number of commands in a short round. */
 export const MIN_ROUND = 20;
@@ -26,7 +27,7 @@ const UNLIMITED: Rules = { ...NO_RESTORE, maxStateBytes: Infinity };
 const MAX_KEYED_BYTES = 50_000;
 /** Stands for the move to the next version in a list of commands. */
 export const UPGRADE = "upgrade";
-export const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
+const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
 const TIMER_RULE = "A timer has no client to refuse, so nodes log it as failed: return instead, or cancel the timer";
 export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
 /** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
@@ -45,11 +46,23 @@ export interface Failure {
   readonly why: string;
   /** An error whose stack leads to the mistake. */
   readonly cause?: unknown;
+  /** Set if real clients would meet the bug too, even though the commands were guessed. */
+  readonly failsForAnyArgument?: true;
+}
+
+/** Keeps the error behind a refusal, of which a node keeps only the text. */
+class Replica extends MachineRunner {
+  thrown: unknown;
+
+  override refusalFor(error: unknown): ReturnType<MachineRunner["refusalFor"]> {
+    this.thrown = error;
+    return super.refusalFor(error);
+  }
 }
 
 /** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
-function runnerWithOwnStore(machine: StateMachine): MachineRunner {
-  return new MachineRunner(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
+function runnerWithOwnStore(machine: StateMachine): Replica {
+  return new Replica(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
 }
 
 /** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
@@ -61,7 +74,7 @@ export function upgraded(machine: StateMachine): MachineRunner {
 }
 
 type Call = Pick<Update, "value" | "timer">;
-export type Diagnosis = Pick<Failure, "what" | "why" | "cause">;
+export type Diagnosis = Omit<Failure, "commands">;
 
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
@@ -110,7 +123,7 @@ export class ReplicaPair {
     return this.#count;
   }
 
-  #restarted(state: string, version: number): MachineRunner {
+  #restarted(state: string, version: number): Replica {
     const runner = runnerWithOwnStore(this.createMachine());
     runner.restore(fromJson(state), version);
     return runner;
@@ -146,7 +159,7 @@ export class ReplicaPair {
     this.#count++;
     if (!restarted.isKeyed()) this.#now += 1_000;
     if (restarted.upgradeFailure !== null) return { what: restarted.upgradeFailure, why: `upgrade ${UPGRADE_RULE}` };
-    if (!wasOld) count(tallies, command, other.isChosen ? null : other.response, before !== other.state);
+    if (!wasOld) count(tallies, command, other.refusal, before !== other.state);
     const where = this.#nondeterministicCalls.size > 0 || restarted.isKeyed()
       ? "on another node"
       : "once the state was saved and restored";
@@ -160,9 +173,10 @@ export class ReplicaPair {
       return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (this.isOld) return null;
-    if (call.timer !== undefined && !other.isChosen) return { what: other.response, why: TIMER_RULE };
-    const isAsync = !other.isChosen && other.response.includes("must not be async");
-    if (isAsync && restarted.isKeyed()) return { what: other.response, why: ASYNC_RULE };
+    if (call.timer !== undefined && other.refusal !== null) return { what: other.response, why: TIMER_RULE };
+    if (restarted.thrown instanceof AsyncFunctionError && restarted.isKeyed()) {
+      return { what: other.response, why: ASYNC_RULE, failsForAnyArgument: true };
+    }
     // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
     const [fault] = this.#definition?.hasSample ? other.mistakes : [];
     if (fault !== undefined) {
@@ -189,7 +203,7 @@ export class ReplicaPair {
       const mistakes = runner.takeMistakes();
       return {
         response,
-        isChosen: applied && stateError === null,
+        refusal: stateError ?? (applied ? null : String(result)),
         state: JSON.stringify(runner.save(NO_RESTORE)),
         mistakes,
       };

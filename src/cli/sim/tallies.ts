@@ -22,7 +22,7 @@ export function count(tallies: Map<string, Tally>, command: string, refusal: str
   const tally = tallyOf(tallies, command);
   if (tally === undefined) return;
   tally[refusal === null ? "chosen" : "refused"]++;
-  if (refusal !== null) tally.firstRefusal ??= refusal.replace(/^refused: /, "").replace(/\s+/g, " ");
+  if (refusal !== null) tally.firstRefusal ??= refusal.replace(/\s+/g, " ");
   if (hasChanged) tally.changed++;
 }
 

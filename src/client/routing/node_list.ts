@@ -1,7 +1,6 @@
 import { AddressBook } from "../../system/net/address_book.ts";
 import { type NodeAddress, writeAddress } from "../../system/net/addresses.ts";
-import { ConfigurationError } from "../../system/platform/errors.ts";
-import { caseHint } from "../../system/platform/spelling.ts";
+import { unknownNode } from "../../system/config/unknown_node.ts";
 
 export class NodeList {
   readonly book: AddressBook = new AddressBook((name) => new Set(this.#addresses.get(name)));
@@ -52,7 +51,6 @@ export class NodeList {
       return first === 0 ? names : [...names.slice(first), ...names.slice(0, first)];
     }
     if (this.has(name)) return [name];
-    hint = caseHint(name, names) ?? hint;
-    throw new ConfigurationError(`There is no node ${JSON.stringify(name)}: the nodes are ${names.join(", ")}.${hint}`);
+    throw unknownNode(name, names, hint);
   }
 }

@@ -12,8 +12,8 @@ import {
 import { fieldsOf, type JsonDocument, parseJson, refuse } from "./json_document.ts";
 import { dirname, isAbsolute, join } from "../platform/paths.ts";
 import { platform } from "../platform/platform.ts";
-import { caseHint } from "../platform/spelling.ts";
 import { decodeText, readBytes } from "./text_file.ts";
+import { unknownNode } from "./unknown_node.ts";
 
 /** How an application reaches a cluster without its secret. */
 export interface HttpAccess {
@@ -171,11 +171,7 @@ function parseHttpAccess(document: JsonDocument): HttpAccess {
 export function nodeAddress(configuration: ClusterConfiguration, name: string): NodeAddress {
   const address = configuration.nodes.get(name);
   if (address !== undefined) return address;
-  const known = [...configuration.nodes.keys()];
-  const hint = caseHint(name, known) ?? " Name one of them.";
-  throw new ConfigurationError(
-    `There is no node ${JSON.stringify(name)} in ${configuration.source}: its nodes are ${known.join(", ")}.${hint}`,
-  );
+  throw unknownNode(name, [...configuration.nodes.keys()], " Name one of them.", configuration.source);
 }
 
 /**

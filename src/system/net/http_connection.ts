@@ -7,8 +7,12 @@ import type { ByteStream } from "../platform/platform.ts";
 const MAX_BYTES = { head: 200_000, body: 32_000_000 };
 /** The memory that each part of a response takes beside its bytes. */
 const PART_BYTES = 200;
-export const NOT_HTTP = "its response is not HTTP";
 const decoder = new TextDecoder();
+
+/** The other side speaks another protocol, or malformed HTTP. */
+export class NotHttp extends Error {
+  override readonly message = "its response is not HTTP";
+}
 
 /** Carries one request at a time. Close it if one fails. */
 export class HttpConnection {
@@ -42,7 +46,7 @@ export class HttpConnection {
     while (/^1\.1 1/.test(head)) head = await this.#head();
     const status = Number(/^1\.[01] (\d{3})\s/.exec(head)?.[1]);
     const [length, ...others] = [...head.matchAll(/\ncontent-length:(.*)/gi)].map((match) => match[1]!);
-    if (!status || others.length > 0 || !/^\s*\d+$/.test(length ?? "0")) throw new Error(NOT_HTTP);
+    if (!status || others.length > 0 || !/^\s*\d+$/.test(length ?? "0")) throw new NotHttp();
     this.#leftBytes = MAX_BYTES.body;
     const isChunked = /\ntransfer-encoding:.*chunked/i.test(head);
     const content = await (isChunked ? this.#chunks() : this.#take(Number(length ?? Infinity)));
@@ -100,7 +104,7 @@ export class HttpConnection {
 
   /** Returns what follows `HTTP/`. Another protocol may never send a whole line. */
   async #head(): Promise<string> {
-    if (decoder.decode(await this.#take(5)) !== "HTTP/") throw new Error(NOT_HTTP);
+    if (decoder.decode(await this.#take(5)) !== "HTTP/") throw new NotHttp();
     return await this.#section();
   }
 
@@ -108,7 +112,7 @@ export class HttpConnection {
     const parts: Uint8Array[] = [];
     for (let size; (size = Number(`0x${(await this.#line()).split(";")[0]}`)) !== 0;) {
       parts.push(await this.#take(size));
-      if (Number.isNaN(size) || await this.#line() !== "") throw new Error(NOT_HTTP);
+      if (Number.isNaN(size) || await this.#line() !== "") throw new NotHttp();
     }
     await this.#section();
     return concat(parts);

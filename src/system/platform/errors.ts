@@ -29,6 +29,24 @@ export class UsageError extends ReportedError {
   override readonly exitCode: number = 2;
 }
 
+/** What our own code needs to know about an error, so that it does not depend on the message. */
+type Detail =
+  /** `statement` is the message without its advice. `isMiscased` says that a node's name differs only in case. */
+  | { readonly code: "unknown_node"; readonly statement: string; readonly isMiscased: boolean }
+  /** An operation on the file or directory at `path` has failed. */
+  | { readonly code: "file_operation"; readonly path: string };
+
+const DETAIL = Symbol("detail");
+
+/** Attaches a detail to an error of an exported class. Programs see the same class, name and JSON as without it. */
+export function withDetail<E extends Error>(error: E, detail: Detail): E {
+  return Object.defineProperty(error, DETAIL, { value: detail });
+}
+
+export function detailOf(error: unknown): Detail | undefined {
+  return Object(error)[DETAIL];
+}
+
 /** The names of Deno's error classes for the codes that Node.js has instead. */
 const NAMES_BY_CODE: Readonly<Record<string, string>> = {
   ENOENT: "NotFound",

@@ -32,11 +32,3 @@ export function slipsBetween(typed: string, meant: string): number {
   const sorted = (text: string): string => [...text].sort().join("");
   return typed !== meant && sorted(typed) === sorted(meant) ? 1 : editDistance(typed, meant);
 }
-
-/**
- * Returns a sentence to append if a name differs only in case. Other similar names, such as n1 and n2, are no slips.
- */
-export function caseHint(typed: string, names: readonly string[]): string | undefined {
-  const meant = names.find((name) => name.toLowerCase() === typed.toLowerCase());
-  return meant && ` Did you mean ${meant}?`;
-}

@@ -73,9 +73,9 @@ function problemOf(secret: Uint8Array): string | null {
 }
 
 function parseSingleSecret(content: Uint8Array, path: string): Uint8Array<ArrayBuffer> {
-  if (content.length > MAX_SECRET_BYTES) refuse(path, SIZE_ADVICE);
+  if (content.length > MAX_SECRET_BYTES) refuse(path, sizeAdvice(path));
   const secret = trim(content);
-  return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `it holds ${tooShort(secret)}`);
+  return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `it holds ${tooShort(secret, path)}`);
 }
 
 /** Returns the credential that a path such as `$PAXOS_SECRET` stands for; `undefined` for the path of a file. */
@@ -104,7 +104,9 @@ export function readSecrets(path: string, files: SecretFiles = platform, os: str
   const ring = secrets.map((line) => {
     if (line === NONE) return null;
     const secret = line.startsWith(BASE64) ? fromBase64(line.slice(BASE64.length), path) : encoder.encode(line);
-    return secret.length >= MIN_SECRET_BYTES ? secret : refuse(path, `one of its secrets has ${tooShort(secret)}`);
+    return secret.length >= MIN_SECRET_BYTES
+      ? secret
+      : refuse(path, `one of its secrets has ${tooShort(secret, path)}`);
   });
   return { ring, allowsSigned: secrets.length === lines.length };
 }
@@ -129,7 +131,9 @@ function fromBase64(text: string, path: string): Uint8Array {
   }
 }
 
-const SIZE_ADVICE = `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: paxos init --secret`;
+function sizeAdvice(path: string): string {
+  return `a secret is a file of at most ${MAX_SECRET_BYTES} bytes; make one with: ${generatorFor(path)}`;
+}
 
 /** Returns the content of a file that only its owner can read. */
 export function readPrivateFile(
@@ -141,14 +145,14 @@ export function readPrivateFile(
   try {
     const info = files.statSync(path);
     const problem = !info.isFile || info.size > maxBytes
-      ? SIZE_ADVICE
+      ? sizeAdvice(path)
       : privacyProblem(path, info, "pretend to be a node", os);
     return problem === null ? files.readFileSync(path) : refuse(path, problem);
   } catch (error) {
     if (error instanceof ConfigurationError || isNamed(error, "NotCapable")) throw error;
     const advice = osCode(error) === "EACCES"
       ? "run this as the owner of the file, or as root"
-      : "copy it from another node, or make one for all of them with: paxos init --secret";
+      : `copy it from another node, or make one for all of them with: ${generatorFor(path)}`;
     return refuse(path, `${osReason(error)}; ${advice}`, error);
   }
 }
@@ -175,16 +179,18 @@ export function privacyProblem(
 }
 
 function refuse(path: string, why: string, cause?: unknown): never {
-  // `init` would also write a paxos.json, which hides the variables.
-  const message = variableAt(path) === undefined
-    ? `Cannot use the secret file ${path}: ${why}.`
-    : `Cannot use the secret in ${path}: ${why.replace("paxos init --secret", "openssl rand -hex 32")}.`;
-  throw new ConfigurationError(message, { cause });
+  const where = variableAt(path) === undefined ? `file ${path}` : `in ${path}`;
+  throw new ConfigurationError(`Cannot use the secret ${where}: ${why}.`, { cause });
 }
 
-function tooShort(secret: Uint8Array): string {
+/** Returns the command that makes a secret. `init` also writes a paxos.json, which would hide the variables. */
+function generatorFor(path: string): string {
+  return variableAt(path) === undefined ? "paxos init --secret" : "openssl rand -hex 32";
+}
+
+function tooShort(secret: Uint8Array, path: string): string {
   return `${secret.length} bytes, and anybody who guesses it could pretend to be a node; ` +
-    `use at least ${MIN_SECRET_BYTES} random bytes, or make it with: paxos init --secret`;
+    `use at least ${MIN_SECRET_BYTES} random bytes, or make it with: ${generatorFor(path)}`;
 }
 
 function trim(bytes: Uint8Array): Uint8Array<ArrayBuffer> {

@@ -1,5 +1,5 @@
 // Atomic file replacement: a crash at any point leaves either the old content or the new.
-import { ignoreErrors, isNamed, osCode, osReason, StateError } from "../platform/errors.ts";
+import { ignoreErrors, isNamed, osCode, osReason, StateError, withDetail } from "../platform/errors.ts";
 import { type FileSystem, FROM_START, type OpenedFile, type OpenMode } from "../platform/file_system.ts";
 import { dirname } from "../platform/paths.ts";
 
@@ -36,7 +36,8 @@ export function explained(verb: string, path: string, error: unknown): unknown {
   // A missing Deno permission is not a disk problem; the CLI reports it separately.
   if (isNamed(error, "NotCapable")) return error;
   const remedy = advice[osCode(error) ?? ""] ?? "Fix the cause, then start the node again";
-  return new StateError(`Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`, { cause: error });
+  const message = `Cannot ${verb} ${path}: ${osReason(error)}. ${remedy}.`;
+  return withDetail(new StateError(message, { cause: error }), { code: "file_operation", path });
 }
 
 /**

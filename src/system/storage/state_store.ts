@@ -16,7 +16,7 @@ import {
   writeAt,
   writeAtomically,
 } from "./atomic_file.ts";
-import { StateError } from "../platform/errors.ts";
+import { detailOf, StateError } from "../platform/errors.ts";
 import { encodeState, formatOf, LOG_FORMAT, type NodeState, type Owner } from "../../node/replica/node_state.ts";
 import { COPIES, pairOf } from "../../node/replica/state_copies.ts";
 import { dirname, join } from "../platform/paths.ts";
@@ -155,7 +155,8 @@ export class StateStore {
    * durable.
    */
   #mayRetry(error: unknown): boolean {
-    return isDiskFull(error) && String(error).includes(temporaryPath(this.path));
+    const detail = detailOf(error);
+    return isDiskFull(error) && detail?.code === "file_operation" && detail.path === temporaryPath(this.path);
   }
 
   /**

@@ -1,5 +1,5 @@
 // Sends one request to `/rpc`, and says what its answer or failure means.
-import { HttpConnection, NOT_HTTP } from "../../../system/net/http_connection.ts";
+import { HttpConnection, NotHttp } from "../../../system/net/http_connection.ts";
 import { isNamed, osCode } from "../../../system/platform/errors.ts";
 import { platform } from "../../../system/platform/platform.ts";
 import { UNKNOWN_TOKEN } from "../../../system/security/token.ts";
@@ -107,7 +107,7 @@ function failureOf(url: string, error: Error, ca: string | undefined): Failure {
   const code = osCode(error) ?? "";
   const text = error.message.trim() || code;
   const reason = `${url} does not answer (${text})`;
-  if (text === NOT_HTTP) return { kind: "misconfigured", reason: `${reason}: check the port, and try https` };
+  if (error instanceof NotHttp) return { kind: "misconfigured", reason: `${reason}: check the port, and try https` };
   if (isNamed(error, "NotCapable")) return { kind: "misconfigured", reason: `Deno does not allow this: ${text}` };
   if (/CERT_|certificate\b/.test(code + text)) {
     const issuer = ca ? "that the CA file has its issuer" : "name its issuer with caFile or --ca-file";
