@@ -1,13 +1,12 @@
 import vm from "node:vm";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
-import { EXECUTION } from "../../src/node/replica/commands/execution.ts";
 import { HOLDS } from "../../src/node/replica/pending_updates.ts";
-import { TIME_LIMIT } from "../../src/node/replica/commands/time_limit.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { PARTS } from "../../src/node/replica/context.ts";
 
 let onRun = () => {};
 
@@ -243,10 +242,10 @@ Deno.test("a node that is about to stop uses its reservation, and makes no other
   const master = cluster.node(cluster.masters[0]!);
   const answers = ["add", "rebuild"].map((name) => cluster.propose(master.name, JSON.stringify([name, 60])));
   assert(cluster.runUntil(() => master.paxos.proposer.accept !== null));
-  assert(master[EXECUTION].reservation.leave());
+  assert(master[PARTS].execution.reservation.leave());
   assert(cluster.runUntil(() => answers.every(({ length }) => length > 0), 1000));
   const reservations = [...cluster.chain.values()].filter(({ reservedBy }) => reservedBy);
-  assertEquals([master[EXECUTION].reservation.leave(), reservations.length], [false, 1]);
+  assertEquals([master[PARTS].execution.reservation.leave(), reservations.length], [false, 1]);
 });
 
 Deno.test("only a command that may be slow, under a high time limit, costs an instance for its reservation", () => {
@@ -286,7 +285,7 @@ Deno.test("the copies of a request that arrive during its slow query do not run 
   cluster.request("A", request);
   cluster.run(1000);
   assertEquals(ran, ["A", "A", "A"]);
-  const timeLimit = cluster.node("A")[TIME_LIMIT];
+  const timeLimit = cluster.node("A")[PARTS].timeLimit;
   assertEquals([timeLimit.takeCauseOf(1000), timeLimit.takeCauseOf(1000)], ["the query count", null]);
 });
 

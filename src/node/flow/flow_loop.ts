@@ -1,9 +1,11 @@
 import type { Chain } from "../replica/chain.ts";
 import { EffectLoop } from "../replica/effect_loop.ts";
-import { LINKS, LINKS_CHANGED } from "../replica/links.ts";
+import { LINKS_CHANGED } from "../replica/links.ts";
 import type { TimerName } from "../replica/outbox.ts";
 import type { Input, Outside, Store } from "../replica/ports.ts";
 import { FlowControl, type FlowHost } from "./flow_control.ts";
+import { MAY_PROPOSE } from "../replica/pending_updates.ts";
+import { PARTS } from "../replica/context.ts";
 
 const REVIEW_MS = 50;
 
@@ -29,11 +31,13 @@ export class FlowLoop extends EffectLoop {
   #isTimerSet = false;
 
   constructor(node: Chain, store: Store, outside: Outside, { flowClass = FlowControl, ...options }: FlowOptions) {
-    const flow = node.proposals[LINKS] = new flowClass(node, {
+    const flow = new flowClass(node, {
       ...options,
       send: (to, message) => outside.send(to, message),
       drop: (reason) => outside.announce({ kind: "dropped", reason }),
     });
+    if (node[PARTS] !== undefined) node[PARTS].links = flow;
+    node.proposals[MAY_PROPOSE] = (update, bytes) => flow.mayPropose(update, bytes);
     const setTimer: Outside["setTimer"] = (name, delayMs, fire) => {
       const kind = WAITS_FOR.get(name);
       if (kind === undefined) return outside.setTimer(name, delayMs, fire);

@@ -2,31 +2,28 @@ import type { Chosen, PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { AcceptMessage } from "../../paxos/instance/messages.ts";
 import type { Entry } from "../state/entry.ts";
 import type { UpdateResult } from "../state/sessions.ts";
-import { DUE_TIMERS } from "./commands/due_timers.ts";
-import { EXECUTION } from "./commands/execution.ts";
-import { Components } from "./compat/released_types.ts";
-import { EntrySize } from "./entry_size.ts";
 import { SLOWEST_BYTES_PER_MS, USUAL_BYTES_PER_MS, wholeUpdateBytes } from "./whole_updates.ts";
-import { reasonToDrop, route, screen } from "./inbound.ts";
+import { admit, afterMessage, reasonToDrop, route } from "./inbound.ts";
 import { instanceAfter } from "../protocol/instance_numbers.ts";
 import * as lifecycle from "./lifecycle.ts";
-import { LINKS } from "./links.ts";
 import type { ChainMessage, PeerMessage, Place, SnapshotMessage } from "../protocol/messages.ts";
 import { isSync } from "../protocol/sync.ts";
-import { blameNameClash, refuseNameClashes } from "./compat/name_clashes.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
 import type { Input } from "./ports.ts";
-import { OUTDATED_PEERS } from "./compat/outdated_peers.ts";
-import { V1_PEERS } from "./compat/protocol_v1.ts";
 import type { Typed } from "../../paxos/chain/messages.ts";
-import { ROOM } from "./room/room.ts";
+import { Parts } from "./parts.ts";
+import { PARTS } from "./context.ts";
+import { blameNameClash, refuseNameClashes } from "./compat/name_clashes.ts";
+import { connectReplacements, wiredPartsOf } from "./compat/replaced_parts.ts";
 
 /**
  * The chain of a server. It implements the queries of `BaseChain` with its parts, and passes events on to them. Like
  * its base, it is passive.
  */
-export class Chain extends Components {
+export class Chain extends Parts {
+  /** The parts as they were built, until `adoptReplacedParts` has run. */
+  #built: readonly unknown[] | null = wiredPartsOf(this);
   /**
    * The roles of the current instance. The first is created here, because an override of `createInstance` may use the
    * parts.
@@ -34,20 +31,6 @@ export class Chain extends Components {
   override paxos: PaxosInstance<Entry> = this.createInstance();
   /** The results of the latest entry, on their way from `applyChosenEntry` to the clients. */
   #results: readonly UpdateResult[] = [];
-  readonly #entrySize = new EntrySize(this, () => this.heartbeats);
-
-  /**
-   * Runs a call from the host. No code of this class runs after the constructor of a subclass, so its parts are adopted
-   * here.
-   */
-  #enter<T>(run: () => T): T {
-    try {
-      this.adoptReplacedParts();
-      return run();
-    } catch (error) {
-      throw blameNameClash(this, error);
-    }
-  }
 
   // The queries of `BaseChain`.
 
@@ -73,11 +56,11 @@ export class Chain extends Components {
 
   /** Returns the next entry to propose; `null` if nothing is pending. */
   override nextEntry(): Entry | null {
-    let entry = this.proposals.nextEntry(this.state.members, this.#entrySize.maxBytes);
+    let entry = this.proposals.nextEntry(this.state.members, this[PARTS].entrySize.maxBytes);
     entry = this.memberChanges.addTo(entry);
-    entry = this[DUE_TIMERS].addTo(entry);
+    entry = this[PARTS].dueTimers.addTo(entry);
     // After the timers: a shortage limits their commands too, and is stated only in an entry with `updates`.
-    entry = this[ROOM].screen(entry);
+    entry = this[PARTS].room.screen(entry);
     // A skip displaces all of the above. What follows may travel with it.
     entry = this.instanceSkip.replace(entry);
     entry = this.idleSessions.addTo(entry);
@@ -102,7 +85,7 @@ export class Chain extends Components {
 
   /** The measured round trip to the nearest majority, plus the time that a large entry usually takes. */
   override get roundTripMs(): number {
-    const quorumMs = Math.max(this.heartbeats.roundTrips.quorumMs, this.proposals[LINKS]?.roundTripMs ?? 0);
+    const quorumMs = Math.max(this.heartbeats.roundTrips.quorumMs, this[PARTS].links?.roundTripMs ?? 0);
     return quorumMs + wholeUpdateBytes(this) / USUAL_BYTES_PER_MS;
   }
 
@@ -145,25 +128,24 @@ export class Chain extends Components {
     // Like `#enter`, but without a closure for each input.
     try {
       this.adoptReplacedParts();
-      if (input.kind === "request" && this.identity.serves(input.from, input.request)) {
-        this.clients.receive(input.from, input.request);
+      switch (input.kind) {
+        case "message": {
+          const message = admit(this, input.from, input.message);
+          if (message !== null) {
+            this.receive(input.from, message);
+            afterMessage(this, input.from, message);
+          }
+          return this.deliverToSelf();
+        }
+        case "request":
+          if (this.identity.serves(input.from, input.request)) this.clients.receive(input.from, input.request);
+          return super.step(input);
+        case "start":
+          super.step(input);
+          return refuseNameClashes(this);
+        default:
+          return super.step(input);
       }
-      if (input.kind !== "message") {
-        super.step(input);
-        if (input.kind === "start") refuseNameClashes(this);
-        return;
-      }
-      const { from } = input;
-      this.upgrade[OUTDATED_PEERS].heard(from, input.message);
-      // No other part or strategy sees a message from the network earlier.
-      const message = screen(this, from, input.message);
-      if (message !== null && this.identity.admits(from, message)) {
-        this.clients.heard(from);
-        if (!this.heartbeats[V1_PEERS].consumes(from, message)) this.receive(from, message);
-        this.rollbackDetector.heard(from);
-        this.quorumCheck.heard(from, message);
-      }
-      this.deliverToSelf();
     } catch (error) {
       throw blameNameClash(this, error);
     }
@@ -189,7 +171,7 @@ export class Chain extends Components {
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
-    if (isSync(message, "heartbeat")) this.#entrySize.heard(from, message.instanceNumber);
+    if (isSync(message, "heartbeat")) this[PARTS].entrySize.heard(from, message.instanceNumber);
     if ("decidedId" in message) this.learnFromPeer(from, message);
     route(this, from, message);
   }
@@ -208,7 +190,7 @@ export class Chain extends Components {
     const { proposer } = this.paxos;
     if (message !== null && this.state.runner.wantsTime && proposer.free) {
       // The value may still change, because nobody has seen the accept yet, not even this node's acceptor.
-      const value = this[EXECUTION].complete(message.value, this.#entrySize.maxBytes);
+      const value = this[PARTS].execution.complete(message.value, this[PARTS].entrySize.maxBytes);
       message = proposer.accept = { ...message, value };
     }
     if (message !== null) this.decisions.proposed(message.proposalId);
@@ -251,8 +233,8 @@ export class Chain extends Components {
     if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
-    this[EXECUTION].applied(entry, this.#results);
-    this[DUE_TIMERS].applied(this.#results);
+    this[PARTS].execution.applied(entry, this.#results);
+    this[PARTS].dueTimers.applied(this.#results);
     return { results: this.#results, next };
   }
 
@@ -262,7 +244,7 @@ export class Chain extends Components {
     const { clusterId } = this.state;
     super.catchUp(from, message);
     this.stateChecksums.clear();
-    this[EXECUTION].reservation.expire();
+    this[PARTS].execution.reservation.expire();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);
@@ -296,5 +278,29 @@ export class Chain extends Components {
       this.identity.succession.predecessors = state.predecessors ?? [];
       this.stateChecksums.restore(state);
     });
+  }
+
+  // Subclasses that were written for earlier releases.
+
+  /** Runs a call from the host, which is the first code of this class to run after the constructor of a subclass. */
+  #enter<T>(run: () => T): T {
+    try {
+      this.adoptReplacedParts();
+      return run();
+    } catch (error) {
+      throw blameNameClash(this, error);
+    }
+  }
+
+  /**
+   * Connects the parts that a subclass has put in place of the built ones. Only the first call has an effect.
+   *
+   * @internal
+   */
+  protected adoptReplacedParts(): void {
+    const built = this.#built;
+    if (built === null) return;
+    this.#built = null;
+    connectReplacements(this, built);
   }
 }

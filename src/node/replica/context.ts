@@ -4,6 +4,32 @@ import type { NodeView } from "./node_view.ts";
 import type { Outbox, TimerName } from "./outbox.ts";
 import type { PendingUpdates } from "./pending_updates.ts";
 import type { Sizes } from "./sizes.ts";
+import type { Links } from "./links.ts";
+import type { V1Peers } from "./compat/protocol_v1.ts";
+import type { OutdatedPeers } from "./compat/outdated_peers.ts";
+
+/**
+ * The key of a node's `InternalParts`. A node can get no new named field, because a subclass may use any name.
+ *
+ * A host must allow for a node without this key: a `--node` file may import or bundle another copy of the library.
+ *
+ * @internal
+ */
+export const PARTS: unique symbol = Symbol("parts");
+
+/**
+ * The internal parts that every part may consult, though not in its constructor.
+ *
+ * @internal
+ */
+export interface SharedParts {
+  /** The flow control that the host has attached, if any. */
+  links: Links | null;
+  /** The peers that are too old to send heartbeats. */
+  readonly v1Peers: V1Peers;
+  /** The peers that an upgrade has left behind. */
+  readonly outdatedPeers: OutdatedPeers;
+}
 
 /**
  * What a check has found out about this node's state file.
@@ -19,12 +45,12 @@ export type Verdict =
   | "moved";
 
 /**
- * Everything that a part may ask of its node. It exposes no other part, so it is the only way for a part to affect
- * those built after it.
+ * Everything that a part may ask of its node. It is the only way for a part to affect those built after it.
  *
  * @internal
  */
 export interface Context extends NodeView {
+  readonly [PARTS]: SharedParts;
   readonly out: Outbox<TimerName>;
   readonly proposals: PendingUpdates;
   readonly leaseGuard: LeaseGuard;

@@ -1,6 +1,6 @@
 import { MAX_GROWN_ENTRY_BYTES } from "../state/limits.ts";
-import type { Context } from "./context.ts";
-import { LINKS, SMALL_BYTES } from "./links.ts";
+import { type Context, PARTS } from "./context.ts";
+import { SMALL_BYTES } from "./links.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import { SLOW_LINK_MS } from "./peers/round_trips.ts";
 
@@ -18,18 +18,18 @@ export class EntrySize {
   readonly #lagging = new Set<string>();
 
   constructor(
-    private readonly node: Pick<Context, "instanceNumber" | "peers" | "proposals" | "sizes" | "state">,
-    private readonly heartbeats: () => Heartbeats,
+    private readonly node: Context,
+    private readonly heartbeats: Heartbeats,
   ) {}
 
   /** The maximum JSON size of the next batch. */
   get maxBytes(): number {
     const { peers, proposals, sizes, state } = this.node;
     if (proposals.bytes <= Math.min(SMALL_BYTES, sizes.entry)) return sizes.entry;
-    const heartbeats = this.heartbeats();
+    const { heartbeats } = this;
     const mayGrow = heartbeats.roundTrips.quorumMs >= SLOW_LINK_MS && state.quota !== undefined &&
       !peers.some((name) => this.#lagging.has(name) && heartbeats.of(name) !== null);
-    return Math.min(proposals[LINKS]?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
+    return Math.min(this.node[PARTS].links?.entryBytes ?? sizes.entry, mayGrow ? MAX_GROWN_ENTRY_BYTES : sizes.entry);
   }
 
   /** Call this with the instance in each heartbeat. */

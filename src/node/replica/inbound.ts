@@ -1,10 +1,9 @@
 // Filters incoming peer messages, and routes those that are not part of Paxos.
-import { EXECUTION } from "./commands/execution.ts";
-import { TIME_LIMIT } from "./commands/time_limit.ts";
 import type { Parts } from "./parts.ts";
 import type { ChainMessage, PeerMessage, SyncMessage } from "../protocol/messages.ts";
 import type { PositionMessage, PositionRequestMessage } from "../protocol/positions.ts";
 import { classifySync, isSync } from "../protocol/sync.ts";
+import { PARTS } from "./context.ts";
 
 /** Hooks for the polls that extend a lease. An override of `receive` would lengthen the path of every vote. */
 export const CONFIRM_EXTENSION: unique symbol = Symbol("confirm extension");
@@ -16,8 +15,29 @@ interface PollHooks {
   [POSITION_HEARD]?(from: string, message: PositionMessage): void;
 }
 
+/**
+ * Filters a message from the network. No part or strategy sees it earlier. Returns the message for `Chain.receive`;
+ * `null` if it was dropped or fully handled.
+ */
+export function admit(node: Parts, from: string, received: PeerMessage): PeerMessage | null {
+  const { outdatedPeers, v1Peers } = node[PARTS];
+  outdatedPeers.heard(from, received);
+  const message = screen(node, from, received);
+  if (message === null || !node.identity.admits(from, message)) return null;
+  node.clients.heard(from);
+  if (!v1Peers.consumes(from, message)) return message;
+  afterMessage(node, from, message);
+  return null;
+}
+
+/** Tells the checks that wait for a peer that its message has been handled. */
+export function afterMessage(node: Parts, from: string, message: PeerMessage): void {
+  node.rollbackDetector.heard(from);
+  node.quorumCheck.heard(from, message);
+}
+
 /** Handles the messages of a transfer. Returns the message for the other parts, if there is one. */
-export function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | null {
+function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | null {
   if (!node.stateChecksums.allows(message)) return null;
   if (isSync(message, "fetch")) {
     node.donor.receiveFetch(from, message.fetch);
@@ -75,9 +95,9 @@ function routeSync(node: Parts, from: string, message: SyncMessage): void {
     case "heartbeat":
       return node.heartbeats.receive(from, sync.hello);
     case "run":
-      return node[EXECUTION].receive(sync.run);
+      return node[PARTS].execution.receive(sync.run);
     case "overlong":
-      return node[TIME_LIMIT].remember(sync.overlong);
+      return node[PARTS].timeLimit.remember(sync.overlong);
     default:
       // `Chain.receive` has already learned a decision. `StableLeader`, `screen`, `Identity` and `FlowControl` take the
       // other kinds earlier. One that gets here, as a forward does in a node without that strategy, is only a position.

@@ -1,13 +1,13 @@
 // Starts, wakes, saves and restores the parts on behalf of `Chain`.
 import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
-import { DUE_TIMERS, TIMER_DUE } from "./commands/due_timers.ts";
-import { EXECUTION } from "./commands/execution.ts";
+import { TIMER_DUE } from "./commands/due_timers.ts";
 import { RESERVATION_CHECK, RESERVATION_ENDS } from "./commands/reservation.ts";
-import { LINKS, LINKS_CHANGED } from "./links.ts";
+import { LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
-import { ROOM, ROOM_CHANGED } from "./room/room.ts";
+import { ROOM_CHANGED } from "./room/room.ts";
+import { PARTS } from "./context.ts";
 
 export function startParts(node: Parts): void {
   const { leaseGuard, env } = node;
@@ -15,7 +15,7 @@ export function startParts(node: Parts): void {
   leaseGuard.begin(node.voter.storageId, nowMs, leaseGuard.savedWindowMs);
   node.clients.skipped();
   node.idleSessions.review();
-  node[ROOM].measure();
+  node[PARTS].room.measure();
   reviewTime(node);
   node.copies.start();
   node.rollbackDetector.start();
@@ -35,20 +35,20 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
   if (name === "recall") node.rollbackDetector.review();
   if (name === "move") node.copies.askAgain(node.rollbackDetector.isAsking);
   if (name === "fetch") node.transfer.askAgain();
-  if (name === ROOM_CHANGED) node[ROOM].measure();
+  if (name === ROOM_CHANGED) node[PARTS].room.measure();
   if (name === "poll") node.polls.askAgain();
   if (name === "reach") node.quorumCheck.askAgain();
   if (name === LINKS_CHANGED) {
     // An update that is held back causes no prepare, which would show that the majority is gone.
-    node.expectReplies(node.proposals[LINKS]?.silentPeers ?? []);
+    node.expectReplies(node[PARTS].links?.silentPeers ?? []);
     node.offerSoon();
   }
-  if (name === RESERVATION_ENDS) node[EXECUTION].reservation.expire();
-  if (name === RESERVATION_CHECK) node[EXECUTION].reservation.check();
+  if (name === RESERVATION_ENDS) node[PARTS].execution.reservation.expire();
+  if (name === RESERVATION_CHECK) node[PARTS].execution.reservation.check();
   if (name === TIMER_DUE || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;
-  node[ROOM].measure();
+  node[PARTS].room.measure();
   node.heartbeats.greet();
   node.identity.timePasses();
   node.stateChecksums.timePasses();
@@ -64,7 +64,7 @@ export function resumeWaitingWork(node: Parts): void {
     !(node.upgrade.knows(change.name, change.memory, node.state.version) &&
       node.machines.knows(change.name, change.memory))
   );
-  node[ROOM].review();
+  node[PARTS].room.review();
   node.transfer.endIfObsolete();
   node.idleSessions.review();
   node.quorumCheck.review();
@@ -76,7 +76,7 @@ export function resumeWaitingWork(node: Parts): void {
 function reviewTime(node: Parts): void {
   if (!node.state.runner.wantsTime) return;
   node.time.review?.();
-  node[DUE_TIMERS].review();
+  node[PARTS].dueTimers.review();
 }
 
 /** Called when a snapshot has brought a cluster ID. The peers have ignored all earlier heartbeats. */

@@ -1,11 +1,5 @@
 import type { Update } from "../state/entry.ts";
 
-/**
- * The key under which flow control attaches itself to the queue of updates. A subclass may use any name for its own
- * members.
- */
-export const LINKS: unique symbol = Symbol("links");
-
 /** The timer input with which flow control reports that its answers have changed. */
 export const LINKS_CHANGED = "flow control";
 

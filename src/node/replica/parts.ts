@@ -2,30 +2,26 @@ import { BaseChain } from "../../paxos/chain/chain.ts";
 import { ChainState, type Snapshot } from "../state/chain_state.ts";
 import type { Entry } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
-import { ClusterTime } from "./cluster_time.ts";
-import { DUE_TIMERS, DueTimers } from "./commands/due_timers.ts";
-import { EXECUTION, Execution } from "./commands/execution.ts";
-import { TIME_LIMIT, TimeLimit } from "./commands/time_limit.ts";
-import type { Context, Verdict } from "./context.ts";
+import type { ClusterTime } from "./cluster_time.ts";
+import { type Context, PARTS, type Verdict } from "./context.ts";
 import { Decisions } from "./decisions.ts";
 import { IdleSessions } from "./idle_sessions.ts";
 import { InstanceSkip } from "./instance_skip.ts";
 import { LeaseGuard } from "./lease_guard.ts";
 import { Admission } from "./membership/admission.ts";
-import { Bootstrap } from "./membership/bootstrap.ts";
-import { CopyDetector } from "./membership/copy_detector.ts";
-import { Identity } from "./membership/identity.ts";
-import { MemberChanges } from "./membership/member_changes.ts";
+import type { Bootstrap } from "./membership/bootstrap.ts";
+import type { CopyDetector } from "./membership/copy_detector.ts";
+import type { Identity } from "./membership/identity.ts";
+import type { MemberChanges } from "./membership/member_changes.ts";
 import { Retirement } from "./membership/retirement.ts";
-import { RollbackDetector } from "./membership/rollback_detector.ts";
-import { Succession } from "./membership/succession.ts";
-import { Voter } from "./membership/voter.ts";
+import type { RollbackDetector } from "./membership/rollback_detector.ts";
+import type { Voter } from "./membership/voter.ts";
 import type { ChainMessage, LeaseView, PeerMessage, Slice } from "../protocol/messages.ts";
 import { Outbox } from "./outbox.ts";
-import { Heartbeats } from "./peers/heartbeats.ts";
-import { Polls } from "./peers/polls.ts";
-import { QuorumCheck } from "./peers/quorum_check.ts";
-import { StateChecksums } from "./peers/state_checksums.ts";
+import type { Heartbeats } from "./peers/heartbeats.ts";
+import type { Polls } from "./peers/polls.ts";
+import type { QuorumCheck } from "./peers/quorum_check.ts";
+import type { StateChecksums } from "./peers/state_checksums.ts";
 import { SyncSchedule } from "./peers/sync_schedule.ts";
 import { PendingUpdates } from "./pending_updates.ts";
 import type { Effect, Env, NodeOptions, Settings } from "./ports.ts";
@@ -33,42 +29,33 @@ import type { StatusResult } from "../protocol/requests.ts";
 import { NO_SERVICE, type Service } from "./service.ts";
 import { DEFAULT_SIZES, type Sizes } from "./sizes.ts";
 import { randomId, type StorageIdentity } from "./storage_id.ts";
-import { Donor } from "./transfer/donor.ts";
-import { Transfer } from "./transfer/transfer.ts";
+import type { Donor } from "./transfer/donor.ts";
+import type { Transfer } from "./transfer/transfer.ts";
 import { FirstQuota } from "./versions/first_quota.ts";
-import { MachineVersions } from "./versions/machine_versions.ts";
-import { Upgrade } from "./versions/upgrade.ts";
+import type { MachineVersions } from "./versions/machine_versions.ts";
+import type { Upgrade } from "./versions/upgrade.ts";
 import { PaxosInstance } from "../../paxos/instance/instance.ts";
 import type { PaxosMessage } from "../../paxos/instance/messages.ts";
-import { ROOM, Room } from "./room/room.ts";
-
-export const DEFAULT_CLASSES = {
-  Heartbeats,
-  QuorumCheck,
-  Polls,
-  StateChecksums,
-  ClusterTime,
-  Room,
-  Execution,
-  Upgrade,
-  MachineVersions,
-  Bootstrap,
-  Identity,
-  Succession,
-  Donor,
-  Transfer,
-  CopyDetector,
-  RollbackDetector,
-  MemberChanges,
-  Voter,
-};
+import { DEFAULT_CLASSES, type PartClasses } from "./part_classes.ts";
+import { buildInternalParts, type InternalParts } from "./internal_parts.ts";
+import { RELEASED_CLASSES } from "./compat/replaced_parts.ts";
 
 /**
- * Replacements for the classes of parts, as in planted bugs and the model checker.
+ * The type of a part as it was released, which leads back to the whole node.
  *
  * @internal
  */
-export type PartClasses = Partial<Readonly<typeof DEFAULT_CLASSES>>;
+export type WithNode<Part> = Part & {
+  /** @deprecated Use the node directly. */
+  readonly node: Parts;
+};
+
+/** The classes of the parts, typed for a caller that passes the whole node as their `Context`. */
+type Builders<Classes = Required<PartClasses>> = {
+  [Name in keyof Classes]: Classes[Name] extends new (...given: infer Given) => infer Part
+    ? new (...given: Given) => WithNode<Part>
+    : never;
+};
 
 /** Gives inherited methods the types of a server's messages and effects. */
 export interface Parts {
@@ -117,7 +104,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly sizes: Sizes = this.#node.options.sizes ?? DEFAULT_SIZES;
   readonly #leaseGuard = new LeaseGuard();
-  readonly #classes = { ...DEFAULT_CLASSES, ...this.partClasses() };
+  readonly #classes = { ...DEFAULT_CLASSES, ...this.partClasses() } as Builders;
   readonly #own: StorageIdentity = {
     storageId: randomId(this.#node.env),
     wasMember: false,
@@ -139,13 +126,13 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // Peers.
 
   /** Tracks each peer's version and configuration, and carries the fields of later parts. */
-  readonly heartbeats: Heartbeats = new this.#classes.Heartbeats(this.#node, this.#own, {
+  readonly heartbeats: WithNode<Heartbeats> = new this.#classes.Heartbeats(this.#node, this.#own, {
     tell: (to, known) => ({
       ...this.stateChecksums.tell(),
       ...(this.rollbackDetector.asks(to) && { asks: true }),
       ...this.rollbackDetector.tell(to, known?.memory),
       ...this.copies.tell(to),
-      ...this[ROOM].tell(to),
+      ...this[PARTS].room.tell(to),
       ...this.machines.code.tell(),
       ...this.identity.succession.tell(),
     }),
@@ -157,42 +144,26 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     },
   });
   /** Tracks whether a majority is reachable. */
-  readonly quorumCheck: QuorumCheck = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
+  readonly quorumCheck: WithNode<QuorumCheck> = new this.#classes.QuorumCheck(this.#node, this.heartbeats);
   /** Asks peers for their position. */
-  readonly polls: Polls = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
+  readonly polls: WithNode<Polls> = new this.#classes.Polls(this.#node, this.#own, this.heartbeats, this.quorumCheck);
   /** Detects diverged replicas. */
-  readonly stateChecksums: StateChecksums = new this.#classes.StateChecksums(this.#node, this.heartbeats);
+  readonly stateChecksums: WithNode<StateChecksums> = new this.#classes.StateChecksums(this.#node, this.heartbeats);
   /** Adds the cluster timestamp to proposed entries. */
-  readonly time: ClusterTime = new this.#classes.ClusterTime(this.#node, this.heartbeats);
+  readonly time: WithNode<ClusterTime> = new this.#classes.ClusterTime(this.#node, this.heartbeats);
   /**
    * Picks the peer for each periodic sync request.
    *
    * @internal
    */
   readonly syncSchedule: SyncSchedule = new SyncSchedule(this.#node, this.heartbeats);
-  /** @internal */
-  readonly [ROOM]: Room = new this.#classes.Room(this.#node, this.heartbeats);
-
-  // The state machine's commands.
-
-  /** @internal */
-  readonly [TIME_LIMIT]: TimeLimit = new TimeLimit(this.#node);
-  /** @internal */
-  readonly [DUE_TIMERS]: DueTimers = new DueTimers(this.#node, this.heartbeats, this.time, this[TIME_LIMIT]);
-  /** @internal */
-  readonly [EXECUTION]: Execution = new this.#classes.Execution(
-    this.#node,
-    this[ROOM],
-    this[DUE_TIMERS],
-    this[TIME_LIMIT],
-  );
 
   // Versions.
 
   /** Upgrades the protocol version. */
-  readonly upgrade: Upgrade = new this.#classes.Upgrade(this.#node, this.heartbeats);
+  readonly upgrade: WithNode<Upgrade> = new this.#classes.Upgrade(this.#node, this.heartbeats);
   /** Upgrades the state machine version. */
-  readonly machines: MachineVersions = new this.#classes.MachineVersions(this.#node, this.heartbeats);
+  readonly machines: WithNode<MachineVersions> = new this.#classes.MachineVersions(this.#node, this.heartbeats);
 
   /**
    * Gives the store its first quota.
@@ -204,7 +175,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
   // Membership and catching up.
 
   /** Rejects peers from a separately bootstrapped cluster. */
-  readonly bootstrap: Bootstrap = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
+  readonly bootstrap: WithNode<Bootstrap> = new this.#classes.Bootstrap(this.#node, this.#own, this.heartbeats);
   /**
    * Chooses and checks the cluster ID.
    *
@@ -242,7 +213,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly copies: CopyDetector = new this.#classes.CopyDetector(this.#node, this.#own, this.heartbeats);
   /** Detects a restart from an outdated state file. */
-  readonly rollbackDetector: RollbackDetector = new this.#classes.RollbackDetector(
+  readonly rollbackDetector: WithNode<RollbackDetector> = new this.#classes.RollbackDetector(
     this.#node,
     this.#own,
     this.heartbeats,
@@ -255,7 +226,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    */
   readonly memberChanges: MemberChanges = new this.#classes.MemberChanges(this.#node, this.heartbeats, this.polls);
   /** Decides whether this node has a vote. */
-  readonly voter: Voter = new this.#classes.Voter(
+  readonly voter: WithNode<Voter> = new this.#classes.Voter(
     this.#node,
     this.#own,
     this.heartbeats,
@@ -267,6 +238,26 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
     new Admission(this.#node, this.heartbeats, this.upgrade, this.machines, this.bootstrap, this.memberChanges),
     new Retirement(this.#node, this.#own, this.polls),
   );
+
+  /**
+   * The parts that have no field of their own. Add new ones there.
+   *
+   * @internal
+   */
+  readonly [PARTS]: InternalParts = buildInternalParts(this.#node, this.#classes, this.heartbeats, this.time);
+
+  // Former names.
+
+  /** @deprecated Use `voter`. */
+  readonly seat: WithNode<Voter> = this.voter;
+  /** @deprecated Use `heartbeats`. */
+  readonly introductions: WithNode<Heartbeats> = this.heartbeats;
+  /** @deprecated Use `rollbackDetector`. */
+  readonly recollections: WithNode<RollbackDetector> = this.rollbackDetector;
+  /** @deprecated Use `bootstrap`. */
+  readonly foundings: WithNode<Bootstrap> = this.bootstrap;
+  /** @deprecated Use `quorumCheck`. */
+  readonly reach: WithNode<QuorumCheck> = this.quorumCheck;
 
   /** Creates a node with these options. It does nothing until `restore` and the input `start`. */
   constructor(options: NodeOptions) {
@@ -280,7 +271,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
    * @internal
    */
   partClasses(): PartClasses {
-    return {};
+    return RELEASED_CLASSES;
   }
 
   // The rest of `Context`.

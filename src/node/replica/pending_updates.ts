@@ -2,7 +2,7 @@ import type { Entry, Update } from "../state/entry.ts";
 import { OVERHEAD_BYTES } from "../state/store/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
 import type { MemberChange, Members } from "../state/members.ts";
-import { LINKS, type Links } from "./links.ts";
+import type { Links } from "./links.ts";
 import type { ClientAddress } from "./ports.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { footprintOf } from "../state/footprint.ts";
@@ -54,6 +54,8 @@ export const MAX_WAITING_BYTES = 32_000_000;
 export const DEFER: unique symbol = Symbol("defer");
 /** @internal */
 export const HOLDS: unique symbol = Symbol("holds");
+/** @internal */
+export const MAY_PROPOSE: unique symbol = Symbol("may propose");
 
 /**
  * The updates and changes of members that wait to be chosen.
@@ -75,11 +77,11 @@ export class PendingUpdates {
   #timeouts = 0;
   #forwarded = 0;
   /**
-   * The host's flow control, which holds large updates back.
+   * The test with which the host's flow control holds large updates back.
    *
    * @internal
    */
-  [LINKS]: Links | null = null;
+  [MAY_PROPOSE]: Links["mayPropose"] | null = null;
   /**
    * While it is set, the updates that pass this test are not proposed, and nor are timers.
    *
@@ -244,7 +246,7 @@ export class PendingUpdates {
     let entryBytes = 0;
     let weight = 0;
     for (const { update, bytes } of this.#updates.values()) {
-      if (this[LINKS]?.mayPropose(update, bytes) === false || this[HOLDS]?.(update)) continue;
+      if (this[MAY_PROPOSE]?.(update, bytes) === false || this[HOLDS]?.(update)) continue;
       // One more for the comma.
       entryBytes += bytes + 1;
       weight += bytes + OVERHEAD_BYTES * (1 + (update.steps?.length ?? 1));

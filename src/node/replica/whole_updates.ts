@@ -1,8 +1,7 @@
 // Without flow control, as on a custom host or beside an earlier release, a large update travels in the accept.
 // Timeouts allow for that.
 import { MAX_ENTRY_BYTES } from "../state/limits.ts";
-import type { Context } from "./context.ts";
-import { LINKS } from "./links.ts";
+import { type Context, PARTS } from "./context.ts";
 import type { Entry } from "../state/entry.ts";
 import { outputBytes, updateBytes } from "../state/sizes.ts";
 
@@ -18,10 +17,11 @@ export const SLOWEST_BYTES_PER_MS = 1000;
 const sizes = new WeakMap<Entry, number>();
 
 /** Returns the size of the update that the current instance is about, if it is large and travels whole; otherwise 0. */
-export function wholeUpdateBytes({ paxos, proposals }: Pick<Context, "paxos" | "proposals">): number {
+export function wholeUpdateBytes(node: Context): number {
+  const { paxos, proposals } = node;
   const entry = paxos.proposer.accept?.value ?? paxos.acceptor.acceptedValue;
   const bytes = entry === null ? proposals.nextBytes : bytesOf(entry);
-  return bytes > MAX_ENTRY_BYTES && !proposals[LINKS]?.entryBytes ? bytes : 0;
+  return bytes > MAX_ENTRY_BYTES && !node[PARTS].links?.entryBytes ? bytes : 0;
 }
 
 function bytesOf(entry: Entry): number {

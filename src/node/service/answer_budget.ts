@@ -1,5 +1,3 @@
-import type { ChainView } from "./chain_view.ts";
-
 /** Answers up to this length, in UTF-16 units, are not charged: the limits on requests and watchers bound them. */
 const FREE_UNITS = 1000;
 /** The total length of the large answers that a node sends per window. */
@@ -32,12 +30,25 @@ class QueryBudget {
 }
 
 /** Limits the rate of large answers. A short request can ask for a long one, which takes time and memory to encode. */
-class AnswerBudget {
+export class AnswerBudget {
   /** Keys that were refused in this window, and need not be read again to find that out. */
-  readonly refusedKeys = new Set<string>();
+  readonly refusedKeys: Set<string> = new Set();
+  readonly queries: QueryBudget = new QueryBudget();
   #units = 0;
+  #untilMs = -Infinity;
 
-  constructor(readonly untilMs: number, readonly queries: QueryBudget = new QueryBudget()) {}
+  constructor(private readonly now: () => number) {}
+
+  /** Begins a new window if the last one has ended. Call it before each answer. */
+  current(): this {
+    const nowMs = this.now();
+    if (nowMs >= this.#untilMs) {
+      this.#untilMs = nowMs + WINDOW_MS;
+      this.#units = 0;
+      this.refusedKeys.clear();
+    }
+    return this;
+  }
 
   /** The length of the largest answer that may be sent now. */
   get allowance(): number {
@@ -54,15 +65,4 @@ class AnswerBudget {
     this.#units += units;
     return true;
   }
-}
-
-const budgets = new WeakMap<ChainView, AnswerBudget>();
-
-export function budgetOf(node: ChainView): AnswerBudget {
-  const nowMs = node.env.now();
-  let budget = budgets.get(node);
-  if (budget === undefined || nowMs >= budget.untilMs) {
-    budgets.set(node, budget = new AnswerBudget(nowMs + WINDOW_MS, budget?.queries));
-  }
-  return budget;
 }

@@ -10,11 +10,11 @@ import type { Health } from "./health.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
 import { respond, respondValue } from "./replies.ts";
 import { rejectIfUnavailable } from "./availability.ts";
-import { PROGRESS } from "./progress.ts";
 import type { Reads } from "./reads.ts";
 import { respondList } from "./store_replies.ts";
 import type { Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
+import { partsOf } from "./service_parts.ts";
 
 /** Maximum number of remembered client addresses. A removal follows its status request at once, so a few are enough. */
 const MAX_ADDRESSES = 64;
@@ -126,7 +126,7 @@ export class Clients implements Service {
     this.node.watchers.applied(results);
     const { size } = this.node.proposals;
     this.writes.applied(results);
-    if (this.node.proposals.size < size) this.node.health[PROGRESS].settled();
+    if (this.node.proposals.size < size) partsOf(this.node).progress.settled();
     this.node.leaseExpiry?.review();
     this.node.reads.review();
   }
@@ -136,7 +136,7 @@ export class Clients implements Service {
     this.node.watchers.skipped();
     const { size } = this.node.proposals;
     this.writes.skipped();
-    if (this.node.proposals.size < size) this.node.health[PROGRESS].settled();
+    if (this.node.proposals.size < size) partsOf(this.node).progress.settled();
     this.node.leaseExpiry?.review();
     this.node.reads.review();
   }
@@ -155,7 +155,7 @@ export class Clients implements Service {
     if (timer === "expiry") this.node.leaseExpiry?.schedule();
     if (timer === "outvoted") this.node.watchers.handOver();
     if (timer === "status") this.node.health.review();
-    if (timer === "sync") this.node.health[PROGRESS].review(null);
+    if (timer === "sync") partsOf(this.node).progress.review(null);
   }
 
   // Forwarding methods kept for compatibility.

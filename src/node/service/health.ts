@@ -8,12 +8,9 @@ import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
-import { PROGRESS, Progress } from "./progress.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
-import { refusalsOf } from "./recent_refusals.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
-import { TIME_LIMIT, type TimeLimit } from "../replica/commands/time_limit.ts";
-import { ROOM, type Room } from "../replica/room/room.ts";
+import { partsOf } from "./service_parts.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -26,6 +23,9 @@ const MAX_PENDING = 64;
 
 /** Maximum number of suspended calls in a status, which must fit in a datagram. */
 const MAX_SUSPENDED = 8;
+
+/** @internal */
+export const MAY_DECIDE: unique symbol = Symbol("may decide");
 
 interface PendingStatus {
   readonly asker: Asker;
@@ -41,17 +41,10 @@ export class Health {
   #heardAtMs = new Map<string, number>();
   /** Status requests waiting on a poll, by request ID. */
   #pending = new Map<string, PendingStatus>();
-  /**
-   * Detects stalls.
-   *
-   * @internal
-   */
-  readonly [PROGRESS]: Progress;
 
   /** `node` is the node to report on. */
   constructor(readonly node: ChainView) {
     this.#startedAtMs = node.env.now();
-    this[PROGRESS] = new Progress(node, () => this.#votesAndHearsQuorum && node.machines.code.verdict === null);
   }
 
   /** Call this when a message from the peer arrives. */
@@ -66,6 +59,15 @@ export class Health {
    */
   get isInTouch(): boolean {
     return this.node.quorumCheck.hasQuorum && this.#votesAndHearsQuorum;
+  }
+
+  /**
+   * Whether the node knows of nothing that keeps it from deciding.
+   *
+   * @internal
+   */
+  get [MAY_DECIDE](): boolean {
+    return this.#votesAndHearsQuorum && this.node.machines.code.verdict === null;
   }
 
   get #votesAndHearsQuorum(): boolean {
@@ -114,7 +116,7 @@ export class Health {
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
     const noQuota = whyNoQuota(node);
-    this[PROGRESS].review(poll);
+    partsOf(this.node).progress.review(poll);
     return {
       result: "status",
       nodeInstanceNumber: node.instanceNumber,
@@ -148,13 +150,11 @@ export class Health {
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
-    // `ChainView` is public, so it cannot name the symbol.
-    const room = (this.node as { [ROOM]?: Room })[ROOM];
-    const noRoom = room?.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES) ??
-      [];
-    const suspended = (this.node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT]?.suspended.slice(0, MAX_SUSPENDED) ?? [];
+    const { room, timeLimit } = partsOf(this.node);
+    const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
+    const suspended = timeLimit.suspended.slice(0, MAX_SUSPENDED);
     const refusals = [
-      ...refusalsOf(this.node).list(),
+      ...partsOf(this.node).refusals.list(),
       ...suspended.map((name) => ({
         code: "call_suspended",
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
@@ -215,7 +215,9 @@ export class Health {
     const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
     return [
       // A transfer explains the wait.
-      ...(receiving === null ? this[PROGRESS].troubles : [{ kind: "waiting", about: name, text: receiving } as const]),
+      ...(receiving === null
+        ? partsOf(this.node).progress.troubles
+        : [{ kind: "waiting", about: name, text: receiving } as const]),
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,

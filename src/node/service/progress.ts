@@ -1,15 +1,7 @@
-import { LINKS } from "../replica/links.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import type { Update } from "../state/entry.ts";
-import type { ChainView } from "./chain_view.ts";
-
-/**
- * The key of a node's `Progress` in its `Health`.
- *
- * @internal
- */
-export const PROGRESS: unique symbol = Symbol("progress");
+import { type Context, PARTS } from "../replica/context.ts";
 
 /**
  * How long work may wait without a decision. An election, a takeover and a large value on a slow link all take less.
@@ -35,7 +27,7 @@ export class Progress {
   #first: Update | undefined;
 
   /** Without a vote or a quorum, `mayDecide` is false. Those have their own reports. */
-  constructor(readonly node: ChainView, private readonly mayDecide: () => boolean) {}
+  constructor(readonly node: Context, private readonly mayDecide: () => boolean) {}
 
   /** Call this when a pending update has been decided, even if it was refused. */
   settled(): void {
@@ -45,9 +37,10 @@ export class Progress {
   /** Call this periodically, and before `troubles`. `poll` has the positions of the peers, if they were asked. */
   review(poll: Poll | null): void {
     const { env, instanceNumber, paxos, proposals, state } = this.node;
+    const { links } = this.node[PARTS];
     const nowMs = env.now();
     // A large update that is still on its way to the peers holds up no other.
-    const first = proposals.all.find(({ update, bytes }) => proposals[LINKS]?.mayPropose(update, bytes) ?? true)
+    const first = proposals.all.find(({ update, bytes }) => links?.mayPropose(update, bytes) ?? true)
       ?.update;
     // Decisions that leave out all updates of this node do not help its clients.
     const isPassedOver = first !== undefined && this.#first !== undefined &&

@@ -2,7 +2,7 @@
 // shortage.
 import { setBounded } from "../replica/bounded_map.ts";
 import type { ShortageReport } from "../protocol/diagnostic.ts";
-import type { ChainView } from "./chain_view.ts";
+import { PARTS } from "../replica/context.ts";
 
 /** Longer than the usual interval between two scrapes of the metrics. */
 const RETENTION_MS = 60_000;
@@ -40,15 +40,13 @@ const LACKS = {
   tcp_connections: ["open files for TCP connections", "look for a leak of clients, or raise the open-file limit"],
 } as const;
 
-/** Records that a node has refused a request because one of its own tables is full. */
-export function noteLack(node: Pick<ChainView, "env" | "name">, lack: keyof typeof LACKS): void {
-  const [what, next] = LACKS[lack];
-  refusalsOf(node).add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
+interface RefusingNode {
+  readonly name: string;
+  readonly [PARTS]?: { readonly refusals: RecentRefusals };
 }
 
-const byNode = new WeakMap<object, RecentRefusals>();
-
-export function refusalsOf(node: Pick<ChainView, "env">): RecentRefusals {
-  if (!byNode.has(node)) byNode.set(node, new RecentRefusals(() => node.env.now()));
-  return byNode.get(node)!;
+/** Records that a node has refused a request because one of its own tables is full. */
+export function noteLack(node: RefusingNode, lack: keyof typeof LACKS): void {
+  const [what, next] = LACKS[lack];
+  node[PARTS]?.refusals.add({ code: `out_of_${lack}`, text: `node ${node.name} has run out of ${what}`, next });
 }

@@ -1,13 +1,17 @@
 import { Chain } from "../replica/chain.ts";
 import type { Entry } from "../state/entry.ts";
 import { Clients } from "./clients.ts";
-import { Health } from "./health.ts";
+import { Health, MAY_DECIDE } from "./health.ts";
 import { LeaseExpiry } from "./lease_expiry.ts";
 import { Reads } from "./reads.ts";
 import { Watchers } from "./watchers.ts";
+import { addServiceParts, type ServiceParts } from "./service_parts.ts";
+import { PARTS } from "../replica/context.ts";
 
 /** A chain that answers clients: the base class of every node. */
 export class ReplicatedValue extends Chain {
+  /** @internal */
+  override readonly [PARTS]: ServiceParts = addServiceParts(this, () => this.health[MAY_DECIDE]);
   /** Answers linearizable reads. */
   readonly reads: Reads = new Reads(this);
   /** Notifies watching clients of updates. */

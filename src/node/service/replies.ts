@@ -2,12 +2,11 @@ import { OVER_BUDGET } from "../protocol/responses.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { isQuery } from "../state/keyed/program.ts";
 import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
-import { TIME_LIMIT, type TimeLimit } from "../replica/commands/time_limit.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
-import { budgetOf } from "./answer_budget.ts";
+import { partsOf } from "./service_parts.ts";
 
 export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
   node.out.respond(address, { ...withinBudget(node, result), requestId, node: node.name });
@@ -18,8 +17,10 @@ function withinBudget(node: ChainView, result: ClientResult): ClientResult {
   if (result.result === "updates") {
     const units = result.updates.reduce((sum, [, value]) => sum + (value?.length ?? 0) + "[1000,null],".length, 0);
     // The watcher asks again from its first update, so it misses nothing.
-    if (!budgetOf(node).spend(units)) return { ...result, next: result.updates[0]![0], updates: [] };
-  } else if (result.result === "status" && result.value !== null && !budgetOf(node).spend(result.value.length)) {
+    if (!partsOf(node).budget.current().spend(units)) return { ...result, next: result.updates[0]![0], updates: [] };
+  } else if (
+    result.result === "status" && result.value !== null && !partsOf(node).budget.current().spend(result.value.length)
+  ) {
     return { ...result, value: excerptOf(result.value) };
   }
   return result;
@@ -47,7 +48,7 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state } = node;
-  const budget = budgetOf(node);
+  const budget = partsOf(node).budget.current();
   if (budget.refusedKeys.has(key)) return refuse(node, asker, "busy", OVER_BUDGET);
   const maxBytes = state.quota === undefined ? MAX_READ_BYTES : MAX_UPDATE_BYTES;
   if (key === ALL_VALUES && state.stateBytes > maxBytes) {
@@ -62,10 +63,8 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   try {
     const now = node.time?.forQuery;
     const read = (): string | null => state.read(key, instanceNumber, now);
-    // `ChainView` is public, so it cannot name the symbol.
-    const timeLimit = (node as { [TIME_LIMIT]?: TimeLimit })[TIME_LIMIT];
     const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
-    value = runsCode && timeLimit ? timeLimit.query(key, asker.requestId, read) : read();
+    value = runsCode ? partsOf(node).timeLimit.query(key, asker.requestId, read) : read();
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);

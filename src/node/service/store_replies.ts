@@ -7,10 +7,10 @@ import { type Listing, MAX_LIST_BYTES, PAGE_BYTES, take, type Taken } from "../s
 import type { KeyLease, KeyLeaseDetails } from "../state/store/steps.ts";
 import type { Store, StoredLease } from "../state/store/store.ts";
 import { storeOf } from "../state/values.ts";
-import { budgetOf } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
 import { refuse, refuseUnreadable, respond } from "./replies.ts";
+import { partsOf } from "./service_parts.ts";
 
 /** A composition without `leaseExpiry` cannot tell the remaining time of leases. */
 type TimingNode = ChainView & { readonly leaseExpiry?: LeaseExpiry };
@@ -54,7 +54,7 @@ export function respondList(
 ): void {
   const { store } = node.state;
   if (store === null) return refuseWithoutStore(node, asker);
-  const budget = budgetOf(node);
+  const budget = partsOf(node).budget.current();
   const isPaged = request.limit !== undefined;
   // Reading stops at this size, so a refusal costs no more than an answer.
   const maxBytes = isPaged ? PAGE_BYTES : MAX_LIST_BYTES;

@@ -26,8 +26,9 @@ import { sizeError } from "./update_limits.ts";
 import { randomId } from "../replica/storage_id.ts";
 import { lacksIn } from "../replica/room/stand_in.ts";
 import { refusalForRoom } from "./capacity.ts";
-import { noteLack, refusalsOf } from "./recent_refusals.ts";
+import { noteLack } from "./recent_refusals.ts";
 import { WRITE_REFUSED } from "./shortages.ts";
+import { partsOf } from "./service_parts.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -188,7 +189,7 @@ export class Writes {
     const { name, state, state: { stateBytes, quota } } = this.node;
     const [why, ...advice] = reason.split(": ");
     const leaseBytes = state.store?.leases.bytes ?? 0;
-    refusalsOf(this.node).add({
+    partsOf(this.node).refusals.add({
       code: WRITE_REFUSED,
       text: `node ${name} has refused a write, because ${why}`,
       next: advice.join(": ") || "delete keys",

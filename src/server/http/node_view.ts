@@ -8,10 +8,11 @@ import type { Traffic } from "../host/messenger.ts";
 import { shownState } from "../host/shown_state.ts";
 import type { ReplicatedValue as Node } from "../../node/service/replicated_value.ts";
 import { defaultKeyValue } from "../../node/service/replies.ts";
+import { RecentRefusals } from "../../node/service/recent_refusals.ts";
+import { PARTS } from "../../node/replica/context.ts";
 
-export type { NodeState };
+export type { NodeState, RecentRefusals };
 export { SILENT_INTERVALS } from "../../node/service/health.ts";
-export { type RecentRefusals, refusalsOf } from "../../node/service/recent_refusals.ts";
 export { shortageFindings } from "../../node/service/shortages.ts";
 export type { Target } from "../../node/service/watch/subscriptions.ts";
 
@@ -38,6 +39,11 @@ export interface ServerView extends Pick<LocalNode, "connect"> {
   readonly node: Node;
   readonly hostname: string;
   readonly traffic: Readonly<Traffic>;
+}
+
+/** Returns where to record refusals for the node's status. A node from another copy of the library reports none. */
+export function refusalsOf(node: Node): RecentRefusals {
+  return node[PARTS]?.refusals ?? new RecentRefusals(() => node.env.now());
 }
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */

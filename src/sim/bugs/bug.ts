@@ -1,5 +1,3 @@
-import { Heartbeats } from "../../node/replica/peers/heartbeats.ts";
-import { V1_PEERS, type V1Peers } from "../../node/replica/compat/protocol_v1.ts";
 import type { Entry } from "../../node/state/entry.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 import { MasterNode, PlainNode } from "../../mod.ts";
@@ -11,7 +9,7 @@ import type { Constructor } from "../../paxos/strategies/constructor.ts";
 import type { Violation } from "../world/events.ts";
 import type { Subject } from "../storms/subject.ts";
 import { BRIEF_STORM_MS, LEASE_STORM_MS } from "../faults/fault_profile.ts";
-import type { PartClasses } from "../../node/replica/parts.ts";
+import type { PartClasses } from "../../node/replica/part_classes.ts";
 import { withParts } from "../world/with_parts.ts";
 import type { ChainState } from "../../node/state/chain_state.ts";
 import { Members } from "../../node/state/members.ts";
@@ -153,11 +151,4 @@ export function nodeWith({ proposer, acceptor, learner }: Roles): Slip {
         return instance;
       }
     };
-}
-
-/** Returns a `Heartbeats` class that uses `Peers` to recognize the peers that run release 0.1. */
-export function withV1Peers(Peers: typeof V1Peers): typeof Heartbeats {
-  return class extends Heartbeats {
-    override readonly [V1_PEERS]: V1Peers = new Peers(this.node, this);
-  };
 }

@@ -5,7 +5,7 @@ import { RollbackDetector } from "../../node/replica/membership/rollback_detecto
 import type { SnapshotHeader } from "../../node/protocol/messages.ts";
 import { StateChecksums } from "../../node/replica/peers/state_checksums.ts";
 import type { Subject } from "../storms/subject.ts";
-import { type BugDefinition, causing, PLAIN, WITH_COPIES, withBuggyParts, withV1Peers } from "./bug.ts";
+import { type BugDefinition, causing, PLAIN, WITH_COPIES, withBuggyParts } from "./bug.ts";
 
 const CORRUPTING: Subject = { ...PLAIN, faults: ["corruption"] };
 
@@ -97,7 +97,7 @@ export const REPLICA_BUGS: readonly BugDefinition[] = causing(["liveness"], [
     name: "silent-peer-seems-old",
     rule: "only a peer that has shown that it runs an old release is excused from the rollback check",
     ruleRef: "M10",
-    ...withBuggyParts({ Heartbeats: withV1Peers(TakesSilenceForAge) }, { ...WITH_COPIES, founded: false }),
+    ...withBuggyParts({ V1Peers: TakesSilenceForAge }, { ...WITH_COPIES, founded: false }),
     kinds: ["promises", "proposals", "agreement"],
   },
   {

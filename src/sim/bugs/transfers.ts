@@ -3,7 +3,7 @@ import { V1Peers } from "../../node/replica/compat/protocol_v1.ts";
 import { FollowingNode } from "../../mod.ts";
 import type { Slice } from "../../node/protocol/messages.ts";
 import type { NodeState } from "../../node/replica/node_state.ts";
-import type { PartClasses } from "../../node/replica/parts.ts";
+import type { PartClasses } from "../../node/replica/part_classes.ts";
 import type { Input } from "../../node/replica/ports.ts";
 import { Donor } from "../../node/replica/transfer/donor.ts";
 import { Stage } from "../../node/replica/transfer/stage.ts";
@@ -14,7 +14,7 @@ import { DEFAULT_QUOTA_BYTES } from "../../node/state/limits.ts";
 import type { Subject } from "../storms/subject.ts";
 import { withParts } from "../world/with_parts.ts";
 import { EARLIER_CLUSTER } from "../world/twin.ts";
-import { type BugDefinition, withChange, withV1Peers } from "./bug.ts";
+import { type BugDefinition, withChange } from "./bug.ts";
 import { WITH_LOG } from "./change_log.ts";
 
 const REFILLING: Subject = { ...WITH_LOG, restless: true };
@@ -117,13 +117,11 @@ class SendsHalfPages extends Donor {
 /** Counts a head as the answer to its `join`, although it has installed nothing. */
 class CountsHeadAsAnswerNode extends withParts(FollowingNode, {
   // The wait for heartbeats would hide the bug, because an empty node drops those with a cluster ID.
-  Heartbeats: withV1Peers(
-    class extends V1Peers {
-      override delaysBootstrap(): boolean {
-        return false;
-      }
-    },
-  ),
+  V1Peers: class extends V1Peers {
+    override delaysBootstrap(): boolean {
+      return false;
+    }
+  },
   Transfer: class extends Transfer {
     override get knowsCluster(): boolean {
       return false;

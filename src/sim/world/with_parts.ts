@@ -1,5 +1,5 @@
 import type { Chain } from "../../node/replica/chain.ts";
-import type { PartClasses } from "../../node/replica/parts.ts";
+import type { PartClasses } from "../../node/replica/part_classes.ts";
 import type { Constructor } from "../../paxos/strategies/constructor.ts";
 
 /** Returns a node class that builds some of its parts from other classes. */

@@ -5,14 +5,11 @@ import { timersIn } from "../../state/keyed/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { updateBytes } from "../../state/sizes.ts";
 import type { ClusterTime } from "../cluster_time.ts";
-import type { Context } from "../context.ts";
+import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
-import { LINKS } from "../links.ts";
 import { HOLDS } from "../pending_updates.ts";
 import type { TimeLimit } from "./time_limit.ts";
 
-/** The key of a node's `DueTimers`, and the name of the timer that wakes it. */
-export const DUE_TIMERS: unique symbol = Symbol("due timers");
 export const TIMER_DUE = "machine timer";
 
 const MAX_PER_ENTRY = 256;
@@ -101,7 +98,7 @@ export class DueTimers {
   addTo(entry: Entry | null): Entry | null {
     if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
     const [next] = this.#timers();
-    return next && (this.node.proposals[LINKS]?.mayPropose(next[1], 0) ?? true) ? { ...entry, updates: [] } : entry;
+    return next && (this.node[PARTS].links?.mayPropose(next[1], 0) ?? true) ? { ...entry, updates: [] } : entry;
   }
 
   /**

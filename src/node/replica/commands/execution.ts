@@ -17,9 +17,6 @@ import type { DueTimers } from "./due_timers.ts";
 import { Reservation } from "./reservation.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 
-/** The key of a node's `Execution`. */
-export const EXECUTION: unique symbol = Symbol("execution");
-
 /**
  * No further command of an entry starts after this time. So one timeout can cover the entry, and still give each
  * command its limit.

@@ -7,9 +7,6 @@ import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../peers/checksum.ts";
 
-/** The key of a node's `TimeLimit`. */
-export const TIME_LIMIT: unique symbol = Symbol("time limit");
-
 /**
  * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
  * exponential backoff.

@@ -1,7 +1,7 @@
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import { setBounded } from "../bounded_map.ts";
-import type { Context } from "../context.ts";
+import type { NodeView } from "../node_view.ts";
 import { classifyPoll, CONTROL_PROBE, RELEASE_PROBE } from "../../protocol/positions.ts";
 import { isSync } from "../../protocol/sync.ts";
 import { answersProbe } from "./protocol_v1.ts";
@@ -12,9 +12,6 @@ const JOINS_BEFORE_PROBE = 6;
 const ANSWERS_OF_V1 = 5;
 /** Maximum number of tracked peers. Without a secret, senders can invent names. */
 const MAX_KNOWN = 64;
-
-/** The key of a node's `OutdatedPeers` in its `Upgrade`. */
-export const OUTDATED_PEERS: unique symbol = Symbol("outdated peers");
 
 interface Peer {
   /**
@@ -42,7 +39,7 @@ export function describeOutdated(name: string): string {
 export class OutdatedPeers {
   readonly #peers = new Map<string, Peer>();
 
-  constructor(private readonly node: Context) {}
+  constructor(private readonly node: NodeView) {}
 
   /** Call this before any filter, because these peers may lack the cluster ID. */
   heard(from: string, message: PeerMessage): void {

@@ -4,13 +4,10 @@ import type { Hello, PeerMessage, PositionMessage } from "../../protocol/message
 import { classifyPoll, RELEASE_PROBE } from "../../protocol/positions.ts";
 import { isSync } from "../../protocol/sync.ts";
 import { setBounded } from "../bounded_map.ts";
-import type { Context } from "../context.ts";
+import type { NodeView } from "../node_view.ts";
 
 /** Version 1 peers never answer a rollback check, so beside one it times out after this multiple of `foundingMs`. */
 export const ROLLBACK_CHECK_TIMEOUT = 5;
-
-/** The key of a node's `V1Peers` in its `Heartbeats`. */
-export const V1_PEERS: unique symbol = Symbol("version 1 peers");
 
 /** The methods of `Heartbeats` that `V1Peers` uses. */
 interface HeartbeatExchange {
@@ -28,7 +25,7 @@ export class V1Peers {
   /** The peers that have sent no heartbeat since they were probed. An earlier one may predate a downgrade. */
   readonly #probed = new Map<string, "asked" | "answered">();
 
-  constructor(protected readonly node: Context, protected readonly heartbeats: HeartbeatExchange) {}
+  constructor(protected readonly node: NodeView, protected readonly heartbeats: HeartbeatExchange) {}
 
   /** Returns whether the peer has answered a probe as an old release does, and has sent no heartbeat since. */
   has(name: string): boolean {

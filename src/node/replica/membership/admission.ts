@@ -1,7 +1,6 @@
 import type { Applicant, JoinMessage } from "../../protocol/messages.ts";
 import { NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
-import { V1_PEERS } from "../compat/protocol_v1.ts";
-import type { Context } from "../context.ts";
+import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
 import type { MachineVersions } from "../versions/machine_versions.ts";
@@ -29,7 +28,7 @@ export class Admission {
   screen(from: string, message: JoinMessage): Applicant | null {
     const { node, node: { state: { members, version } } } = this;
     const { memory, address, instead } = message;
-    if (instead === null || this.heartbeats[V1_PEERS].delaysBootstrap(from)) return null;
+    if (instead === null || this.node[PARTS].v1Peers.delaysBootstrap(from)) return null;
     // A repeated request has been checked already.
     if (this.memberChanges.isWaiting({ kind: "admit", name: from, address, memory, instead })) {
       return { name: from, version };

@@ -1,7 +1,7 @@
 import { compareProposalIds, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../../protocol/messages.ts";
-import { ROLLBACK_CHECK_TIMEOUT, V1_PEERS } from "../compat/protocol_v1.ts";
-import type { Context } from "../context.ts";
+import { ROLLBACK_CHECK_TIMEOUT } from "../compat/protocol_v1.ts";
+import { type Context, PARTS } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { CopyDetector } from "./copy_detector.ts";
@@ -69,7 +69,7 @@ export class RollbackDetector {
     const { node, node: { env, settings: { foundingMs, joinIntervalMs, syncIntervalMs } } } = this;
     const silent = this.#silent;
     const waitedMs = env.now() - this.#beganAtMs;
-    const v1Peers = this.heartbeats[V1_PEERS];
+    const { v1Peers } = this.node[PARTS];
     const missing = silent.filter((name) => !v1Peers.has(name));
     const isEnough = silent.length === 0 || (waitedMs >= foundingMs && this.#isMajorityWithout(missing));
     const timeoutMs = this.timesOut ? ROLLBACK_CHECK_TIMEOUT * foundingMs : Infinity;
@@ -116,7 +116,7 @@ export class RollbackDetector {
 
   /** Whether the check may end without a majority, because a peer is too old to answer. */
   protected get timesOut(): boolean {
-    return this.node.peers.some((name) => this.heartbeats[V1_PEERS].has(name));
+    return this.node.peers.some((name) => this.node[PARTS].v1Peers.has(name));
   }
 
   /** A peer that has lost its disk remembers nothing, so its answer does not count. */
@@ -126,7 +126,7 @@ export class RollbackDetector {
 
   /** Call after each message. It may have shown that the peer is too old to answer. */
   heard(from: string): void {
-    if (this.isAsking && this.heartbeats[V1_PEERS].has(from)) this.review();
+    if (this.isAsking && this.node[PARTS].v1Peers.has(from)) this.review();
   }
 
   /** Records a vote as the peer's progress, unless it predates the admission of the peer's current storage ID. */

@@ -3,8 +3,7 @@ import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { JoinMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { type MemberChange, OPEN_SEAT } from "../../state/members.ts";
-import { V1_PEERS } from "../compat/protocol_v1.ts";
-import type { Context } from "../context.ts";
+import { type Context, PARTS } from "../context.ts";
 import { randomId, type StorageIdentity } from "../storage_id.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Bootstrap } from "./bootstrap.ts";
@@ -229,7 +228,7 @@ export class Voter {
   /** Counts a reply to this node's `join`. The snapshot in it has already been applied. */
   receiveAnswer(from: string, { answers }: SnapshotHeader): void {
     if (answers !== this.storageId || this.hasVote || this.bootstrap.rivals.includes(from)) return;
-    if (this.heartbeats[V1_PEERS].delaysBootstrap(from)) return;
+    if (this.node[PARTS].v1Peers.delaysBootstrap(from)) return;
     this.#answeredBy.add(from);
     this.#claimOpenSeat();
   }

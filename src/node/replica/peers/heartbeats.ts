@@ -1,14 +1,12 @@
 import { setBounded } from "../bounded_map.ts";
-import { LINKS } from "../links.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import { heartbeatSync } from "../../protocol/sync.ts";
 import { RoundTrips } from "./round_trips.ts";
 import { SaveTimes } from "./save_times.ts";
 import type { NodeView } from "../node_view.ts";
-import { V1_PEERS, V1Peers } from "../compat/protocol_v1.ts";
 import { NEWEST_VERSION, rulesOf } from "../../state/rules.ts";
 import { USUAL_MACHINE } from "../../state/state_machine.ts";
-import type { Context } from "../context.ts";
+import { type Context, PARTS } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
 
 /** Heartbeat interval for a responsive peer, in units of `syncIntervalMs`. */
@@ -49,8 +47,6 @@ export class Heartbeats {
   /** Round-trip times measured from heartbeats. */
   readonly roundTrips: RoundTrips;
   readonly saveTimes: SaveTimes;
-  /** The peers that are too old to send heartbeats. */
-  readonly [V1_PEERS]: V1Peers;
   #received = new Map<string, { readonly hello: Hello; readonly atMs: number }>();
   /**
    * By name, the last heartbeat before the sender's storage ID changed. An applicant and the host that it replaces
@@ -65,9 +61,8 @@ export class Heartbeats {
     private readonly own: Readonly<StorageIdentity>,
     private readonly topics: HeartbeatTopics,
   ) {
-    this.roundTrips = new RoundTrips(node, () => node.proposals[LINKS]?.roundTripMs ?? 0);
+    this.roundTrips = new RoundTrips(node, () => node[PARTS].links?.roundTripMs ?? 0);
     this.saveTimes = new SaveTimes(node, (name) => this.of(name));
-    this[V1_PEERS] = new V1Peers(node, this);
   }
 
   /**

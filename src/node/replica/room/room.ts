@@ -8,13 +8,6 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import { Growth } from "./growth.ts";
 import { type Lack, resultFor, standInFor } from "./stand_in.ts";
 
-/**
- * The key of a node's `Room`.
- *
- * @internal
- */
-export const ROOM: unique symbol = Symbol("room");
-
 /** The timer input by which a host asks for a measurement. */
 export const ROOM_CHANGED = "room";
 

@@ -1,9 +1,9 @@
 import type { Entry } from "../../state/entry.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isCustomized } from "../../state/values.ts";
-import type { NodeView } from "../node_view.ts";
 import { type Heartbeats, holdsQuota } from "../peers/heartbeats.ts";
 import { isPresumedToSupport } from "./upgrade.ts";
+import type { Context } from "../context.ts";
 
 /**
  * Gives the store its first quota once all members that have started can hold one. That rules out a host with a custom
@@ -12,7 +12,7 @@ import { isPresumedToSupport } from "./upgrade.ts";
  * @internal
  */
 export class FirstQuota {
-  constructor(readonly node: NodeView, private readonly heartbeats: Heartbeats) {}
+  constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
   /** The members that are neither known nor presumed to be able to hold a quota. */
   get lacking(): readonly string[] {

@@ -4,10 +4,7 @@ import type { Hello, PeerMessage } from "../../protocol/messages.ts";
 import type { VersionReport } from "../../protocol/requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
 import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
-import type { Context } from "../context.ts";
-import type { NodeView } from "../node_view.ts";
-import { OUTDATED_PEERS, OutdatedPeers } from "../compat/outdated_peers.ts";
-import { V1_PEERS } from "../compat/protocol_v1.ts";
+import { type Context, PARTS } from "../context.ts";
 
 /**
  * The only version under which `Values` and a subclass apply updates differently. A cluster that mixes them skips it.
@@ -23,8 +20,6 @@ export const ALIKE_VERSION = 3;
  * @internal
  */
 export class Upgrade {
-  /** The peers that an upgrade has left behind. */
-  readonly [OUTDATED_PEERS]: OutdatedPeers;
   /** The unsupported version most recently seen from a peer. */
   #unknown: { readonly version: number; readonly atMs: number } | null = null;
   readonly #schedule: UpgradeSchedule;
@@ -32,7 +27,6 @@ export class Upgrade {
 
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
     this.#schedule = new UpgradeSchedule(node, () => this.#isDue);
-    this[OUTDATED_PEERS] = new OutdatedPeers(node);
     this.#newest = node.options.newestVersion ?? NEWEST_VERSION;
   }
 
@@ -109,7 +103,7 @@ export class Upgrade {
   get troubles(): Diagnostic[] {
     const { name, env, settings: { syncIntervalMs } } = this.node;
     if (this.#unknown === null || env.now() - this.#unknown.atMs > DIAGNOSTIC_INTERVALS * syncIntervalMs) {
-      return this[OUTDATED_PEERS].troubles;
+      return this.node[PARTS].outdatedPeers.troubles;
     }
     const text = `the cluster uses protocol version ${this.#unknown.version}, and node ${name} ` +
       `supports up to ${this.#newest}: install the program of the other nodes`;
@@ -127,12 +121,13 @@ export function entryIn(message: PeerMessage): Entry | null {
  * support.
  */
 export function isPresumedToSupport(
-  { name: self, state: { members } }: NodeView,
+  node: Context,
   heartbeats: Heartbeats,
   name: string,
   supports: (hello: Hello) => boolean,
 ): boolean {
-  const v1Peers = heartbeats[V1_PEERS];
+  const { name: self, state: { members } } = node;
+  const { v1Peers } = node[PARTS];
   if (members.find(name)?.memory !== null || v1Peers.has(name)) return false;
   const hello = heartbeats.last(name);
   if (hello !== null) return supports(hello);

@@ -1,0 +1,50 @@
+import type { ClusterTime } from "./cluster_time.ts";
+import { DueTimers } from "./commands/due_timers.ts";
+import type { Execution } from "./commands/execution.ts";
+import { TimeLimit } from "./commands/time_limit.ts";
+import { OutdatedPeers } from "./compat/outdated_peers.ts";
+import type { Context, SharedParts } from "./context.ts";
+import { EntrySize } from "./entry_size.ts";
+import type { PartClasses } from "./part_classes.ts";
+import type { Heartbeats } from "./peers/heartbeats.ts";
+import type { Room } from "./room/room.ts";
+
+/**
+ * The parts in `node[PARTS]`. Their names are not public, so they can change, and cannot clash with those of a
+ * subclass.
+ *
+ * @internal
+ */
+export interface InternalParts extends SharedParts {
+  /** Limits the size of a batch. */
+  readonly entrySize: EntrySize;
+  /** Tracks the members' free memory and disk space. */
+  readonly room: Room;
+  /** Interrupts the state machine's code when it runs for too long. */
+  readonly timeLimit: TimeLimit;
+  /** Proposes the state machine's timers. */
+  readonly dueTimers: DueTimers;
+  /** Runs the commands of this node's entries. */
+  readonly execution: Execution;
+}
+
+export function buildInternalParts(
+  node: Context,
+  classes: Required<PartClasses>,
+  heartbeats: Heartbeats,
+  time: ClusterTime,
+): InternalParts {
+  const room = new classes.Room(node, heartbeats);
+  const timeLimit = new TimeLimit(node);
+  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit);
+  return {
+    links: null,
+    v1Peers: new classes.V1Peers(node, heartbeats),
+    outdatedPeers: new OutdatedPeers(node),
+    entrySize: new EntrySize(node, heartbeats),
+    room,
+    timeLimit,
+    dueTimers,
+    execution: new classes.Execution(node, room, dueTimers, timeLimit),
+  };
+}

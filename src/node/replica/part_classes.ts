@@ -1,0 +1,49 @@
+// The parts whose classes a node can exchange, by overriding `partClasses`.
+import { ClusterTime } from "./cluster_time.ts";
+import { Execution } from "./commands/execution.ts";
+import { Bootstrap } from "./membership/bootstrap.ts";
+import { CopyDetector } from "./membership/copy_detector.ts";
+import { Identity } from "./membership/identity.ts";
+import { MemberChanges } from "./membership/member_changes.ts";
+import { RollbackDetector } from "./membership/rollback_detector.ts";
+import { Succession } from "./membership/succession.ts";
+import { Voter } from "./membership/voter.ts";
+import { Heartbeats } from "./peers/heartbeats.ts";
+import { Polls } from "./peers/polls.ts";
+import { QuorumCheck } from "./peers/quorum_check.ts";
+import { StateChecksums } from "./peers/state_checksums.ts";
+import { Donor } from "./transfer/donor.ts";
+import { Transfer } from "./transfer/transfer.ts";
+import { MachineVersions } from "./versions/machine_versions.ts";
+import { Upgrade } from "./versions/upgrade.ts";
+import { Room } from "./room/room.ts";
+import { V1Peers } from "./compat/protocol_v1.ts";
+
+export const DEFAULT_CLASSES = {
+  Heartbeats,
+  QuorumCheck,
+  Polls,
+  StateChecksums,
+  ClusterTime,
+  V1Peers,
+  Room,
+  Execution,
+  Upgrade,
+  MachineVersions,
+  Bootstrap,
+  Identity,
+  Succession,
+  Donor,
+  Transfer,
+  CopyDetector,
+  RollbackDetector,
+  MemberChanges,
+  Voter,
+};
+
+/**
+ * Replacements for the classes of parts, as in planted bugs and the model checker.
+ *
+ * @internal
+ */
+export type PartClasses = Partial<Readonly<typeof DEFAULT_CLASSES>>;
