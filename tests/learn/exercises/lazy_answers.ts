@@ -115,8 +115,8 @@ export const LAZY: Readonly<Record<keyof typeof CORRECT, readonly Lazy[]>> = {
       "[false, this.#backoffMs]",
     ]],
     ["prepares while idle", "silent when idle", /an idle minute had/, [" || !this.isDecisionNeeded", ""]],
-    ["waits two seconds", "recovers in time", /the limit is 500 ms/, ["[200,", "[2000,"]],
-    ["resends every 10 ms", "messages per decision", /decisions took/, ["[200,", "[10,"]],
+    ["waits two seconds", "recovers in time", /the limit is 500 ms/, ["RESEND_MS = 200", "RESEND_MS = 2000"]],
+    ["resends every 10 ms", "messages per decision", /decisions took/, ["RESEND_MS = 200", "RESEND_MS = 10"]],
     ["never takes over", "takes over", /had still not learned/, [/this.#watch\(\); \/\/ The peer.*/, ""]],
     ["forgets to take over after a restart", "takes over", /had still not learned/, [
       /this.#watch\(\); \/\/ A vote.*/,
