@@ -1,7 +1,6 @@
 // Decides which messages are visible, and what is written on them.
 import { formatProposalId } from "../../../paxos/instance/proposal_id.ts";
-import { describeMessage } from "../../../node/protocol/describe_messages.ts";
-import { isSync } from "../../../node/protocol/sync.ts";
+import { classifySync, isSync, type SyncKind } from "../../../node/protocol/sync.ts";
 import { drinkOf } from "./node_views.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
@@ -90,6 +89,15 @@ export function inInstance(text: string, instanceNumber: number, { chain }: Visi
   return chain ? `${text} @${instanceNumber}` : text;
 }
 
+/** The kinds of `sync` that have names of their own. */
+const SYNC_LABELS: Partial<Record<SyncKind, string>> = {
+  fetch: "fetch",
+  piece: "slice",
+  heartbeat: "hello",
+  flow: "flow",
+  forward: "forwards",
+};
+
 /** Names a message in the words of `paxos serve`. */
 export function labelOf(
   { message, drink, topic }: Flight,
@@ -118,11 +126,14 @@ export function labelOf(
       return ["snapshot", chain ? `of @${message.instanceNumber}` : drink ?? "nothing"];
     case "join":
       return ["asks for", message.instead === null ? "a snapshot" : "admission"];
+    case "position_request":
+      return ["poll", ""];
+    case "position":
+      return ["poll answer", ""];
   }
-  // A sync also carries greetings and the like, which have names of their own.
-  const [kind] = /^poll answer|^\w+/.exec(describeMessage(message))!;
-  if (message.type !== "sync" || kind !== "sync") return [kind, ""];
-  if (!isSync(message, "decision")) return chain ? ["sync,", `is at @${message.instanceNumber}`] : [kind, ""];
+  const label = SYNC_LABELS[classifySync(message).kind];
+  if (label !== undefined) return [label, ""];
+  if (!isSync(message, "decision")) return chain ? ["sync,", `is at @${message.instanceNumber}`] : ["sync", ""];
   return ["sync,", `${chain ? `@${message.instanceNumber - 1} chose` : "chosen:"} ${topic ?? "other things"}`];
 }
 
