@@ -95,9 +95,11 @@ export class PaxosBank extends Bank {
   }
 }
 
-/** The field numbers of `TxnRequest`. */
+/** The field number of the conditions in `TxnRequest`. */
 const IF = 1;
+/** The field number of the operations that run if the conditions hold. */
 const THEN = 2;
+/** The field number of the operations that run otherwise. */
 const ELSE = 3;
 /** In a `Compare`: the target is the revision of the last change, and the tag of that revision. */
 const MOD_REVISION_IS = Uint8Array.of(0x10, 2, 0x30);

@@ -33,8 +33,9 @@ import { serverOf } from "./versions.ts";
 const SEED = 1;
 const ROUND_MS = 1500;
 const OCCASIONAL_WRITES_PER_ROUND = 20;
-/** The range of the time between two occasional writes. */
+/** The shortest time between two occasional writes. */
 const MIN_INTERVAL_MS = 350;
+/** The longest time between two occasional writes. */
 const MAX_INTERVAL_MS = 1050;
 const WARM_UP = { clientsPerNode: 8, put: 3000, get: 500 };
 /** Outlasts the time in which new peers also use TCP. */

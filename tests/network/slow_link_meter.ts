@@ -3,8 +3,9 @@ import { DEFAULT_TIMEOUT_MS } from "../../src/client/api/options.ts";
 import { sleep } from "../support/until.ts";
 import type { ShapedCluster } from "./shaped_cluster.ts";
 
-/** The bounds, as multiples of the time on the wire and of the payload. */
+/** The limit on the duration, as a multiple of the time on the wire. */
 const MAX_TIME = 3;
+/** The limit on the traffic, as a multiple of the payload. */
 const MAX_TRAFFIC = 2;
 const THINK_MS = 200;
 const MAX_DRAIN_SECONDS = 15;

@@ -7,8 +7,9 @@ const LEFT = 130;
 const TOP = 60;
 const LANE = 66;
 const MS = 150;
-/** Simulated disk and one-way network latency. */
+/** Simulated disk latency. */
 const SAVE_MS = 2;
+/** Simulated one-way network latency. */
 const LATENCY_MS = 1;
 
 interface Sent {

@@ -19,8 +19,9 @@ import { ACCEPTED, OMITTED, RENAMED, SUITE } from "./previous_suite.ts";
 import { problemsOf } from "./previous_verdict.ts";
 
 const FLAGS = ["-A", "--no-check", "--import-map=src/npm_import_map.json"];
-/** A helper that the tests before 0.5 lack: its place among their files, and today's copy. */
+/** Where the tests before 0.5 get a helper that they lack. */
 const ACCESS = "tests/http/access.ts";
+/** Today's copy of that helper. */
 const TODAYS_ACCESS = "tests/server/http/access.ts";
 
 /** Replacements in the set-up code of the tests before 0.5. None changes an assertion. */

@@ -24,8 +24,9 @@ const WAIT_SECONDS = 60;
 /** The fraction of jobs that exit with an error on one of the hosts. */
 const JOB_FAILURE_RATE = 0.25;
 const SIGNAL_RATE = 0.5;
-/** Durations of the alternating periods with and without node faults. */
+/** The duration of a period with node faults. */
 const FAULT_MS = 6000;
+/** The time between two periods with node faults. */
 const RECOVERY_MS = 6000;
 const FAKETIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 

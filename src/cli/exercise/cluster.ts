@@ -34,8 +34,9 @@ const MACHINE = { files: Deno, os: Deno.build.os };
 const MAX_VALUE_BYTES = 200;
 /** Long enough for the election after a restart. */
 const PROPOSE_TIMEOUT_MS = 15_000;
-/** How long the client waits before it asks the next node: after a refusal, and without any answer. */
+/** How long the client waits after a refusal before it asks the next node. */
 const REFUSAL_MS = 200;
+/** How long the client waits for an answer before it asks the next node. */
 const SILENCE_MS = 2000;
 const TAG_LENGTH = 6;
 

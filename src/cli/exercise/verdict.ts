@@ -11,8 +11,9 @@ import { withinCpuTime } from "./cpu_limit.ts";
 
 /** The CPU time that one goal may take. The slowest goal normally takes a second or two. */
 const GOAL_CPU_MS = 30_000;
-/** Limits what one event of a story shows of the answer's own output. */
+/** How many lines of the answer's own output one event of a story shows. */
 const MAX_PRINTED_LINES = 3;
+/** A printed line is cut to this many characters. */
 const MAX_PRINTED_LENGTH = 100;
 
 export interface GoalResult {

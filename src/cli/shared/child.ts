@@ -1,8 +1,9 @@
 import { escapeForTerminal } from "../../system/platform/escape.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** The exit codes of shells and `timeout` for a command that cannot be started. */
+/** The exit code of shells and `timeout` for a command that exists, but cannot be started. */
 const NOT_EXECUTABLE = 126;
+/** The exit code of shells and `timeout` for a command that does not exist. */
 const NOT_FOUND = 127;
 const MAX_SHEBANG_BYTES = 512;
 

@@ -7,7 +7,10 @@ import type { StoredItem } from "./store_contents.ts";
 /** Consul's clients set these on the key that lists a semaphore's holders, which has no session itself. */
 const SEMAPHORE_FLAGS = String(0xe0f69a2baa414de0n);
 
-/** Jobs are recognized by their values, because their flags vary. */
+/**
+ * Whether the key belongs to an election, a semaphore, a lock that is held, or a job's run. The first two have fixed
+ * flags. The flags of a job's key vary, so it is recognized by the record in its value.
+ */
 export function isHeld({ value, flags, lease, lockIndex }: StoredItem): boolean {
   if (flags === ELECTION_FLAGS || flags === SEMAPHORE_FLAGS) return true;
   return (lease !== undefined && lockIndex !== undefined) || !!parseRecord(value)?.run;

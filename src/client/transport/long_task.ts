@@ -4,8 +4,9 @@ import type { Question } from "./exchange.ts";
 import type { BestResponse } from "./failover.ts";
 import { isLongPoll } from "./retry_timing.ts";
 
-/** How many timeouts a request may take without a sign of a quorum, and in total. */
+/** How many timeouts a request may take without a sign of a quorum. */
 const SILENT_TIMEOUTS = 2;
+/** How many timeouts a request may take in total. */
 const MAX_TIMEOUTS = 12;
 /** Nodes refuse a longer timeout. */
 const MAX_WAIT_MS = 86_400_000;

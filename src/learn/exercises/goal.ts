@@ -61,11 +61,9 @@ export interface Grade {
 
 /** How many failing storms are shrunk, to tell the shortest story. */
 const STORIES_COMPARED = 5;
-/**
- * Limits on the work for all storms of a goal, and for shrinking one storm. The shipped parts need less than half of
- * the first.
- */
+/** The limit on the work for all storms of a goal. The shipped parts need less than half of it. */
 const MAX_STORM_WORK = 4_000_000;
+/** The limit on the work for shrinking one storm. */
 const MAX_SHRINK_WORK = 300_000;
 
 export const MAX_SEED: number = 2 ** 32 - 1;

@@ -4,8 +4,9 @@ import type { Note, Run, RunEvent } from "./run.ts";
 import type { Story, StoryEvent } from "./story.ts";
 import { describeMessage, describeSending, describeTime } from "./wording.ts";
 
-/** A longer story keeps its beginning, its end and its causes. */
+/** How many events a shortened story keeps at its beginning. It also keeps the causes of the failure. */
 const FIRST_EVENTS = 30;
+/** How many events a shortened story keeps at its end. */
 const LAST_EVENTS = 10;
 /** How many faults the verdict names. */
 const MAX_FAULTS = 3;

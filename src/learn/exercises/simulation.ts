@@ -11,8 +11,11 @@ import type { Message, Occurrence, Problem, Request, Run, RunEvent, Sending } fr
 import { describeEntry, describeTime, MARKS, noteOf } from "./wording.ts";
 import { InvariantViolation } from "../../paxos/chain/invariant.ts";
 
-/** The limits of one run: about ten times what the longest plan takes with the shipped strategies. */
+/**
+ * The most events, or messages, in one run: about ten times what the longest plan takes with the shipped strategies.
+ */
 const MAX_EVENTS = 20_000;
+/** The limit on the `work` of one run, with a similar margin. */
 const MAX_WORK = 500_000;
 /** How often a client looks for a master. */
 const CLIENT_RETRY_MS = 100;

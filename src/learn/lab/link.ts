@@ -4,8 +4,9 @@ import { playScript, type Script, scriptOf } from "./model/script.ts";
 import type { Run } from "./model/run.ts";
 import { runOf } from "./puzzles/board.ts";
 
-/** More than this cannot be drawn legibly, or makes the page slow. */
+/** More nodes cannot be drawn legibly. */
 const MAX_NODES = 9;
+/** More events make the page slow. */
 const MAX_EVENTS = 2000;
 
 const MARKS: readonly unknown[] = ["request", "timer", "crash", "restart", "note"];

@@ -67,8 +67,9 @@ export interface ListRequest extends Request<"list"> {
   /** Lists only the keys after this one. */
   readonly after?: string;
   /**
-   * Lists only the first key of each folder. A folder ends at the first separator after the prefix. The folder that
-   * contains `after` is skipped, so that no folder appears on two pages.
+   * Groups keys into folders, and lists only the first key of each. A key's folder is its text up to the first
+   * separator after the prefix: with the prefix `a/` and the separator `/`, `a/b/1` and `a/b/2` are both in `a/b/`. If
+   * `after` is in a folder, the rest of that folder is skipped, so that the next page does not list it again.
    */
   readonly separator?: string;
   /**

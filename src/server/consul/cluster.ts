@@ -8,8 +8,9 @@ import { read } from "./protocol.ts";
 import { whileInTouch } from "./stale.ts";
 
 export const DATACENTER = "dc1";
-/** Consul's codes for the status of a member. */
+/** Consul's status code for a live member. */
 const ALIVE = 1;
+/** Consul's status code for a member that has fallen silent. */
 const FAILED = 4;
 
 type Answer = (options: StoreOptions) => HttpResponse | Promise<HttpResponse>;

@@ -13,11 +13,9 @@ const FREE_BYTES = 2048;
 const uploadShares = new WeakMap<HttpRequest, Release>();
 const reads = new WeakSet<HttpRequest>();
 
-/**
- * Users with more than `MAX_UNPACED_CONNECTIONS` connections are paced. Together, they get `RESPONSES_PER_TURN`
- * responses per tick of a timer.
- */
+/** A user with more connections is paced. */
 const MAX_UNPACED_CONNECTIONS = 256;
+/** How many responses all paced users together get per tick of a timer. */
 const RESPONSES_PER_TURN = 16;
 const pacers = new Map<string, ReadPacer>();
 

@@ -10,10 +10,9 @@ import { publicStatus } from "./access/redaction.ts";
 const STATUS_TIMEOUT_MS = 1000;
 /** How long to wait for all peers before settling for a quorum. */
 const PEER_WAIT_MS = 60;
-/**
- * How long a check waits for a transfer to end, and how often it looks. Kubernetes gives a probe one second by default.
- */
+/** How long a check waits for a transfer to end. Kubernetes gives a probe one second by default. */
 const TRANSFER_WAIT_MS = 500;
+/** How often a waiting check looks whether the transfer has ended. */
 const TRANSFER_POLL_MS = 25;
 
 interface Clock {

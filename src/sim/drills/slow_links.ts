@@ -3,8 +3,9 @@ import type { ClientResponse } from "../../node/protocol/requests.ts";
 import { Bandwidth } from "../world/bandwidth.ts";
 import { type Drill, Interruption } from "./drill.ts";
 
-/** Half of 1 MB keeps the drills quick. Without TCP, each kilobyte takes several events. */
+/** The size of a large value. Half of 1 MB keeps the drills quick. */
 const VALUE_BYTES = 500_000;
+/** The size of a large value while TCP is blocked, when each kilobyte takes several events. */
 const BLOCKED_BYTES = 70_000;
 const BYTES_PER_MS = 312.5;
 /** How long the value takes to reach all peers. */

@@ -5,8 +5,9 @@ import type { Plan, Span } from "./fault_profile.ts";
 
 const STREAMS = 2;
 const WRITES = 20;
-/** On a network with at least this latency, a further stream has this many writes. */
+/** A network with at least this latency gets a further stream of writes. */
 const SLOW_DELAY_MS = 10;
+/** The number of writes in a slow network's further stream. */
 const QUEUED_WRITES = 80;
 
 /** Returns the times of the writes, and the faults among them. `delayMs` is a typical latency. */

@@ -22,8 +22,9 @@ export interface Style {
 /** No colours and no escaping. */
 export const PLAIN_STYLE: Style = { escape: (text) => text, red: (text) => text, dim: (text) => text };
 
-/** The width of a column in small and in large diagrams. */
+/** The width of a column, in characters. */
 const WIDE = 10;
+/** The width of a column in a diagram with many columns. */
 const NARROW = 8;
 
 const MARKS: Readonly<Partial<Record<Act["kind"], string>>> = {
@@ -36,9 +37,10 @@ const MARKS: Readonly<Partial<Record<Act["kind"], string>>> = {
 };
 
 export interface DrawnEvent extends ScheduledEvent {
-  /** A description, including its effect. */
+  /** What happened, followed by the changes that it caused, separated by semicolons. */
   readonly text: string;
   readonly isViolation: boolean;
+  /** The nodes that are down after the event. */
   readonly down: ReadonlySet<string>;
 }
 

@@ -9,8 +9,9 @@ const WNOHANG = 1;
 const WEXITED = 4;
 const WNOWAIT = 0x1000000;
 const O_RDONLY = 0;
-/** The size of `siginfo_t` and the position of its `si_pid` on 64-bit systems, in 32-bit words. */
+/** The size of `siginfo_t`, in 32-bit words. */
 const SIGINFO_WORDS = 32;
+/** The position of `si_pid` in `siginfo_t` on 64-bit systems, in 32-bit words. */
 const SI_PID = 4;
 
 const FUNCTIONS = {

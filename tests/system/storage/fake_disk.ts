@@ -14,9 +14,11 @@ const MAX_MIXED_SECTORS = 8;
 
 /** Offset of the bit flip within a corrupted part. */
 const DAMAGED_BYTE = 20;
-/** Writes are torn at every byte of a block's header, and at every `TEAR_STEP`th byte elsewhere. */
+/** The size of a block, with its header. */
 const BLOCK_BYTES = 4096;
+/** Writes are torn at every byte of a block's header. */
 const HEADER_BYTES = 60;
+/** Outside the headers, writes are torn at multiples of this many bytes. */
 const TEAR_STEP = 200;
 
 /** A file system of one directory. */

@@ -14,8 +14,9 @@ import type { correct } from "./versions.ts";
 type Queue = MachineClient<typeof correct>;
 
 const CLIENTS = 8;
-/** Half of the clients retry through an outage. The others give up, and are left with unknown outcomes. */
+/** Half of the clients retry through an outage. */
 const PATIENT = { timeoutMs: 120_000 };
+/** The other half give up, and are left with unknown outcomes. */
 const IMPATIENT = { timeoutMs: 1500 };
 const VISIBILITY_MS = 3000;
 const ABANDONED_SHARE = 0.02;

@@ -9,8 +9,9 @@ import { late, MINUTE_MS, slowest } from "./shared.ts";
 
 const ROUNDS = 15;
 const ROUND_MS = 10_000;
-/** Enough decisions and time for a backoff that shrinks gradually, or expires. */
+/** Enough uncontested decisions for a backoff that shrinks gradually. */
 const CALM_DECISIONS = 100;
+/** Enough time, in rounds, for a backoff that expires. */
 const CALM_ROUNDS = 12;
 const LAST_ROUND = ROUNDS + CALM_ROUNDS;
 /**

@@ -36,8 +36,9 @@ export interface Layout {
   readonly rows: readonly Row[];
 }
 
-/** The least distance to the row above, for an event that can be clicked and for a faint message. */
+/** The least distance to the row above, for an event that can be clicked. */
 const ROW = 30;
+/** The least distance to the row above, for a faint message. */
 const FAINT_ROW = 9;
 /** If at least this much time passes between two rows, a label between them says how much. */
 const LONG_MS = 100;

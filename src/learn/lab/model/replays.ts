@@ -2,8 +2,9 @@
 import { compareProposalIds, formatProposalId, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { Flight, Moment, NodeView } from "./moment.ts";
 
-/** How many decisions to remember, and how many messages of each. */
+/** How many decisions to remember. */
 const MAX_KEPT = 30;
+/** How many messages of each decision to remember. */
 const MAX_MESSAGES = 60;
 
 /** The order of messages about one proposal. The nodes report them separately, so they come in any order. */

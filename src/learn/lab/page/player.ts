@@ -4,16 +4,19 @@ import type { Moment } from "../model/moment.ts";
 import type { Visibility } from "../model/visibility.ts";
 import { isVisible, type Stage } from "./drawing/stage.ts";
 
-/** The duration of a message and of an event on the screen, in milliseconds. */
+/** How long a message travels on the screen. */
 const FLIGHT_MS = 900;
+/** How long an event stays on the screen. */
 const ACT_MS = 500;
-/** Pauses after a new majority and after a disagreement. */
+/** The pause after a new majority. */
 const CHOSEN_MS = 900;
+/** The pause when the nodes begin to disagree. */
 const UNEQUAL_MS = 1300;
 /** How many real milliseconds a virtual one takes while only the lease of a master is visible. */
 const LEASE_PACE = 12;
-/** The longest pause for invisible events, and the shortest virtual time that causes one. */
+/** The longest pause for invisible events. */
 const MAX_WAIT_MS = 400;
+/** Without a master, invisible events cause a pause only if they take more virtual time than this. */
 const LONG_MS = 40;
 
 /** Plays moments on a stage, one message at a time. */

@@ -31,7 +31,10 @@ export interface Position {
   /** Equal for equal positions. */
   readonly key: string;
   readonly machines: Readonly<Record<Side | "B", Local>>;
-  /** The newest message of each kind, by the code of its move. */
+  /**
+   * The messages in flight, each under the code of the move that delivers it (see `codeOf`). A code names only a side
+   * and a message type, so a newer message replaces an undelivered one with the same code.
+   */
   readonly messages: ReadonlyMap<string, InternedMessage>;
   /** The names of the nodes that have received a client write. */
   readonly told: string;

@@ -11,11 +11,9 @@ import type { Link } from "./exchange.ts";
 const NEW_CONNECTIONS = 16;
 /** File descriptors that are kept free for new connections, and for the node's files and peers. */
 const RESERVED_FILES = NEW_CONNECTIONS + 40;
-/**
- * How long a new connection has for its handshake and first request, when others wait. It shrinks while silent ones
- * keep coming.
- */
+/** How long a new connection has for its handshake and first request, when others wait. */
 const GRACE_MS = 500;
+/** The grace period shrinks to this while silent connections keep coming. */
 const MIN_GRACE_MS = 20;
 const MAX_GROWTH_PER_MEASUREMENT = 64;
 const MEASURE_INTERVAL_MS = 1000;

@@ -8,12 +8,11 @@ import { currentDate, Exchange, type Handler, type Link } from "./exchange.ts";
 import { decodeTarget, Fields, MAX_FIELDS } from "./http1_head.ts";
 import { resetStreamOf, withoutResets } from "./http2_resets.ts";
 
-/**
- * An upload that waits for its turn buffers a whole window. So a connection with more than a few large ones gets narrow
- * windows.
- */
+/** The flow-control window of a connection, and the usual one of a stream. */
 const WIDE_BYTES = 2 ** 20;
+/** The narrow window of a stream. An upload that may not fit in it counts as large. */
 const NARROW_BYTES = 2 ** 16;
+/** A connection with more large uploads gets narrow windows, because each waiting upload buffers a whole window. */
 const FEW_UPLOADS = 4;
 const OPTIONS = {
   settings: { maxConcurrentStreams: 200, initialWindowSize: WIDE_BYTES },
