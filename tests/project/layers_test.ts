@@ -8,9 +8,12 @@ const ONE_JOB = [
   ...[
     "mod.ts",
     "client/client.ts",
+    "node/flow/flow_control.ts",
+    "node/flow/link.ts",
     "node/replica/parts.ts",
     "node/replica/membership/voter.ts",
     "node/state/chain_state.ts",
+    "node/strategies/stable_leader.ts",
   ],
   ...["sim/storms/liveness.ts", "sim/storms/storm.ts", "sim/world/host.ts", "sim/world/world.ts"],
 ];
