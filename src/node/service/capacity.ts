@@ -1,6 +1,6 @@
 // Estimates the memory and disk space that a store needs, and compares that with what its host has.
 import type { CapacityReport, StoreUsage, TransferReport } from "../protocol/requests.ts";
-import type { Lack } from "../replica/room/stand_in.ts";
+import type { Lack } from "../state/stand_in.ts";
 import { formatBytes } from "../state/byte_sizes.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { WORKING_BYTES, WORKING_SHARE } from "./headroom.ts";

@@ -24,7 +24,7 @@ import { redirection, refuse, respond } from "./replies.ts";
 import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
 import { randomId } from "../replica/storage_id.ts";
-import { lacksIn } from "../replica/room/stand_in.ts";
+import { lacksIn } from "../state/stand_in.ts";
 import { refusalForRoom } from "./capacity.ts";
 import { noteLack } from "./recent_refusals.ts";
 import { WRITE_REFUSED } from "./shortages.ts";

@@ -6,7 +6,7 @@ import { updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { Growth } from "./growth.ts";
-import { type Lack, resultFor, standInFor } from "./stand_in.ts";
+import { type Lack, resultFor, standInFor } from "../../state/stand_in.ts";
 
 /** The timer input by which a host asks for a measurement. */
 export const ROOM_CHANGED = "room";

@@ -1,8 +1,8 @@
 // A node cannot simply answer "not chosen", because another node may be proposing the same update. So it proposes a
 // stand-in: a transaction with the update's session tag that fails on every replica. The session keeps the result of
 // whichever is chosen first.
-import type { Update } from "../../state/entry.ts";
-import { REFUSALS, STEP_FAILURES } from "../../state/refusals.ts";
+import type { Update } from "./entry.ts";
+import { REFUSALS, STEP_FAILURES } from "./refusals.ts";
 
 export interface Lack {
   readonly name: string;
