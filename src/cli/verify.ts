@@ -70,12 +70,12 @@ export const verify: Command = command({
 /** Returns the size in a store. Throws a `ConfigurationError` if no store can take the items. */
 function checkedStoreBytes(backup: Backup): number {
   let bytes = 0;
-  let problem = backup.count > MAX_KEYS ? REFUSALS.tooManyKeys.text(backup.count, MAX_KEYS) : null;
+  let problem = backup.count > MAX_KEYS ? REFUSALS.tooManyKeys(backup.count, MAX_KEYS).text : null;
   for (const item of backup.items()) {
     bytes += sizeOf(item);
     problem ??= itemTooLarge(item);
   }
-  if (bytes > MAX_QUOTA_BYTES) problem ??= REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES);
+  if (bytes > MAX_QUOTA_BYTES) problem ??= REFUSALS.valuesFull(bytes, MAX_QUOTA_BYTES).text;
   problem ??= headerProblem(backup.origin, firstOfMachine(backup));
   if (problem !== null) throw new ConfigurationError(`No cluster can restore all of ${backup.source}: ${problem}.`);
   return bytes;

@@ -27,7 +27,7 @@ const Keyed = defineMachine({
 });
 
 function refusalBy(argumentSchema: StandardSchema): string {
-  return refusalOf(assertThrows(() => withSchema(argumentSchema, () => {})(null, 1), Error));
+  return refusalOf(assertThrows(() => withSchema(argumentSchema, () => {})(null, 1), Error)).text;
 }
 
 function refusalAt(...path: unknown[]): string {

@@ -143,7 +143,7 @@ export class ReplicaPair {
     let one = this.#apply(this.#first, call, 1, limitMs);
     const other = one && this.#apply(restarted, call, limitMs === null ? 2 : 1, limitMs);
     if (one === null || other === null) {
-      const [what, why] = REFUSALS.overlong.text("it", limitMs!).split(": ");
+      const [what, why] = REFUSALS.overlong("it", limitMs!).text.split(": ");
       return { what: what!, why: `A node would refuse it: ${why}` };
     }
     const differs = (from: typeof one) => from?.response !== other.response || from.state !== other.state;
@@ -199,11 +199,11 @@ export class ReplicaPair {
       const { applied, result } = outcome;
       const stateError = runner.keep(runner.isKeyed(runner.version) ? UNLIMITED : NO_RESTORE);
       if (stateError !== null) runner.drop();
-      const response = stateError ?? (applied ? result ?? "nothing" : `refused: ${result}`);
+      const response = stateError?.text ?? (applied ? result ?? "nothing" : `refused: ${result}`);
       const mistakes = runner.takeMistakes();
       return {
         response,
-        refusal: stateError ?? (applied ? null : String(result)),
+        refusal: stateError?.text ?? (applied ? null : String(result)),
         state: JSON.stringify(runner.save(NO_RESTORE)),
         mistakes,
       };

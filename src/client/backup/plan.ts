@@ -167,7 +167,7 @@ export async function planWrites(
   if (bytes > Math.max(usage?.quota ?? MAX_STATE_BYTES, before.bytes)) plan.problem = tooFull(bytes, usage?.quota);
   const keys = before.keys + plan.counts.create - plan.counts.delete;
   if (keys > Math.max(MAX_KEYS, before.keys)) {
-    plan.problem = `${REFUSALS.tooManyKeys.text(keys, MAX_KEYS)}: ${REMOVE_KEYS}`;
+    plan.problem = `${REFUSALS.tooManyKeys(keys, MAX_KEYS).text}: ${REMOVE_KEYS}`;
   }
   owned.move();
   return plan;

@@ -59,7 +59,7 @@ export function survivorOfBackup(backup: Backup, writtenAt: number, { warn, onPr
     next++;
     onProgress?.("measuring", keys += page.rows.length, backup.count);
   }
-  if (bytes > MAX_QUOTA_BYTES) refuse(REFUSALS.valuesFull.text(bytes, MAX_QUOTA_BYTES));
+  if (bytes > MAX_QUOTA_BYTES) refuse(REFUSALS.valuesFull(bytes, MAX_QUOTA_BYTES).text);
   if (keys > MAX_KEYS) refuse(`it has ${keys} keys, and ${MAX_KEYS} is the limit`);
 
   const state = new ChainState(new Members([]));

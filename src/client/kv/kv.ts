@@ -13,7 +13,7 @@ import { deleteInBatches } from "./prefix_deletion.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";
 import type * as Kv from "./types.ts";
 import { KvWatch } from "./watch.ts";
-import { withoutFailedStep } from "../../node/state/refusals.ts";
+import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
 
 /** The protocol version that introduced transactions and listings. */
 const MIN_VERSION = 3;
@@ -139,8 +139,8 @@ export function createKvClient(transport: Transport): KvClient {
   async function write(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome> {
     const outcome = await txn(steps, options);
     if (outcome.outcome !== "not_chosen") return outcome;
-    const { failedStep: _, reason, ...rest } = outcome;
-    return { ...rest, reason: withoutFailedStep(reason) };
+    const { failedStep, reason, ...rest } = outcome;
+    return { ...rest, reason: failedStep === undefined ? reason : withoutFailedStep(reason) };
   }
 
   async function withNewLease(settings: KeyLeaseOptions, steps: (lease: string) => Kv.KvStep[], options?: CallOptions) {

@@ -1,7 +1,7 @@
 // Converts node responses and timeouts into client outcomes.
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../node/protocol/requests.ts";
 import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
-import { causeOfResult } from "../../node/state/refusals.ts";
+import { causeOfResult } from "../../node/protocol/legacy_wording.ts";
 import { ASK_OVER_TCP } from "../../node/wire/large_answers.ts";
 import { isDenial } from "./link.ts";
 import type { GetOutcome, ProposeOutcome, RefusalCause } from "../api/outcomes.ts";

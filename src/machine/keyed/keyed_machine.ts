@@ -4,7 +4,7 @@ import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } f
 import { timersIn } from "../../node/state/keyed/timer_rows.ts";
 import { Workspace } from "../../node/state/keyed/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
-import { describeBuiltInError, refusalOf } from "../../node/state/machine_errors.ts";
+import { describeThrown, refusalOf } from "../../node/state/machine_errors.ts";
 import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
 import {
   type Applied,
@@ -88,7 +88,7 @@ export class KeyedMachine implements PlacedMachine {
       (error, { timer }) => {
         // A timer that fails must still be removed.
         if (timer === undefined) throw error;
-        return describeBuiltInError(error) ?? refusalOf(error);
+        return { ...refusalOf(error), text: describeThrown(error) };
       },
     );
   }
@@ -106,7 +106,8 @@ export class KeyedMachine implements PlacedMachine {
     if (this[PROGRAM].readAtNode) throw new Error("a node runs this machine: send the command through a client");
     this.#store.beginEntry();
     const revision = revisionAt(instanceNumber, this[PLACE].position);
-    return this.#writer.apply({ ...command, session: [0, "", 0] }, this[PLACE], revision);
+    const { code: _, ...outcome } = this.#writer.apply({ ...command, session: [0, "", 0] }, this[PLACE], revision);
+    return outcome;
   }
 
   read(key: string): string | null {

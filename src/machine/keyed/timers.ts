@@ -17,7 +17,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
   let count = 0;
   return {
     schedule(at, name, argument) {
-      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
+      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers().text);
       // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
       // too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
@@ -40,7 +40,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
       }
     },
     cancel(id) {
-      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers.text());
+      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers().text);
       const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
       if (isPending) keys.set(TIMER_PREFIX + id, null);
       return isPending;

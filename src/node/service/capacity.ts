@@ -183,10 +183,14 @@ export function describeNoRoom(lacks: readonly Lack[]): { text: string; next: st
 }
 
 /** Explains the refusal of a write. Clients of 0.2 recognize the cause by the words up to "bytes". */
-export function refusalForRoom(storeBytes: number, lacks: readonly Lack[], down: readonly string[]): string {
+export function refusalForRoom(
+  storeBytes: number,
+  lacks: readonly Lack[],
+  down: readonly string[],
+): { text: string; next: string } {
   const { text, next } = describeLacks(lacks, down);
   const rounded = storeBytes < 1000 ? "" : ` (${formatBytes(storeBytes)})`;
-  return `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}: ${next}`;
+  return { text: `all values together would take ${storeBytes} bytes${rounded} plus this write, and ${text}`, next };
 }
 
 /** Describes a store that is nearly full; `null` if it is not. A small store has less time left, and warns earlier. */

@@ -1,7 +1,6 @@
 // Explains to an operator why the cluster cannot have a quota, or why its store is full.
 import type { Diagnostic } from "../protocol/diagnostic.ts";
 import { holdsQuota } from "../replica/peers/heartbeats.ts";
-import { kindOfResult } from "../state/refusals.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";
 import { isCustomized, storeOf } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -65,15 +64,12 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
   return [{ kind: "other", about: name, text }];
 }
 
-/** Adds advice to the replicated result of an update that found the store full. */
-export function withAdvice({ state: { store, quota, runner } }: ChainView, result: string): string {
-  const kind = store === null ? null : kindOfResult(result);
-  if (kind === "leasesFull") {
-    return `${result}: revoke unused leases, which \`paxos lease list\` shows, or let keys share one`;
-  }
+/** Returns what to do about an update that has found the store full; `null` for a machine without a store. */
+export function adviceForFullStore({ state: { store, quota, runner } }: ChainView, code?: string): string | null {
+  if (store === null) return null;
+  if (code === "leases_full") return "revoke unused leases, which `paxos lease list` shows, or let keys share one";
   const free = runner.program === null ? "delete keys" : "delete keys, run commands that delete items";
-  if (kind === "tooManyKeys") return `${result}: ${free}, or combine small values`;
-  if (kind !== "valuesFull") return result;
+  if (code === "too_many_keys") return `${free}, or combine small values`;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
-  return `${result}: ${free}, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;
+  return `${free}, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;
 }

@@ -1,7 +1,7 @@
 import { OVER_BUDGET } from "../protocol/responses.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { isQuery } from "../state/keyed/program.ts";
-import { describeBuiltInError, refusalOf } from "../state/machine_errors.ts";
+import { describeThrown } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
@@ -41,7 +41,7 @@ export function refuse(
 
 /** Refuses a read for which the state machine has thrown. */
 export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
-  const why = describeBuiltInError(error) ?? refusalOf(error);
+  const why = describeThrown(error);
   refuse(node, asker, "refused", `the state machine cannot read ${JSON.stringify(key)}: ${why}`);
 }
 

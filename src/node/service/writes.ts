@@ -9,7 +9,7 @@ import type {
   ProposeRequest,
   RemoveRequest,
 } from "../protocol/requests.ts";
-import { causeOfResult, failedStepOf } from "../state/refusals.ts";
+import { causeOfCode } from "../state/refusals.ts";
 import { truncatedResult } from "../state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
 import { updateBytes } from "../state/sizes.ts";
@@ -19,12 +19,12 @@ import { isCommand } from "../state/keyed/program.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
 import { deletedCountOf } from "./deletion_counts.ts";
-import { quotaRefusal, withAdvice } from "./quota.ts";
+import { adviceForFullStore, quotaRefusal } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
 import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
 import { randomId } from "../replica/storage_id.ts";
-import { lacksIn } from "../state/stand_in.ts";
+import { codeOfResult, failedStepOf, lacksIn } from "../protocol/legacy_wording.ts";
 import { refusalForRoom } from "./capacity.ts";
 import { noteLack } from "./recent_refusals.ts";
 import { WRITE_REFUSED } from "./shortages.ts";
@@ -150,7 +150,9 @@ export class Writes {
   }
 
   /** Builds the response for an update's result. */
-  protected outcomeOf({ update, applied, expired, result, instanceNumber, revision }: UpdateResult): ProposedResult {
+  protected outcomeOf(
+    { update, applied, expired, result, instanceNumber, revision, code: storedCode }: UpdateResult,
+  ): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
     // A keyed machine limits its results itself, and keeps them whole for a retry over TCP.
     const text = applied && this.node.state.runner.program !== null ? result ?? null : fitToDatagram(result ?? null);
@@ -168,36 +170,36 @@ export class Writes {
       return chosen;
     }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
-    const lacks = lacksIn(text ?? "");
-    if (lacks !== null) {
-      const down = this.node.peers.filter((name) => this.node.heartbeats.of(name) === null);
-      const text = refusalForRoom(this.node.state.stateBytes, lacks, down);
-      this.#noteNoRoom(text);
-      return { result: "proposed", outcome: "not_chosen", instanceNumber, text, cause: "no_room" };
-    }
-    const why = {
-      text: text === NO_ROOM ? SESSIONS_FULL : text && withAdvice(this.node, text),
-      cause: causeOfResult(text ?? ""),
-      ...(update.steps && failedStepOf(text ?? "")),
+    const code = storedCode ?? codeOfResult(text ?? "");
+    const cause = causeOfCode(code);
+    if (cause === "busy") noteLack(this.node, code === "sessions_full" ? "sessions" : "results");
+    return {
+      result: "proposed",
+      outcome: "not_chosen",
+      instanceNumber,
+      text: cause === "no_room" ? this.#reportNoRoom(code, text!) : code === "sessions_full" ? SESSIONS_FULL : text,
+      cause,
+      ...(code === "step" && update.steps && failedStepOf(text!)),
     };
-    if (why.cause === "no_room") this.#noteNoRoom(why.text!);
-    if (why.cause === "busy") noteLack(this.node, text === NO_ROOM ? "sessions" : "results");
-    return { result: "proposed", outcome: "not_chosen", instanceNumber, ...why };
   }
 
-  #noteNoRoom(reason: string): void {
-    const { name, state, state: { stateBytes, quota } } = this.node;
-    const [why, ...advice] = reason.split(": ");
+  /** Records a refusal for lack of room as a finding, and returns the reason for the client. */
+  #reportNoRoom(code: string | undefined, result: string): string {
+    const { name, peers, heartbeats, state, state: { stateBytes, quota } } = this.node;
+    const { text, next } = code === "shortage"
+      ? refusalForRoom(stateBytes, lacksIn(result), peers.filter((peer) => heartbeats.of(peer) === null))
+      : { text: result, next: adviceForFullStore(this.node, code) };
     const leaseBytes = state.store?.leases.bytes ?? 0;
     partsOf(this.node).refusals.add({
       code: WRITE_REFUSED,
-      text: `node ${name} has refused a write, because ${why}`,
-      next: advice.join(": ") || "delete keys",
+      text: `node ${name} has refused a write, because ${text}`,
+      next: next ?? "delete keys",
       isOver: () => {
         const { state } = this.node;
         return state.stateBytes < stateBytes || state.quota !== quota || (state.store?.leases.bytes ?? 0) < leaseBytes;
       },
     });
+    return next === null ? text : `${text}: ${next}`;
   }
 
   /** Builds the response for a timed-out update. Its outcome is unknown, because an accept may be in flight. */

@@ -4,11 +4,11 @@ import { isCommand } from "./keyed/program.ts";
 import type { MachineRunner } from "./machine_runner.ts";
 import type { Rules } from "./rules.ts";
 import type { Sessions, SessionsState, UpdateResult } from "./sessions.ts";
-import type { Applied, CommandPlace } from "./state_machine.ts";
+import type { CommandPlace } from "./state_machine.ts";
 import { POSITIONS } from "./store/steps.ts";
 import type { StoreRunner } from "./store/writer.ts";
 import { isInstanceFull } from "./store/transactions.ts";
-import { REFUSALS } from "./refusals.ts";
+import { type Outcome, REFUSALS, refused } from "./refusals.ts";
 import { SubclassWriter } from "./store/subclass_writer.ts";
 
 /** What a batch needs from the replicated state. */
@@ -104,9 +104,9 @@ export class Batch {
     return { ...sessions.record(update, instanceNumber, { applied, result: LONG_RESULT }, revision), result };
   }
 
-  #runCommand(command: Update, place: CommandPlace, keeps: boolean): Applied {
+  #runCommand(command: Update, place: CommandPlace, keeps: boolean): Outcome {
     // No correct member proposes it. As a command, it would delete the default key.
-    if (command.steps !== undefined) return { applied: false, result: REFUSALS.noTransactions.text() };
+    if (command.steps !== undefined) return refused(REFUSALS.noTransactions());
     const { runner, rules } = this.state;
     return keeps ? runner.applyAndKeep(command, place, rules) : runner.apply(command, place, rules);
   }

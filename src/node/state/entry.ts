@@ -51,6 +51,8 @@ export interface Output {
   readonly result?: string;
   /** Why it changes nothing. */
   readonly refusal?: string;
+  /** The `RefusalCode` of that. Proposers of 0.6 omit it. */
+  readonly code?: string;
   /** Set if the refusal is for lack of room, so that a timer stays. */
   readonly lacksRoom?: boolean;
   /** Set if the entry has only the start of the command, to make room for the output. */

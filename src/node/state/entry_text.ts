@@ -3,7 +3,7 @@
 import type { Entry, Update } from "./entry.ts";
 import { tryParse } from "./json.ts";
 import { quote } from "./refusals.ts";
-import { NO_ROOM, type UpdateResult } from "./sessions.ts";
+import type { UpdateResult } from "./sessions.ts";
 import type { Command } from "./state_machine.ts";
 import type { Step } from "./store/steps.ts";
 
@@ -49,7 +49,7 @@ export function whyNoEffect(results: readonly UpdateResult[], position: number):
   const outcome = results[position];
   if (outcome === undefined) return "the instance was full";
   if (outcome.expired) return "a late retry, or its session has expired";
-  if (!outcome.isNew && outcome.result !== NO_ROOM) return `a duplicate from instance ${outcome.instanceNumber}`;
+  if (!outcome.isNew && outcome.code !== "sessions_full") return `a duplicate from instance ${outcome.instanceNumber}`;
   // Under protocol version 1, a state machine's result need not be a string.
   return cut(String(outcome.result ?? "the state machine changed nothing"), MAX_REASON_LENGTH);
 }

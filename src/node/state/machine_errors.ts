@@ -1,5 +1,5 @@
 // Converts exceptions from a state machine into refusal reasons and log messages.
-import { REFUSALS } from "./refusals.ts";
+import { type Refusal, RefusalError, REFUSALS } from "./refusals.ts";
 
 /** Built-in error types. Their messages vary between engines, so they must stay out of the replicated state. */
 const BUILT_IN = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
@@ -9,11 +9,17 @@ const BUILT_IN_PROTOTYPES: readonly unknown[] = BUILT_IN.map(({ prototype }) => 
 const MAX_REASON = 300;
 
 /** Returns the reason why a command was refused. It enters the chain, so it must be the same on every node. */
-export function refusalOf(error: unknown): string {
-  if (isBuiltIn(error)) return REFUSALS.machineFailed.text(error.name);
+export function refusalOf(error: unknown): Refusal {
+  if (isBuiltIn(error)) return REFUSALS.machineFailed(error.name);
   const reason = error instanceof Error ? error.message : error;
-  if (typeof reason !== "string" || reason === "") return REFUSALS.noReason.text();
-  return reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
+  if (typeof reason !== "string" || reason === "") return REFUSALS.noReason();
+  const text = reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
+  return { code: RefusalError.codeOf(error), text };
+}
+
+/** Describes an error in full. The text may differ between nodes. */
+export function describeThrown(error: unknown): string {
+  return describeBuiltInError(error) ?? refusalOf(error).text;
 }
 
 /** Returns the message and innermost source position of a built-in error; `null` for a deliberate refusal. */

@@ -12,9 +12,9 @@ import {
   type PlacedMachine,
   type StateMachine,
 } from "./state_machine.ts";
-import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
+import { describeBuiltInError, describeThrown, refusalOf } from "./machine_errors.ts";
 import { Values } from "./values.ts";
-import { REFUSALS } from "./refusals.ts";
+import { codeOfReturned, type Outcome, type Refusal, RefusalError, REFUSALS, refused } from "./refusals.ts";
 import { applyPatch } from "./text_patch.ts";
 import { fromJson } from "./json.ts";
 
@@ -85,8 +85,8 @@ export class MachineRunner extends ActiveVersion {
     return result;
   }
 
-  applyOutput({ patch, result, refusal }: Output): Applied {
-    if (refusal !== undefined) return { applied: false, result: refusal };
+  applyOutput({ patch, result, refusal, code }: Output): Outcome {
+    if (refusal !== undefined) return { applied: false, result: refusal, ...(code && { code }) };
     if (patch !== undefined) this.#patched = applyPatch(this.#patched, patch);
     return result === undefined ? { applied: true } : { applied: true, result };
   }
@@ -109,14 +109,14 @@ export class MachineRunner extends ActiveVersion {
   }
 
   /** Calls the machine. Throws, and undoes nothing, if that throws or returns an invalid result. */
-  call(command: Command, place: CommandPlace, rules: Rules): Applied {
+  call(command: Command, place: CommandPlace, rules: Rules): Outcome {
     try {
       const outcome = this.#call(command, place);
-      if (this.machine.constructor === Values) return outcome;
-      this.#catchRejection(outcome);
-      const checked = checkedResult(outcome, rules);
-      if (checked === null) throw new Error(REFUSALS.noResult.text());
-      return checked;
+      const isBuiltIn = this.machine.constructor === Values;
+      if (!isBuiltIn) this.#catchRejection(outcome);
+      const checked = isBuiltIn ? outcome : checkedResult(outcome, rules);
+      if (checked === null) throw new RefusalError(REFUSALS.noResult());
+      return checked.applied ? checked : { ...checked, code: codeOfReturned(checked.result) };
     } catch (error) {
       this.refusalFor(error);
       throw error;
@@ -124,31 +124,31 @@ export class MachineRunner extends ActiveVersion {
   }
 
   /** Returns the result of a command that has thrown, and notes a programming mistake for the log. */
-  refusalFor(error: unknown): string {
+  refusalFor(error: unknown): Refusal {
     const description = describeBuiltInError(error);
     if (description !== null) this.#errors.push(description);
     return refusalOf(error);
   }
 
   /** Applies a command, and undoes it if the machine throws or returns an invalid result. */
-  apply(command: Command, place: CommandPlace, rules: Rules): Applied {
+  apply(command: Command, place: CommandPlace, rules: Rules): Outcome {
     try {
       const outcome = this.call(command, place, rules);
       this.#calls.push([command, place]);
       return outcome;
     } catch (error) {
       this.#undoLastCommand();
-      return { applied: false, result: refusalOf(error) };
+      return refused(refusalOf(error));
     }
   }
 
   /** Applies a command and takes a checkpoint. Undoes the command if that fails. */
-  applyAndKeep(command: Command, place: CommandPlace, rules: Rules): Applied {
+  applyAndKeep(command: Command, place: CommandPlace, rules: Rules): Outcome {
     const outcome = this.apply(command, place, rules);
     const reason = this.keep(rules);
     if (reason === null) return outcome;
     this.drop();
-    return { applied: false, result: reason };
+    return refused(reason);
   }
 
   /** Restores the checkpoint and replays the successful commands since then. */
@@ -164,10 +164,10 @@ export class MachineRunner extends ActiveVersion {
   }
 
   /** Takes a checkpoint. Returns the reason on failure, otherwise `null`. `verify` may object to the restored state. */
-  keep({ maxStateBytes, restoresState }: Rules, verify?: () => string | null): string | null {
+  keep({ maxStateBytes, restoresState }: Rules, verify?: () => Refusal | null): Refusal | null {
     if (!this.hasOwnState) {
       const values = measureList((this.machine as Values).save(), this.#values);
-      if (values.bytes > maxStateBytes) return REFUSALS.valuesFull.text(values.bytes, maxStateBytes);
+      if (values.bytes > maxStateBytes) return REFUSALS.valuesFull(values.bytes, maxStateBytes);
       this.#values = values;
       this.#calls = [];
       return null;
@@ -176,7 +176,7 @@ export class MachineRunner extends ActiveVersion {
       const text: string | undefined = JSON.stringify(this.machine.save());
       if (text === undefined) throw new TypeError("save() has returned nothing");
       const bytes = utf8Bytes(text);
-      if (bytes > maxStateBytes) return REFUSALS.valuesFull.text(bytes, maxStateBytes);
+      if (bytes > maxStateBytes) return REFUSALS.valuesFull(bytes, maxStateBytes);
       if (restoresState) this.machine.restore(fromJson(text));
       const objection = verify?.() ?? null;
       if (objection !== null) return objection;
@@ -190,9 +190,9 @@ export class MachineRunner extends ActiveVersion {
   }
 
   /** Like `refusalFor`, for an error from saving the state. */
-  unsavable(error: unknown): string {
-    this.#errors.push(`its state cannot be saved and restored: ${describeBuiltInError(error) ?? refusalOf(error)}`);
-    return REFUSALS.unsavable.text(refusalOf(error));
+  unsavable(error: unknown): Refusal {
+    this.#errors.push(`its state cannot be saved and restored: ${describeThrown(error)}`);
+    return REFUSALS.unsavable(refusalOf(error).text);
   }
 
   /** Reverts to the last checkpoint. */
@@ -239,9 +239,9 @@ export class MachineRunner extends ActiveVersion {
       }
       if (output === undefined) versions.upgrade();
       else if (output.patch !== undefined) this.restore(fromJson(applyPatch("", output.patch)), current + 1);
-      reason = output?.refusal ?? this.keep(rules);
+      reason = output?.refusal ?? this.keep(rules)?.text ?? null;
     } catch (error) {
-      reason = describeBuiltInError(error) ?? refusalOf(error);
+      reason = describeThrown(error);
     }
     if (reason === null) return;
     this.#failedUpgrade = { from: current, text: `cannot be upgraded to version ${current + 1}: ${reason}` };
@@ -284,7 +284,7 @@ export class MachineRunner extends ActiveVersion {
       this.machine.restore(this.#values?.list ?? fromJson(this.#checkpoint));
       this.#isRestored = true;
     } catch (error) {
-      this.#errors.push(`it cannot restore its own state: ${describeBuiltInError(error) ?? refusalOf(error)}`);
+      this.#errors.push(`it cannot restore its own state: ${describeThrown(error)}`);
     }
   }
 

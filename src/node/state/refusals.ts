@@ -1,122 +1,186 @@
-// Why an update was not applied. Sessions replicate only the text, so the wording must never change, and the code is
-// parsed from it.
+// Why an update was not applied. A refusal has its code from where it arises, and only the code decides what happens
+// next, because a state machine can throw any text. Codes and texts are replicated in the sessions, so neither may
+// change within a protocol version.
+import type { Output } from "./entry.ts";
+import type { Applied } from "./state_machine.ts";
 import type { StepFailure } from "./store/steps.ts";
 
-type Cause = "condition" | "no_room" | "too_large" | "busy" | "refused";
+/** The codes, each with the `cause` that clients get for it. */
+const CAUSES = {
+  /** A step of a transaction has failed. */
+  step: "condition",
+  /** The condition of a plain write has failed. */
+  mismatch: "condition",
+  values_full: "no_room",
+  leases_full: "no_room",
+  too_many_keys: "no_room",
+  /** No quorum has enough disk space or memory (see `stand_in.ts`). */
+  shortage: "no_room",
+  too_large: "too_large",
+  sessions_full: "busy",
+  results_full: "busy",
+  /** The call has exceeded its time limit, or is suspended for that. */
+  overlong: "refused",
+  /** The call has crashed a node. */
+  fatal: "refused",
+  machine_key: "refused",
+  restoring: "refused",
+  /** This state machine cannot take such an update. */
+  invalid: "refused",
+  /** The state machine has refused it, by throwing or by returning `applied: false`. */
+  machine: "refused",
+  /** The state machine has thrown a built-in error such as `TypeError`, or has broken its contract. */
+  machine_bug: "refused",
+} as const;
 
-/** `refused` needs no pattern, because it is the code of every other text, such as a state machine's own. */
-type Refusal =
-  & { text(...details: never[]): string }
-  & ({ readonly cause: Exclude<Cause, "refused">; readonly pattern: RegExp } | { readonly cause: "refused" });
+export type RefusalCode = keyof typeof CAUSES;
+
+/** Returns the cause that clients get. A proposer with a later release may have sent a code that is unknown here. */
+export function causeOfCode(code: string | undefined): typeof CAUSES[RefusalCode] {
+  return code !== undefined && Object.hasOwn(CAUSES, code) ? CAUSES[code as RefusalCode] : "refused";
+}
+
+export interface Refusal {
+  readonly code: RefusalCode;
+  readonly text: string;
+}
+
+/** What an update has done. A refusal lacks its code only if a proposer of 0.6 has run the command. */
+export interface Outcome extends Applied {
+  readonly code?: string;
+}
+
+export function refused({ code, text }: Refusal): Outcome {
+  return { applied: false, result: text, code };
+}
+
+export function refusedOutput({ code, text }: Refusal): Output {
+  return { refusal: text, code };
+}
+
+/** Carries one of the node's own refusals through the code of a state machine. */
+export class RefusalError extends Error {
+  readonly #code: RefusalCode;
+
+  constructor({ code, text }: Refusal) {
+    super(text);
+    this.#code = code;
+  }
+
+  /** Returns the code of anything that was thrown. An application's errors often have a `code` of their own. */
+  static codeOf(error: unknown): RefusalCode {
+    return error instanceof Error && #code in error ? error.#code : "machine";
+  }
+}
 
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */
 export const NO_ROOM = "too many clients";
 
 export type FailedStep = readonly [failure: StepFailure, reason: string];
 
-/** Each pattern is anchored at the start, before any key or value, which could imitate another refusal. */
 export const REFUSALS = {
-  valuesFull: {
-    cause: "no_room",
-    text: (bytes: number, limit: number) => `all values together would take ${bytes} bytes, and ${limit} is the limit`,
-    pattern: /^all values together would take \d+ bytes/,
-  },
-  leasesFull: {
-    cause: "no_room",
-    text: (bytes: number, limit: number) => `all leases together would take ${bytes} bytes, and ${limit} is the limit`,
-    pattern: /^all leases together would take \d+ bytes/,
-  },
-  tooManyKeys: {
-    cause: "no_room",
-    text: (keys: number, limit: number) => `the store would have ${keys} keys, and ${limit} is the limit`,
-    pattern: /^the store would have \d+ keys/,
-  },
-  tooManyChanges: {
-    cause: "too_large",
-    text: (limit: number) => `the update changes more than ${limit} bytes of keys and values: split it`,
-    pattern: /^the update changes more than \d+ bytes/,
-  },
-  leaseTooLarge: {
-    cause: "too_large",
-    text: (id: string, limit: number) =>
-      `the keys of lease ${id} would take more than ${limit} bytes: use several leases`,
-    pattern: /^the keys of lease \S+ would take more than \d+ bytes/,
-  },
-  step: {
-    cause: "condition",
-    text: (index: number, [failure, reason]: FailedStep) => `steps[${index}] failed (${failure}): ${reason}`,
-    pattern: /^steps\[(\d+)\] failed \((missing|mismatch|locked|no_lease|lease_exists)\): /,
-  },
-  binaryValue: {
-    cause: "condition",
-    text: (expected: string | null) => `the value is binary, not ${quote(expected)}`,
-    pattern: /^the value is binary, not (".*|none)$/s,
-  },
-  otherValue: {
-    cause: "condition",
-    text: (value: string | null, expected: string | null) => `the value is ${quote(value)}, not ${quote(expected)}`,
-    pattern: /^the value is .+, not (".*|none)$/s,
-  },
-  otherInstance: {
-    cause: "condition",
-    text: (actual: number | null, expected: number) =>
-      `${actual === null ? "there is no value" : `instance ${actual} decided the value`}, not instance ${expected}`,
-    pattern: /^(there is no value|instance \d+ decided the value), not instance \d+$/,
-  },
-  sessionsFull: { cause: "busy", text: () => NO_ROOM, pattern: /^too many clients$/ },
-  resultsFull: {
-    cause: "busy",
-    text: () => "too many long results are kept for retries: try again in a minute, and reuse clients",
-    pattern: /^too many long results are kept for retries/,
-  },
-  callTooLarge: {
-    cause: "too_large",
-    text: (limit: number) => `the call touches more than ${limit} bytes of items: limit its scans, or split it`,
-    pattern: /^the call touches more than \d+ bytes of items/,
-  },
-  overlong: {
-    cause: "refused",
-    text: (call: string, limitMs: number) =>
-      `${call} was stopped after ${limitMs} ms: check it for an endless loop, or raise the machine's timeLimitMs`,
-  },
-  fatal: {
-    cause: "refused",
-    text: () => "a node has crashed twice while it ran: check it for unbounded use of memory",
-  },
-  noTimers: { cause: "refused", text: () => "timers need protocol version 5: upgrade all nodes, and see paxos status" },
-  machineKey: {
-    cause: "refused",
-    text: (key: string) => `the key ${quote(key)} belongs to the state machine: change it with a command`,
-  },
-  machinePrefix: {
-    cause: "refused",
-    text: (own: string) => `the prefix includes the state machine's keys in ${own}: delete narrower prefixes`,
-  },
-  restoring: {
-    cause: "refused",
-    text: () => "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
-  },
-  reservedKey: { cause: "refused", text: (key: string) => `no value can be called ${quote(key)}` },
-  noTransactions: { cause: "refused", text: () => "this state machine has no transactions" },
-  noReason: { cause: "refused", text: () => "the state machine has refused it" },
-  noResult: { cause: "refused", text: () => "the state machine has returned no result" },
-  machineFailed: { cause: "refused", text: (error: string) => `the state machine has failed with a ${error}` },
-  unsavable: { cause: "refused", text: (reason: string) => `the state cannot be saved: ${reason}` },
-  attributesNotSaved: {
-    cause: "refused",
-    text: () => "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole",
-  },
-  attributesNotStored: {
-    cause: "refused",
-    text: (key: string) =>
-      `the subclass of Values does not store the key ${quote(key)} as given, ` +
+  valuesFull: (bytes: number, limit: number) => ({
+    code: "values_full",
+    text: `all values together would take ${bytes} bytes, and ${limit} is the limit`,
+  }),
+  leasesFull: (bytes: number, limit: number) => ({
+    code: "leases_full",
+    text: `all leases together would take ${bytes} bytes, and ${limit} is the limit`,
+  }),
+  tooManyKeys: (keys: number, limit: number) => ({
+    code: "too_many_keys",
+    text: `the store would have ${keys} keys, and ${limit} is the limit`,
+  }),
+  tooManyChanges: (limit: number) => ({
+    code: "too_large",
+    text: `the update changes more than ${limit} bytes of keys and values: split it`,
+  }),
+  leaseTooLarge: (id: string, limit: number) => ({
+    code: "too_large",
+    text: `the keys of lease ${id} would take more than ${limit} bytes: use several leases`,
+  }),
+  step: (index: number, [failure, reason]: FailedStep) => ({
+    code: "step",
+    text: `steps[${index}] failed (${failure}): ${reason}`,
+  }),
+  binaryValue: (expected: string | null) => ({
+    code: "mismatch",
+    text: `the value is binary, not ${quote(expected)}`,
+  }),
+  otherValue: (value: string | null, expected: string | null) => ({
+    code: "mismatch",
+    text: `the value is ${quote(value)}, not ${quote(expected)}`,
+  }),
+  otherInstance: (actual: number | null, expected: number) => ({
+    code: "mismatch",
+    text: `${actual === null ? "there is no value" : `instance ${actual} decided the value`}, not instance ${expected}`,
+  }),
+  sessionsFull: () => ({ code: "sessions_full", text: NO_ROOM }),
+  resultsFull: () => ({
+    code: "results_full",
+    text: "too many long results are kept for retries: try again in a minute, and reuse clients",
+  }),
+  callTooLarge: (limit: number) => ({
+    code: "too_large",
+    text: `the call touches more than ${limit} bytes of items: limit its scans, or split it`,
+  }),
+  overlong: (call: string, limitMs: number) => ({
+    code: "overlong",
+    text: `${call} was stopped after ${limitMs} ms: check it for an endless loop, or raise the machine's timeLimitMs`,
+  }),
+  fatal: () => ({
+    code: "fatal",
+    text: "a node has crashed twice while it ran: check it for unbounded use of memory",
+  }),
+  noTimers: () => ({
+    code: "invalid",
+    text: "timers need protocol version 5: upgrade all nodes, and see paxos status",
+  }),
+  machineKey: (key: string) => ({
+    code: "machine_key",
+    text: `the key ${quote(key)} belongs to the state machine: change it with a command`,
+  }),
+  machinePrefix: (own: string) => ({
+    code: "machine_key",
+    text: `the prefix includes the state machine's keys in ${own}: delete narrower prefixes`,
+  }),
+  restoring: () => ({
+    code: "restoring",
+    text: "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
+  }),
+  reservedKey: (key: string) => ({ code: "machine", text: `no value can be called ${quote(key)}` }),
+  noTransactions: () => ({ code: "invalid", text: "this state machine has no transactions" }),
+  noReason: () => ({ code: "machine", text: "the state machine has refused it" }),
+  noResult: () => ({ code: "machine_bug", text: "the state machine has returned no result" }),
+  machineFailed: (error: string) => ({ code: "machine_bug", text: `the state machine has failed with a ${error}` }),
+  unsavable: (reason: string) => ({ code: "machine_bug", text: `the state cannot be saved: ${reason}` }),
+  attributesNotSaved: () => ({
+    code: "machine_bug",
+    text: "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole",
+  }),
+  attributesNotStored: (key: string) => ({
+    code: "machine_bug",
+    text: `the subclass of Values does not store the key ${quote(key)} as given, ` +
       "so it cannot have a lease, flags or a binary value",
-  },
-  noRevision: {
-    cause: "refused",
-    text: (key: string) => `the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`,
-  },
-} as const satisfies Record<string, Refusal>;
+  }),
+  noRevision: (key: string) => ({
+    code: "machine_bug",
+    text: `the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`,
+  }),
+} satisfies Record<string, (...details: never[]) => Refusal>;
+
+/** Matches the texts of the code `mismatch`. */
+export const MISMATCH: RegExp =
+  /^(the value is .+, not (".*|none)|(there is no value|instance \d+ decided the value), not instance \d+)$/s;
+
+/**
+ * Returns the code of a refusal that a class has returned. The `StateMachine` interface has only text, and a class that
+ * extends or wraps `Values` passes failed conditions on through it. They must get the same code as on a plain `Values`,
+ * because both can be replicas in one cluster.
+ */
+export function codeOfReturned(result: unknown): RefusalCode {
+  return typeof result === "string" && MISMATCH.test(result) ? "mismatch" : "machine";
+}
 
 /** The details of `REFUSALS.step`. */
 export const STEP_FAILURES = {
@@ -133,30 +197,6 @@ export const STEP_FAILURES = {
 
 function mismatch(key: string, reason: string): FailedStep {
   return ["mismatch", `the key ${quote(key)} ${reason}`];
-}
-
-const KINDS = Object.entries(REFUSALS) as [keyof typeof REFUSALS, Refusal][];
-
-/** Returns which refusal a result is; `null` if its code is `refused`. */
-export function kindOfResult(result: string): keyof typeof REFUSALS | null {
-  return KINDS.find(([, refusal]) => refusal.cause !== "refused" && refusal.pattern.test(result))?.[0] ?? null;
-}
-
-/** Returns the error code of an update that was not applied. */
-export function causeOfResult(result: string): Cause {
-  const kind = kindOfResult(result);
-  return kind === null ? "refused" : REFUSALS[kind].cause;
-}
-
-/** Returns which step made a transaction fail, and why; `null` for any other result. */
-export function failedStepOf(result: string): { failedStep: number; failure: StepFailure } | null {
-  const match = REFUSALS.step.pattern.exec(result);
-  return match && { failedStep: Number(match[1]), failure: match[2] as StepFailure };
-}
-
-/** Removes the number and code of a failed step, for a caller who has not written the steps. */
-export function withoutFailedStep(result: string): string {
-  return result.replace(REFUSALS.step.pattern, "");
 }
 
 /** Maximum characters of a value quoted in a refusal, which must fit in a datagram. */

@@ -68,6 +68,12 @@ export interface Rules {
    * @internal
    */
   readonly carriesOutputs?: boolean;
+  /**
+   * Whether a session keeps the code of a refusal beside its text.
+   *
+   * @internal
+   */
+  readonly keepsRefusalCodes?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */

@@ -13,6 +13,8 @@ export type SessionState = readonly [
   instanceNumber: number,
   applied: boolean,
   result?: string | number,
+  /** The code of a refusal, from protocol version 6 on. */
+  code?: string,
 ];
 
 /** The sessions and the state machine, as plain data. */
@@ -52,4 +54,10 @@ export interface UpdateResult extends Applied {
   readonly isNew: boolean;
   /** The revision of a write to the built-in store, from protocol version 3 on. */
   readonly revision?: number;
+  /**
+   * The `RefusalCode` of an update that was not applied. It may be absent if that happened before protocol version 6.
+   *
+   * @internal
+   */
+  readonly code?: string;
 }

@@ -6,9 +6,9 @@ import { RENEWAL_RESERVE } from "./limits.ts";
 import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
-import type { Applied, StateMachine } from "./state_machine.ts";
+import type { StateMachine } from "./state_machine.ts";
 import { isRenewal, POSITIONS, revisionAt } from "./store/steps.ts";
-import { NO_ROOM } from "./refusals.ts";
+import { NO_ROOM, type Outcome, REFUSALS, refused } from "./refusals.ts";
 
 export { MAX_SESSIONS } from "./limits.ts";
 export type * from "./session_records.ts";
@@ -87,14 +87,14 @@ export class Sessions extends DeprecatedSessionMembers {
     }
     if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
     if (sequence > known[2]) return null;
-    const [, , , appliedAt, applied, result] = known;
+    const [, , , appliedAt, applied, result, code] = known;
     const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
     if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
     if (applied && result === LONG_RESULT && this.state.runner.program !== null) {
       const kept = keptResult(this.state.store!, id);
       return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
     }
-    return result === undefined ? cached : { ...cached, result };
+    return result === undefined ? cached : { ...cached, result, ...(code !== undefined && { code }) };
   }
 
   /**
@@ -118,7 +118,7 @@ export class Sessions extends DeprecatedSessionMembers {
       return this.refusalOf(update, instanceNumber);
     }
     const isFull = this.grows && this.#sessionBytes >= capacity * this.state.rules.maxBytesAtWork;
-    return isFull ? this.record(update, instanceNumber, { applied: false, result: NO_ROOM }) : null;
+    return isFull ? this.record(update, instanceNumber, refused(REFUSALS.sessionsFull())) : null;
   }
 
   /**
@@ -126,7 +126,7 @@ export class Sessions extends DeprecatedSessionMembers {
    *
    * @internal
    */
-  record(update: Update, instanceNumber: number, { applied, result }: Applied, revision?: number): UpdateResult {
+  record(update: Update, instanceNumber: number, { applied, result, code }: Outcome, revision?: number): UpdateResult {
     const [openedAt, id, sequence] = update.session;
     if (applied && revision !== undefined && result === undefined) {
       this.#remember([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
@@ -136,8 +136,11 @@ export class Sessions extends DeprecatedSessionMembers {
       this.#remember([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)]);
+    const { rules } = this.state;
+    const session = [openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, rules)] as const;
+    this.#remember(code !== undefined && rules.keepsRefusalCodes ? [...session, code] : session);
     const outcome = { applied, result, update, instanceNumber, expired: false, isNew: true };
+    if (!applied && code !== undefined) return { ...outcome, code };
     // The session has room for a subclass's result or for the position, so a retry gets no revision.
     return applied && revision !== undefined ? { ...outcome, revision } : outcome;
   }
@@ -151,7 +154,7 @@ export class Sessions extends DeprecatedSessionMembers {
    */
   protected refusalOf(update: Update, instanceNumber: number): UpdateResult {
     const result = expired(update, instanceNumber);
-    return update.session[2] > 1 ? result : { ...result, expired: false, result: NO_ROOM };
+    return update.session[2] > 1 ? result : { ...result, expired: false, ...refused(REFUSALS.sessionsFull()) };
   }
 
   /** Returns the new watermark after a session is evicted. */

@@ -5,8 +5,8 @@ import { Workspace } from "./keyed/workspace.ts";
 import { READS_PER_CHANGE, runCommand, runUpgrade, withinLimit } from "./keyed/outputs.ts";
 import type { Program } from "./keyed/program.ts";
 import { utf8Bytes } from "./limits.ts";
-import { describeBuiltInError, refusalOf } from "./machine_errors.ts";
-import { REFUSALS } from "./refusals.ts";
+import { describeThrown, refusalOf } from "./machine_errors.ts";
+import { RefusalError, REFUSALS, refusedOutput } from "./refusals.ts";
 import type { CommandPlace } from "./state_machine.ts";
 import { Contents } from "./store/contents.ts";
 import { patchBetween } from "./text_patch.ts";
@@ -46,7 +46,7 @@ class KeyedSpeculation implements Speculation {
     try {
       output = withinLimit(runCommand(this.program, keys, update, place));
     } catch (error) {
-      output = { refusal: this.state.runner.refusalFor(error) };
+      output = refusedOutput(this.state.runner.refusalFor(error));
     }
     this.weight += keys.weight / READS_PER_CHANGE;
     this.#rows.add(output.writes ?? (timer === undefined ? [] : [[timer, null]]));
@@ -69,7 +69,7 @@ class ObjectSpeculation implements Speculation {
   run(update: Update, place: CommandPlace): Output {
     const { runner, rules } = this.state;
     try {
-      if (update.steps !== undefined) throw new Error(REFUSALS.noTransactions.text());
+      if (update.steps !== undefined) throw new RefusalError(REFUSALS.noTransactions());
       const { result } = runner.call(update, place, rules);
       const old = this.#text;
       const text = savedText(this.state);
@@ -77,7 +77,7 @@ class ObjectSpeculation implements Speculation {
       return { ...(text !== old && { patch: patchBetween(old, text) }), ...(result !== undefined && { result }) };
     } catch (error) {
       runner.machine.restore(fromJson(this.#text));
-      return { refusal: refusalOf(error) };
+      return refusedOutput(refusalOf(error));
     }
   }
 }
@@ -88,10 +88,10 @@ function savedText({ runner, rules: { maxStateBytes } }: ChainState): string {
   try {
     text = JSON.stringify(runner.machine.save());
   } catch (error) {
-    throw new Error(runner.unsavable(error));
+    throw new RefusalError(runner.unsavable(error));
   }
   const bytes = utf8Bytes(text);
-  if (bytes > maxStateBytes) throw new Error(REFUSALS.valuesFull.text(bytes, maxStateBytes));
+  if (bytes > maxStateBytes) throw new RefusalError(REFUSALS.valuesFull(bytes, maxStateBytes));
   return text;
 }
 
@@ -108,6 +108,6 @@ export function speculateUpgrade(state: ChainState, place: Omit<CommandPlace, "p
     const [rows, old] = runner.program === null ? [new Contents().rows, runner.save(rules)] : [state.store!.rows];
     return withinLimit(runUpgrade(program, new Workspace(rows, true), old, place));
   } catch (error) {
-    return { refusal: describeBuiltInError(error) ?? refusalOf(error) };
+    return { refusal: describeThrown(error) };
   }
 }

@@ -3,6 +3,7 @@
 // whichever is chosen first.
 import type { Update } from "./entry.ts";
 import { REFUSALS, STEP_FAILURES } from "./refusals.ts";
+import type { Step } from "./store/steps.ts";
 
 export interface Lack {
   readonly name: string;
@@ -11,7 +12,7 @@ export interface Lack {
 
 /** The result of a failed step quotes this much of its key. */
 const MAX_KEY_LENGTH = 60;
-const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|\\.)*")/;
+const KEY_PREFIX = "\0short";
 
 /**
  * Encodes who lacks what as a key, for as many members as fit. The failed step quotes the key, so the session keeps the
@@ -19,14 +20,14 @@ const RESULT = /^steps\[[01]\] failed \(\w+\): the key ("\\u0000short,(?:[^"\\]|
  */
 function encodeAsKey(lacks: readonly Lack[]): string {
   const [first, ...others] = lacks.map(({ name, resource }) => `,${resource} ${name}`);
-  let key = `\0short${first}`.slice(0, MAX_KEY_LENGTH);
+  let key = `${KEY_PREFIX}${first}`.slice(0, MAX_KEY_LENGTH);
   for (const other of others) if (key.length + other.length <= MAX_KEY_LENGTH) key += other;
   return key;
 }
 
 /** Returns the result that a stand-in would have. */
 export function resultFor(lacks: readonly Lack[]): string {
-  return REFUSALS.step.text(0, STEP_FAILURES.missing(encodeAsKey(lacks)));
+  return REFUSALS.step(0, STEP_FAILURES.missing(encodeAsKey(lacks))).text;
 }
 
 export function standInFor({ session }: Update, lacks: readonly Lack[]): Update {
@@ -35,10 +36,9 @@ export function standInFor({ session }: Update, lacks: readonly Lack[]): Update 
   return { value: null, session, steps: [{ op: "check", key, ifLease: "a" }, { op: "check", key, ifLease: "b" }] };
 }
 
-/** Returns the reason in the result of a stand-in; `null` for any other result. */
-export function lacksIn(result: string): Lack[] | null {
-  const quoted = RESULT.exec(result)?.[1];
-  if (quoted === undefined) return null;
-  const matches = quoted.slice(0, -1).matchAll(/,(\w+) ([^,]*)/g);
-  return Array.from(matches, ([, resource, name]) => ({ resource: resource!, name: name! }));
+/** Returns whether these are the steps of a stand-in. A client has no use for them, because they cannot succeed. */
+export function isStandIn(steps: readonly Step[]): boolean {
+  const checks = (step: Step, lease: string): boolean =>
+    step.op === "check" && step.ifLease === lease && step.key.startsWith(KEY_PREFIX);
+  return steps.length === 2 && checks(steps[0]!, "a") && checks(steps[1]!, "b");
 }

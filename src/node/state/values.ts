@@ -110,7 +110,7 @@ export class Values implements StateMachine {
    * whatever `save` returns. A key whose expiry is refused stays, without a lease, and the log warns of it.
    */
   protected refusal(command: Command): string | null {
-    return commandRefusal(command, this.#store, this);
+    return commandRefusal(command, this.#store, this)?.text ?? null;
   }
 
   /**

@@ -47,12 +47,14 @@ export function update(unknownKeys: UnknownKeys): Shape {
   });
 }
 
+const refusalCode = text(32, 1);
 const range = tuple([whole(), whole()]);
 const output = recordOf<Output>("keep", {}, {
   writes: listOf(tuple([text(), orNull(text())])),
   patch: listOf((json) => typeof json === "string" ? null : range(json)),
   result: text(),
   refusal: text(),
+  code: refusalCode,
   lacksRoom: flag,
   isCut: flag,
 });
@@ -95,7 +97,7 @@ const position = whole();
 const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
 const snapshot = recordOf<Snapshot>("keep", {
   members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
-  sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5)),
+  sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition, refusalCode], 5)),
   watermark: whole(-1),
   machine: anything,
 }, {

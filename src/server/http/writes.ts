@@ -1,7 +1,7 @@
 // Turns the writes of the native routes into steps, which is the form in which they are checked.
 import type { KvWriteOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
-import { withoutFailedStep } from "../../node/state/refusals.ts";
+import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
 import type { Step } from "../../node/state/store/steps.ts";
 import type { Access } from "./access/access.ts";
 import type { Condition } from "./entity_tags.ts";
@@ -42,6 +42,6 @@ export async function writeSteps(access: Access, steps: readonly Step[], timeout
   const outcome = await access.write(steps, ({ client }, steps) => client.kv.txn(steps, { timeoutMs }));
   if (outcome.outcome === "chosen" && steps[0]?.op === "grant") return { ...outcome, lease: steps[0].lease };
   if (outcome.outcome !== "not_chosen") return outcome;
-  const { failedStep: _, reason, ...rest } = outcome;
-  return { ...rest, reason: withoutFailedStep(reason) };
+  const { failedStep, reason, ...rest } = outcome;
+  return { ...rest, reason: failedStep === undefined ? reason : withoutFailedStep(reason) };
 }

@@ -1,4 +1,5 @@
 // Planted bugs that show only when a feature meets a restart, a pause, load or a full table.
+import { REFUSALS, refused } from "../../node/state/refusals.ts";
 import { FollowingNode } from "../../mod.ts";
 import { InstanceSkip } from "../../node/replica/instance_skip.ts";
 import type { ChainMessage, PeerMessage } from "../../node/protocol/messages.ts";
@@ -6,7 +7,7 @@ import { isSync } from "../../node/protocol/sync.ts";
 import { LeaseExpiry } from "../../node/service/lease_expiry.ts";
 import { ChainState } from "../../node/state/chain_state.ts";
 import type { Update } from "../../node/state/entry.ts";
-import { NO_ROOM, Sessions, type UpdateResult } from "../../node/state/sessions.ts";
+import { Sessions, type UpdateResult } from "../../node/state/sessions.ts";
 import { storeOf } from "../../node/state/values.ts";
 import { type BugDefinition, causing, nodeWithState, WITH_OPERATOR, WITH_STORE, withChange } from "./bug.ts";
 import type { Subject } from "../storms/subject.ts";
@@ -45,7 +46,7 @@ class FreeLockDelayNode extends FollowingNode {
 class RefusesLaterUpdatesState extends ChainState {
   override readonly sessions: Sessions = new class extends Sessions {
     protected override refusalOf(update: Update, instanceNumber: number): UpdateResult {
-      return { ...super.refusalOf(update, instanceNumber), expired: false, result: NO_ROOM };
+      return { ...super.refusalOf(update, instanceNumber), expired: false, ...refused(REFUSALS.sessionsFull()) };
     }
   }(this);
 }

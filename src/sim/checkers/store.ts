@@ -3,7 +3,7 @@ import { isCommand } from "../../node/state/keyed/program.ts";
 import type { Effect } from "../../node/replica/ports.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import { POSITIONS, revisionAt } from "../../node/state/store/steps.ts";
-import { causeOfResult } from "../../node/state/refusals.ts";
+import { causeOfCode } from "../../node/state/refusals.ts";
 import { rulesOf } from "../../node/state/rules.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
@@ -56,8 +56,8 @@ export class StoreChecker implements Checker {
     // its entry.
     if (before.runs && (!this.chain.state.runner.isKeyed(before.runs.version) || entry.machineVersion)) return null;
     let model = modelOf(before);
-    for (const [position, { update, applied, isNew, expired, result = "" }] of results.entries()) {
-      if (!isNew || expired || causeOfResult(result) === "no_room" || (before.runs && isCommand(update))) continue;
+    for (const [position, { update, applied, isNew, expired, code }] of results.entries()) {
+      if (!isNew || expired || causeOfCode(code) === "no_room" || (before.runs && isCommand(update))) continue;
       const id = this.#requestIds.get(String(update.session)) ?? "";
       const revision = revisionAt(instanceNumber, position);
       const after = afterUpdate(model, update, revision);

@@ -1,11 +1,10 @@
 import {
   causeOfResult,
+  codeOfResult,
   failedStepOf,
-  kindOfResult,
-  REFUSALS,
-  STEP_FAILURES,
   withoutFailedStep,
-} from "../../../src/node/state/refusals.ts";
+} from "../../../src/node/protocol/legacy_wording.ts";
+import { causeOfCode, REFUSALS, STEP_FAILURES } from "../../../src/node/state/refusals.ts";
 import { truncatedResult } from "../../../src/node/state/results.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/node/state/rules.ts";
 import { assertEquals } from "../../assert.ts";
@@ -16,7 +15,7 @@ type StepKind = keyof typeof STEP_FAILURES;
 /** The details of each refusal, with `x` for every key or value, and the released wording if that is "x". */
 const examples = (
   x: string,
-): { [K in Kind]: [Parameters<typeof REFUSALS[K]["text"]>, cause: string, text: string] } => ({
+): { [K in Kind]: [Parameters<typeof REFUSALS[K]>, cause: string, text: string] } => ({
   valuesFull: [[2, 1], "no_room", "all values together would take 2 bytes, and 1 is the limit"],
   leasesFull: [[2, 1], "no_room", "all leases together would take 2 bytes, and 1 is the limit"],
   tooManyKeys: [[2, 1], "no_room", "the store would have 2 keys, and 1 is the limit"],
@@ -88,11 +87,12 @@ const TEXTS = [
 Deno.test("every refusal keeps its wording, and parses to its code whatever keys and values it quotes", () => {
   for (const x of TEXTS) {
     for (const [kind, [details, cause, released]] of Object.entries(examples(x))) {
-      const text: string = Reflect.apply(REFUSALS[kind as Kind].text, null, details);
+      const { code, text } = Reflect.apply(REFUSALS[kind as Kind], null, details);
+      assertEquals(causeOfCode(code), cause);
       if (x === "x") assertEquals(text, released);
       // A retry gets what the session has cached.
       for (const result of [text, truncatedResult(text, rulesOf(NEWEST_VERSION))]) {
-        assertEquals([causeOfResult(result), kindOfResult(result)], [cause, cause === "refused" ? null : kind], result);
+        assertEquals(codeOfResult(result), cause === "refused" && code !== "machine_key" ? undefined : code, result);
         if (kind !== "step") assertEquals([failedStepOf(result), withoutFailedStep(result)], [null, result]);
       }
     }
@@ -103,7 +103,7 @@ Deno.test("every failed step keeps its wording, and parses to its index and code
   for (const x of TEXTS) {
     for (const [kind, [details, failure, released]] of Object.entries(stepExamples(x))) {
       const failed = Reflect.apply(STEP_FAILURES[kind as StepKind], null, details);
-      const result = REFUSALS.step.text(12, failed);
+      const result = REFUSALS.step(12, failed).text;
       assertEquals([causeOfResult(result), failedStepOf(result)], ["condition", { failedStep: 12, failure }]);
       assertEquals(withoutFailedStep(result), x === "x" ? released : failed[1]);
     }
@@ -113,10 +113,10 @@ Deno.test("every failed step keeps its wording, and parses to its index and code
 Deno.test("a refusal about an absent value is a failed condition", () => {
   const { otherValue, binaryValue, otherInstance } = REFUSALS;
   const texts = [
-    otherValue.text(null, ""),
-    otherValue.text("", null),
-    binaryValue.text(null),
-    otherInstance.text(null, 0),
+    otherValue(null, "").text,
+    otherValue("", null).text,
+    binaryValue(null).text,
+    otherInstance(null, 0).text,
   ];
   assertEquals(texts, [
     'the value is none, not ""',

@@ -4,7 +4,7 @@ import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { storeOf, Values } from "../../../src/node/state/values.ts";
 import { ChainState } from "../../../src/node/state/chain_state.ts";
-import { causeOfResult, failedStepOf } from "../../../src/node/state/refusals.ts";
+import { causeOfResult, failedStepOf } from "../../../src/node/protocol/legacy_wording.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { SetStep, Step } from "../../../src/node/state/store/steps.ts";
 

@@ -2,7 +2,6 @@
 import { Random } from "../../../src/machine/random.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
 import { MIN_QUOTA_BYTES } from "../../../src/node/state/limits.ts";
-import { kindOfResult } from "../../../src/node/state/refusals.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import { DirectWriter } from "../../../src/node/state/store/direct_writer.ts";
 import { storeRunnerFor } from "../../../src/node/state/store/store_runner.ts";
@@ -62,10 +61,10 @@ for (let version = 1; version <= NEWEST_VERSION; version++) {
         for (const other of adapted) {
           assertEquals(effectOf(other, commands, entry), expected, `seed ${seed}, entry ${at}`);
         }
-        for (const { result } of JSON.parse(expected)[0]) kinds.add(result ? kindOfResult(result) : "applied");
+        for (const { code } of JSON.parse(expected)[0]) kinds.add(code ?? "applied");
       }
     }
-    for (const kind of ["applied", "step", "otherValue", "otherInstance", "valuesFull"]) assert(kinds.has(kind), kind);
+    for (const kind of ["applied", "step", "mismatch", "machine", "values_full"]) assert(kinds.has(kind), kind);
   });
 }
 

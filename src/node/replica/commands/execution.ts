@@ -4,7 +4,7 @@ import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_s
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { isCommand } from "../../state/keyed/program.ts";
 import { excerptOf, FULL_INSTANCE_WEIGHT, MAX_CHANGE_BYTES } from "../../state/limits.ts";
-import { REFUSALS } from "../../state/refusals.ts";
+import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
 import { speculate, speculateUpgrade } from "../../state/speculation.ts";
 import { rulesOf } from "../../state/rules.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
@@ -171,7 +171,9 @@ export class Execution {
           if (reserves) return;
           running = update;
           if (refusal === null) ran.push(update);
-          output = refusal ? { refusal } : speculation.run(update, { instanceNumber, position: done.length, now });
+          output = refusal
+            ? refusedOutput(refusal)
+            : speculation.run(update, { instanceNumber, position: done.length, now });
           running = undefined;
           if (update.timer !== undefined) options.markTimer?.(null);
           if (output === null) continue;
@@ -192,7 +194,7 @@ export class Execution {
     if (running?.timer !== undefined) options.markTimer?.(null);
     if (tookMs >= SLOW_MS) this.timeLimit.noteSlow("command", (running ?? done.at(-1)?.[0])?.value ?? "", tookMs);
     if (running !== undefined) {
-      done.push([running, { refusal: this.timeLimit.refuse("command", running.value ?? "", running.timer) }]);
+      done.push([running, refusedOutput(this.timeLimit.refuse("command", running.value ?? "", running.timer))]);
     }
     for (const update of ran) this.reservation.ran(update, update === ran.at(-1) ? tookMs : 0);
     if (done.length > 0) done.push(this.#fitToEntry(...done.pop()!));
@@ -200,11 +202,11 @@ export class Execution {
   }
 
   /** Returns why a command must not run; `null` if it is about to. */
-  #refusalOf({ value, timer }: Update): string | null {
-    if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring.text();
+  #refusalOf({ value, timer }: Update): Refusal | null {
+    if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring();
     if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
     // A timer is refused only after two crashes, because one may be a coincidence.
-    return (this.node.options.markTimer?.(timer) ?? 0) >= 2 ? REFUSALS.fatal.text() : null;
+    return (this.node.options.markTimer?.(timer) ?? 0) >= 2 ? REFUSALS.fatal() : null;
   }
 
   /**
@@ -213,7 +215,7 @@ export class Execution {
   #fitToEntry(update: Update, output: Output | null): readonly [Update, Output | null] {
     const bytes = outputBytes(output);
     const refusal = output?.writes?.some(([, value]) => value !== null) ? this.room.refusalToSave(bytes) : null;
-    if (refusal !== null) return [update, { refusal, lacksRoom: true }];
+    if (refusal !== null) return [update, { ...refusedOutput({ code: "shortage", text: refusal }), lacksRoom: true }];
     if (output === null || bytes + updateBytes(update) <= MAX_CHANGE_BYTES) return [update, output];
     return [{ ...update, value: excerptOf(update.value ?? "") }, { ...output, isCut: true }];
   }
@@ -226,7 +228,7 @@ export class Execution {
     let known = this.#migration;
     if (known === null || !this.isUnchangedSince(known.instanceNumber)) {
       const limitMs = runner.policyOf(version + 1)!.timeLimitMs;
-      let output: Output = { refusal: REFUSALS.overlong.text("upgrade", limitMs) };
+      let output: Output = refusedOutput(REFUSALS.overlong("upgrade", limitMs));
       this.timeLimit.run(limitMs, () => {
         runner.revert(version);
         output = speculateUpgrade(state, { instanceNumber, now });

@@ -2,7 +2,7 @@ import type { Overlong } from "../../protocol/messages.ts";
 import { OPEN_ID, TCP_ID_SUFFIX } from "../../protocol/requests.ts";
 import { overlongSync, type Sync } from "../../protocol/sync.ts";
 import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
-import { REFUSALS } from "../../state/refusals.ts";
+import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../peers/checksum.ts";
@@ -78,11 +78,11 @@ export class TimeLimit {
     const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(request);
     if (earlier !== undefined) return earlier();
     const known = this.knownRefusal("query", call);
-    if (known !== null) throw new Error(known);
+    if (known !== null) throw new RefusalError(known);
     let answer: (() => string | null) | undefined;
     const tookMs = this.run(this.#limitMs, () => answer = captureOutcome(read));
     if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
-    if (answer === undefined) throw new Error(this.refuse("query", call));
+    if (answer === undefined) throw new RefusalError(this.refuse("query", call));
     const isKept = tookMs >= SLOW_MS && requestId.startsWith(OPEN_ID);
     if (isKept) setBounded(this.#answers, request, answer, MAX_ANSWERS);
     return answer();
@@ -102,10 +102,12 @@ export class TimeLimit {
   }
 
   /** Returns the reason for the client if this call has exceeded the limit lately, or its name is suspended. */
-  knownRefusal(kind: Kind, call: string): string | null {
+  knownRefusal(kind: Kind, call: string): Refusal | null {
     const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(kind, call));
-    if (known !== undefined && this.node.env.now() < known.untilMs) return known.text;
-    return this.isSuspended(kind, call) ? this.#suspension(`the ${kind} ${nameOf(call)}`) : null;
+    if (known !== undefined && this.node.env.now() < known.untilMs) return { code: "overlong", text: known.text };
+    return this.isSuspended(kind, call)
+      ? { code: "overlong", text: this.#suspension(`the ${kind} ${nameOf(call)}`) }
+      : null;
   }
 
   /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
@@ -129,13 +131,13 @@ export class TimeLimit {
    * Returns the reason for a call that was just stopped. Its client may be asking the peers by now, so they are told
    * too.
    */
-  refuse(kind: Kind, call: string, timer?: string): string {
+  refuse(kind: Kind, call: string, timer?: string): Refusal {
     const name = `the ${kind} ${nameOf(call)}`;
-    const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong.text(name, this.#limitMs) };
+    const overlong = { id: timer ?? this.#idOf(kind, call), name, text: REFUSALS.overlong(name, this.#limitMs).text };
     // Add the limit, because the node's clock was frozen during the call.
     this.remember(overlong, this.node.env.now() + this.#limitMs);
     tellPeers(this.node, overlongSync(this.node.instanceNumber, overlong));
-    return overlong.text;
+    return { code: "overlong", text: overlong.text };
   }
 
   /** Logs an overlong call, and refuses it for a while. */

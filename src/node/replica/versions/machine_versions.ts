@@ -133,7 +133,7 @@ export class MachineVersions {
     const isOpen = !header || header[1] === headerOf({ name: identity.name, version });
     return isOpen
       ? this.code.troubles
-      : [{ kind: "other", code: "restoring", about: null, text: REFUSALS.restoring.text() }];
+      : [{ kind: "other", code: "restoring", about: null, text: REFUSALS.restoring().text }];
   }
 
   #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): string | null {

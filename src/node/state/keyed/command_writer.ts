@@ -1,8 +1,16 @@
 import type { Entry, Output, Update, Write } from "../entry.ts";
 import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, maxLeaseBytesOf } from "../limits.ts";
 import { INTERRUPTED_STEP } from "../step_status.ts";
-import { causeOfResult, REFUSALS } from "../refusals.ts";
-import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import {
+  causeOfCode,
+  type Outcome,
+  type Refusal,
+  RefusalError,
+  REFUSALS,
+  refused,
+  refusedOutput,
+} from "../refusals.ts";
+import type { Command, CommandPlace } from "../state_machine.ts";
 import { DirectWriter } from "../store/direct_writer.ts";
 import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
 import type { Store } from "../store/store.ts";
@@ -35,7 +43,7 @@ export class CommandWriter extends DirectWriter {
     limits: StoreLimits,
     readonly program: Program,
     private readonly header: string,
-    private readonly refusalFor: (error: unknown, update: Update) => string,
+    private readonly refusalFor: (error: unknown, update: Update) => Refusal,
   ) {
     super(store, limits);
   }
@@ -45,23 +53,21 @@ export class CommandWriter extends DirectWriter {
   }
 
   /** Runs a command, unless the proposer has. */
-  override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Applied {
+  override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Outcome {
     this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
     if (this.#origin !== "command") return super.apply(update, place, revision);
-    if (this.isRestoring) return { applied: false, result: REFUSALS.restoring.text() };
+    if (this.isRestoring) return refused(REFUSALS.restoring());
     // Reading the header now is cheap, because the table caches the search that `isRestoring` has just made.
     const header = this.row(MACHINE_PREFIX)?.[1];
     const { timer } = update;
     if (timer !== undefined && this.row(timer) === undefined) return { applied: false };
-    const { writes = [], result, refusal } = given ?? this.#run(update, place);
+    const { writes = [], result, refusal, code } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     const outcome = refusal === undefined
       ? this.#commit(writes, header, place, revision)
-      : { applied: false, result: refusal };
+      : { applied: false, result: refusal, ...(code && { code }) };
     if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
-    const lacksRoom = refusal === undefined
-      ? outcome.result === this.shortage?.result || causeOfResult(outcome.result!) === "no_room"
-      : given?.lacksRoom;
+    const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
     if (timer !== undefined && !lacksRoom) this.#commit([[timer, null]], header, place, revision);
     return outcome;
   }
@@ -73,7 +79,7 @@ export class CommandWriter extends DirectWriter {
     } catch (error) {
       // The stack overflows at a different depth on each node, and all must find the instance equally full.
       if (error instanceof RangeError) keys.weight = MAX_CALL_WEIGHT;
-      return { refusal: this.refusalFor(error, update) };
+      return refusedOutput(this.refusalFor(error, update));
     } finally {
       this.store.wastedWeight += keys.weight / READS_PER_CHANGE;
     }
@@ -101,14 +107,14 @@ export class CommandWriter extends DirectWriter {
     if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
     try {
-      if (this.isRestoring) throw new Error(REFUSALS.restoring.text());
+      if (this.isRestoring) throw new RefusalError(REFUSALS.restoring());
       return this.program.query(keys, key, place);
     } finally {
       this.store.queryWeight = keys.weight;
     }
   }
 
-  #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Applied {
+  #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Outcome {
     const steps = writes.map(([key, value]): Step =>
       value === null ? { op: "delete", key } : { op: "set", key, value }
     );
@@ -129,13 +135,13 @@ export class CommandWriter extends DirectWriter {
    */
   override keys(prefix: string): Iterable<string> {
     const isGuarded = this.#origin === "client" && MACHINE_PREFIX.startsWith(prefix) && this.row(MACHINE_PREFIX);
-    if (isGuarded) throw new Error(REFUSALS.machinePrefix.text(MACHINE_PREFIX));
+    if (isGuarded) throw new RefusalError(REFUSALS.machinePrefix(MACHINE_PREFIX));
     return super.keys(prefix);
   }
 
-  override refusal(command: Command): string | null {
+  override refusal(command: Command): Refusal | null {
     const isGuarded = this.#origin === "client" && command.key?.startsWith(MACHINE_PREFIX);
-    return isGuarded ? REFUSALS.machineKey.text(command.key!) : super.refusal(command);
+    return isGuarded ? REFUSALS.machineKey(command.key!) : super.refusal(command);
   }
 
   /**
@@ -147,16 +153,16 @@ export class CommandWriter extends DirectWriter {
     return this.#origin === "command" && this.store.rows.size <= before.keys ? COMMAND_RESERVE_BYTES : 0;
   }
 
-  objection(before: StoreSize): string | null {
+  objection(before: StoreSize): Refusal | null {
     if (this.#origin !== "command") return null;
     const { shortage, store: { rows, leases } } = this;
     const rowGrowth = rows.bytes - before.rowBytes;
     const resultGrowth = this.#resultGrowth;
     if (shortage && rowGrowth > 0 && (rows.size > before.keys || rows.bytes > shortage.maxBytes)) {
-      return shortage.result;
+      return { code: "shortage", text: shortage.result };
     }
     const isFull = leases.bytes > MAX_RESULT_SHARE * maxLeaseBytesOf(this.limits.quota) ||
       (shortage && rowGrowth + resultGrowth > 0 && leases.bytes > shortage.maxLeaseBytes);
-    return isFull && resultGrowth > 0 ? REFUSALS.resultsFull.text() : null;
+    return isFull && resultGrowth > 0 ? REFUSALS.resultsFull() : null;
   }
 }

@@ -1,7 +1,7 @@
 // Turns a call of a keyed machine into its output, without changing the store.
 import type { Output, Update, Write } from "../entry.ts";
 import { MAX_CHANGE_BYTES } from "../limits.ts";
-import { REFUSALS } from "../refusals.ts";
+import { REFUSALS, refusedOutput } from "../refusals.ts";
 import type { Program } from "./program.ts";
 import { valueBytes } from "../sizes.ts";
 import type { CommandPlace } from "../state_machine.ts";
@@ -33,5 +33,5 @@ export function runUpgrade(
 /** Refuses writes that the store would refuse for their size. An entry with them might not fit in a message. */
 export function withinLimit(output: Output): Output {
   const bytes = output.writes!.reduce((sum: number, write: Write) => sum + valueBytes(write), 0);
-  return bytes <= MAX_CHANGE_BYTES ? output : { refusal: REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES) };
+  return bytes <= MAX_CHANGE_BYTES ? output : refusedOutput(REFUSALS.tooManyChanges(MAX_CHANGE_BYTES));
 }

@@ -1,6 +1,6 @@
 import type { Write } from "../entry.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../limits.ts";
-import { REFUSALS } from "../refusals.ts";
+import { RefusalError, REFUSALS } from "../refusals.ts";
 import { OVERHEAD_BYTES } from "../store/changes.ts";
 import { compareKeys } from "../store/key_order.ts";
 import { SortedMap } from "../store/sorted_map.ts";
@@ -83,6 +83,6 @@ export class Workspace implements Keys {
 
   #count(key: string, value: string | null): void {
     this.weight = Math.min(this.weight + key.length + (value?.length ?? 0) + OVERHEAD_BYTES, this.maxWeight);
-    if (this.weight === this.maxWeight) throw new Error(REFUSALS.callTooLarge.text(this.maxWeight));
+    if (this.weight === this.maxWeight) throw new RefusalError(REFUSALS.callTooLarge(this.maxWeight));
   }
 }

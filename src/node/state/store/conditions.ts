@@ -1,6 +1,6 @@
 // Checks the conditions of plain writes and of steps.
 import { ALL_VALUES } from "../limits.ts";
-import { type FailedStep, REFUSALS, STEP_FAILURES } from "../refusals.ts";
+import { type FailedStep, type Refusal, REFUSALS, STEP_FAILURES } from "../refusals.ts";
 import type { Command, StateMachine } from "../state_machine.ts";
 import { attributesOf } from "./row.ts";
 import { type KeyConditions, revisionOf, type Row } from "./steps.ts";
@@ -14,17 +14,17 @@ export function commandRefusal(
   { key = "", expect, expectInstance }: Command,
   store: Store,
   machine?: Required<Pick<StateMachine, "read" | "decidedBy">>,
-): string | null {
-  if (key === ALL_VALUES) return REFUSALS.reservedKey.text(key);
+): Refusal | null {
+  if (key === ALL_VALUES) return REFUSALS.reservedKey(key);
   if (expect !== undefined) {
     const row = store.rows.get(key);
-    if (attributesOf(row).binary) return REFUSALS.binaryValue.text(expect);
+    if (attributesOf(row).binary) return REFUSALS.binaryValue(expect);
     const value = machine ? machine.read(key) : row?.[1] ?? null;
-    if (expect !== value) return REFUSALS.otherValue.text(value, expect);
+    if (expect !== value) return REFUSALS.otherValue(value, expect);
   }
   if (expectInstance === undefined) return null;
   const decidedBy = machine ? machine.decidedBy(key) : store.rows.get(key)?.[2] ?? null;
-  return expectInstance === decidedBy ? null : REFUSALS.otherInstance.text(decidedBy, expectInstance);
+  return expectInstance === decidedBy ? null : REFUSALS.otherInstance(decidedBy, expectInstance);
 }
 
 /** Returns the first condition of a step that the key's row does not meet, or `null`. */

@@ -1,5 +1,6 @@
+import { type Outcome, type Refusal, refused } from "../refusals.ts";
 import type { Entry } from "../entry.ts";
-import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import type { Command, CommandPlace } from "../state_machine.ts";
 import { commandRefusal } from "./conditions.ts";
 import type { Listing, Selection } from "./listing.ts";
 import { type KeyAttributes, POSITIONS, revisionAt, type Row } from "./steps.ts";
@@ -13,12 +14,12 @@ export class DirectWriter implements StoreRunner, Writer {
 
   constructor(readonly store: Store, readonly limits: StoreLimits) {}
 
-  apply(update: Write, _place: CommandPlace, revision: number): Applied {
+  apply(update: Write, _place: CommandPlace, revision: number): Outcome {
     this.revision = revision;
     const outcome = applyUpdate(this, update);
     // `applyUpdate` would turn the error into a refusal. A subclass is exempt, because it can modify rows in place.
     this.store.contents.assertSizes();
-    return typeof outcome === "string" ? { applied: false, result: outcome } : outcome;
+    return "text" in outcome ? refused(outcome) : outcome;
   }
 
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number): void {
@@ -39,13 +40,13 @@ export class DirectWriter implements StoreRunner, Writer {
     return this.store.keys(prefix);
   }
 
-  refusal(command: Command): string | null {
+  refusal(command: Command): Refusal | null {
     return commandRefusal(command, this.store);
   }
 
-  write(command: Command, attributes?: KeyAttributes): Applied {
-    const result = this.refusal(command);
-    if (result !== null) return { applied: false, result };
+  write(command: Command, attributes?: KeyAttributes): Outcome {
+    const refusal = this.refusal(command);
+    if (refusal !== null) return refused(refusal);
     this.store.write(command, this.revision, attributes);
     return APPLIED;
   }

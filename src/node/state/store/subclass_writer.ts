@@ -3,11 +3,11 @@ import { ALL_VALUES, jsonBytes } from "../limits.ts";
 import { type Listing, seekIn, type Selection, takeRows } from "./listing.ts";
 import type { MachineRunner } from "../machine_runner.ts";
 import type { Rules } from "../rules.ts";
-import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import type { Command, CommandPlace } from "../state_machine.ts";
 import { type KeyAttributes, type KeyConditions, POSITIONS, revisionAt, revisionOf, type Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
 import { applyExpiry, applyUpdate } from "./transactions.ts";
-import { REFUSALS } from "../refusals.ts";
+import { codeOfReturned, type Outcome, type Refusal, RefusalError, REFUSALS, refused } from "../refusals.ts";
 import { type Backend, overrides } from "../values.ts";
 import { attributesOf, hasAttributes, pickContent, withValue } from "./row.ts";
 import type { StoreLimits, StoreRunner, Writer } from "./writer.ts";
@@ -46,35 +46,35 @@ export class SubclassWriter implements StoreRunner, Writer {
     this.#ownBytes = this.runner.bytes - jsonBytes(this.store.rows.list);
   }
 
-  apply(update: Update, place: CommandPlace, revision: number): Applied {
+  apply(update: Update, place: CommandPlace, revision: number): Outcome {
     this.#place = place;
     this.revision = revision;
     const outcome = applyUpdate(this, update);
-    if (typeof outcome !== "string") return outcome;
+    if (!("text" in outcome)) return outcome;
     this.hasRolledBack = true;
-    return { applied: false, result: outcome };
+    return refused(outcome);
   }
 
   /** Applies an update, and takes a checkpoint of a subclass's own state. If either fails, both are undone. */
-  applyAndKeep(update: Update, place: CommandPlace, revision: number): Applied {
+  applyAndKeep(update: Update, place: CommandPlace, revision: number): Outcome {
     const undo = this.store.mark();
     this.begin();
     const outcome = this.apply(update, place, revision);
-    const reason = this.hasRolledBack ? outcome.result! : this.keep(revision);
-    if (reason === null) return outcome;
+    const refusal = this.hasRolledBack ? null : this.keep(revision);
+    if (refusal === null && !this.hasRolledBack) return outcome;
     this.runner.drop();
     undo();
-    return { applied: false, result: reason };
+    return refusal === null ? outcome : refused(refusal);
   }
 
   /** Takes a checkpoint of a subclass's own state, which has a limit of its own. Returns the reason on failure. */
-  keep(revision?: number): string | null {
+  keep(revision?: number): Refusal | null {
     const { rules, store: { rows, rows: { list } } } = this;
     const special = list.filter((row) => hasAttributes(row) && revisionOf(row) === revision);
     const keepsAttributes = () =>
       special.every((row) => JSON.stringify(attributesOf(rows.get(row[0]))) === JSON.stringify(attributesOf(row)))
         ? null
-        : REFUSALS.attributesNotSaved.text();
+        : REFUSALS.attributesNotSaved();
     // Only growth is refused, because an expiry may have exceeded the limit.
     const maxStateBytes = Math.max(rules.maxStateBytes, this.#ownBytes) + jsonBytes(list);
     return this.runner.keep({ ...rules, maxStateBytes }, keepsAttributes);
@@ -99,7 +99,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     undo();
     if (expired.length > 1) return expired.forEach((lease) => this.expire([lease], instanceNumber, now));
     const { revision } = this;
-    const endLease = (lease: StoredLease) => this.#endLease(lease, () => `failed after its deletion (${failure})`);
+    const endLease = (lease: StoredLease) => this.#endLease(lease, () => `failed after its deletion (${failure.text})`);
     applyExpiry({ store, revision, endLease }, expired);
     if (keep() !== null) runner.drop();
   }
@@ -152,7 +152,7 @@ export class SubclassWriter implements StoreRunner, Writer {
     if (!this.#overridesRead || !needsRead) return row;
     const shown = this.#rowAsRead(key);
     if (row === undefined && shown !== undefined && ifRevision && this.runner.machine.decidedBy?.(key) === null) {
-      throw new Error(REFUSALS.noRevision.text(key));
+      throw new RefusalError(REFUSALS.noRevision(key));
     }
     // No text equals the value of a hidden key.
     return shown ?? row?.with(1, undefined) as Row | undefined;
@@ -166,11 +166,12 @@ export class SubclassWriter implements StoreRunner, Writer {
     return new Set([...stored, ...unnamed, ...named]);
   }
 
-  refusal(command: Command): string | null {
-    return this.backend.refusal(command);
+  refusal(command: Command): Refusal | null {
+    const reason = this.backend.refusal(command);
+    return reason === null ? null : { code: codeOfReturned(reason), text: String(reason) };
   }
 
-  write(pending: Command, attributes?: KeyAttributes): Applied {
+  write(pending: Command, attributes?: KeyAttributes): Outcome {
     const { store, backend } = this;
     // `Values.apply` has no parameters for the revision and the attributes. The subclass may change the command, or add
     // others.
@@ -182,7 +183,7 @@ export class SubclassWriter implements StoreRunner, Writer {
       const outcome = this.runner.call(pending, this.#place, this.rules);
       const isSpecial = attributes && (attributes.lease ?? pickContent(attributes));
       if (!outcome.applied || !isSpecial || attributesOf(store.rows.get(pending.key!)) === attributes) return outcome;
-      return { applied: false, result: REFUSALS.attributesNotStored.text(pending.key!) };
+      return refused(REFUSALS.attributesNotStored(pending.key!));
     } finally {
       backend.redirect = null;
     }
@@ -212,7 +213,7 @@ export class SubclassWriter implements StoreRunner, Writer {
         ? "accepted its deletion but kept it"
         : `refused its deletion (${truncatedResult(result, this.rules)})`;
     } catch (error) {
-      return `threw at its deletion (${refusalOf(error)})`;
+      return `threw at its deletion (${refusalOf(error).text})`;
     }
   }
 }

@@ -7,7 +7,8 @@ import { refusalOf } from "../machine_errors.ts";
 import type { Applied, Command } from "../state_machine.ts";
 import type { KeyAttributes, SetStep, Step } from "./steps.ts";
 import type { Provisional, Store } from "./store.ts";
-import { type FailedStep, REFUSALS, STEP_FAILURES } from "../refusals.ts";
+import { type FailedStep, type Outcome, type Refusal, type RefusalCode, REFUSALS, STEP_FAILURES } from "../refusals.ts";
+import { isStandIn } from "../stand_in.ts";
 import { attributesOf, isUnchanged, pickContent } from "./row.ts";
 import { unmetCondition } from "./conditions.ts";
 import type { StoreSize, Writer } from "./writer.ts";
@@ -16,7 +17,7 @@ export type Write = Omit<Update, "session">;
 
 export const APPLIED: Applied = { applied: true };
 
-const TOO_MANY_CHANGES = REFUSALS.tooManyChanges.text(MAX_CHANGE_BYTES);
+const TOO_MANY_CHANGES = REFUSALS.tooManyChanges(MAX_CHANGE_BYTES);
 
 /** Room beyond `MAX_KEYS` for keys with a lease. */
 export const RESERVED_KEYS = 200;
@@ -36,18 +37,18 @@ const TOMBSTONE_BYTES = 30;
 /**
  * Commits a plain write or a transaction, and returns its result. If that fails, rolls it back and returns the reason.
  */
-export function applyUpdate(writer: Writer, update: Write): Applied | string {
+export function applyUpdate(writer: Writer, update: Write): Outcome | Refusal {
   const { store } = writer;
   const before = { rowBytes: store.rows.bytes, leaseBytes: store.leases.bytes, keys: store.rows.size };
   const { steps, key = "" } = update;
-  let outcome: Applied | string;
+  let outcome: Outcome | Refusal;
   try {
     outcome = steps === undefined ? writer.write(update) : runSteps(writer, steps) ?? APPLIED;
   } catch (error) {
     outcome = refusalOf(error);
   }
   store.endEmptyLeases();
-  if (typeof outcome === "string") return rollBack(store, update, outcome);
+  if ("text" in outcome) return rollBack(store, update, outcome);
   const provisional = store.provisional(writer.revision);
   const reason = exceededLimit(writer, update, before, provisional) ?? writer.objection?.(before) ?? null;
   if (reason !== null) return rollBack(store, update, reason);
@@ -59,7 +60,7 @@ export function applyUpdate(writer: Writer, update: Write): Applied | string {
   return outcome;
 }
 
-function rollBack(store: Store, { steps }: Write, reason: string): string {
+function rollBack(store: Store, { steps }: Write, reason: Refusal): Refusal {
   const count = store.rows.replaced.size + store.leases.replaced.size;
   if (count > FREE_ROLLBACK_KEYS) store.wastedWeight += count * OVERHEAD_BYTES;
   // A short transaction can delete large values, which are measured and hashed again when they return.
@@ -77,7 +78,7 @@ function exceededLimit(
   { steps }: Write,
   before: StoreSize,
   { changes, weight }: Provisional,
-): string | null {
+): Refusal | null {
   const { store, limits: { rules, quota } } = writer;
   const { rows, leases } = store;
   const maxBytes = quota ?? rules.maxStateBytes;
@@ -85,21 +86,21 @@ function exceededLimit(
   const hasLease = steps?.some(usesLease) ?? false;
   const isFull = store.bytes > maxBytes + (hasLease ? LEASED_RESERVE_BYTES : writer.reserveBytes?.(before) ?? 0);
   if (isFull && (rows.bytes > before.rowBytes || (rules.limitsLockDelays && store.mayDelayMoreKeys()))) {
-    return REFUSALS.valuesFull.text(store.bytes, maxBytes);
+    return REFUSALS.valuesFull(store.bytes, maxBytes);
   }
   if (leases.bytes > Math.max(before.leaseBytes, maxLeaseBytes)) {
-    return REFUSALS.leasesFull.text(leases.bytes, maxLeaseBytes);
+    return REFUSALS.leasesFull(leases.bytes, maxLeaseBytes);
   }
   if (quota === undefined) return null;
   if (rows.size > Math.max(before.keys, MAX_KEYS + (hasLease ? RESERVED_KEYS : 0))) {
-    return REFUSALS.tooManyKeys.text(rows.size, MAX_KEYS);
+    return REFUSALS.tooManyKeys(rows.size, MAX_KEYS);
   }
   if (jsonBytesOf(changes, weight) > MAX_CHANGE_BYTES) return TOO_MANY_CHANGES;
   // The end of a lease cannot be refused, so the size of its keys is limited now.
   for (const key of leases.size === 0 ? [] : rows.replaced.keys()) {
     const id = attributesOf(rows.get(key)).lease;
     if (id === undefined || store.contents.leasedBytes(id) <= MAX_CHANGE_BYTES) continue;
-    return REFUSALS.leaseTooLarge.text(id, MAX_CHANGE_BYTES);
+    return REFUSALS.leaseTooLarge(id, MAX_CHANGE_BYTES);
   }
   return null;
 }
@@ -136,25 +137,27 @@ export function usesLease(step: Step): boolean {
 }
 
 /** Returns why the state machine refuses a write of a transaction; `null` if it has applied it. */
-function write(writer: Writer, command: Command, attributes?: KeyAttributes): string | null {
-  const { applied, result = REFUSALS.noReason.text() } = writer.write(command, attributes);
-  return applied ? null : result;
+function write(writer: Writer, command: Command, attributes?: KeyAttributes): Refusal | null {
+  const { applied, result = REFUSALS.noReason().text, code } = writer.write(command, attributes);
+  return applied ? null : { code: code as RefusalCode, text: result };
 }
 
 /** Returns why a step failed; `null` if none has. */
-function runSteps(writer: Writer, steps: readonly Step[]): string | null {
+function runSteps(writer: Writer, steps: readonly Step[]): Refusal | null {
   for (const [index, step] of steps.entries()) {
     const failure = ("key" in step ? unmetCondition(step, writer.row(step.key, step)) : null) ?? run(writer, step);
-    if (typeof failure === "string") return failure;
-    if (failure !== null) return REFUSALS.step.text(index, failure);
+    if (failure !== null) {
+      const refusal = "text" in failure ? failure : REFUSALS.step(index, failure);
+      return refusal.code === "step" && isStandIn(steps) ? { ...refusal, code: "shortage" } : refusal;
+    }
     // Give up early, because undoing takes as long again.
     if (writer.store.rows.replaced.size > MAX_CHANGED_KEYS) return TOO_MANY_CHANGES;
   }
   return null;
 }
 
-/** Returns text if the state machine refuses the step. */
-function run(writer: Writer, step: Step): FailedStep | string | null {
+/** Returns a `Refusal` if the state machine refuses the step. */
+function run(writer: Writer, step: Step): FailedStep | Refusal | null {
   const { store, revision } = writer;
   switch (step.op) {
     case "check":
@@ -179,7 +182,7 @@ function run(writer: Writer, step: Step): FailedStep | string | null {
   }
 }
 
-function deletePrefix(writer: Writer, prefix: string): string | null {
+function deletePrefix(writer: Writer, prefix: string): Refusal | null {
   const keys: string[] = [];
   let bytes = 0;
   for (const key of writer.keys(prefix)) {
@@ -195,16 +198,13 @@ function deletePrefix(writer: Writer, prefix: string): string | null {
   return null;
 }
 
-function set(writer: Writer, step: SetStep): FailedStep | string | null {
+function set(writer: Writer, step: SetStep): FailedStep | Refusal | null {
   const { store } = writer;
   const { key, value, acquire, keepLease } = step;
   const old = store.rows.get(key);
   const { lease: holder, lockIndex = 0 } = attributesOf(old);
   const lease = keepLease ? holder : step.lease;
-  const fail = (failure: FailedStep): FailedStep | string => {
-    const reason = writer.refusal({ key, value });
-    return reason === null ? failure : String(reason);
-  };
+  const fail = (failure: FailedStep): FailedStep | Refusal => writer.refusal({ key, value }) ?? failure;
   if (lease !== undefined && store.lease(lease) === undefined) return fail(STEP_FAILURES.noLease(lease));
   const isNewHolder = acquire === true && holder !== lease;
   // A subclass may have brought back a row whose lease has ended.

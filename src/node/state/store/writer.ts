@@ -1,7 +1,8 @@
 // What `DirectWriter` and `SubclassWriter` offer to the replicated state and to transactions.
+import type { Outcome, Refusal } from "../refusals.ts";
 import type { Entry, Output, Update } from "../entry.ts";
 import type { Rules } from "../rules.ts";
-import type { Applied, Command, CommandPlace } from "../state_machine.ts";
+import type { Command, CommandPlace } from "../state_machine.ts";
 import type { Listing, Selection } from "./listing.ts";
 import type { KeyAttributes, KeyConditions, Row } from "./steps.ts";
 import type { Store, StoredLease } from "./store.ts";
@@ -16,7 +17,7 @@ export interface StoreLimits {
 export interface StoreRunner {
   readonly store: Store;
   /** Applies an update completely, or not at all. */
-  apply(update: Update, place: CommandPlace, revision: number, output?: Output): Applied;
+  apply(update: Update, place: CommandPlace, revision: number, output?: Output): Outcome;
   /** Ends the leases that the entry names. */
   expire(expired: NonNullable<Entry["expired"]>, instanceNumber: number, now: number): void;
   /** Returns a page of a key or prefix. Throws if the state machine cannot read it. */
@@ -42,12 +43,12 @@ export interface Writer {
   /** Returns the keys with a prefix, whether stored or computed. */
   keys(prefix: string): Iterable<string>;
   /** Returns why the state machine would refuse a write, or `null`. */
-  refusal(command: Command): string | null;
+  refusal(command: Command): Refusal | null;
   /** Sets or deletes a key provisionally, unless the state machine refuses. Throws if that does. */
-  write(command: Command, attributes?: KeyAttributes): Applied;
+  write(command: Command, attributes?: KeyAttributes): Outcome;
   endLease(lease: StoredLease): void;
   /** Returns how far the provisional changes may exceed the quota. */
   reserveBytes?(before: StoreSize): number;
   /** Returns why they must not be committed although they are within the store's limits, or `null`. */
-  objection?(before: StoreSize): string | null;
+  objection?(before: StoreSize): Refusal | null;
 }
