@@ -94,8 +94,8 @@
  * const createMachine = () => new Filled();
  * const options = { founders, env, settings: DEFAULT_SETTINGS, createMachine };
  * const nodes = [new MasterNode({ ...options, name: "A" }), new FollowingNode({ ...options, name: "B" })];
- * for (const { name, state } of nodes) {
- *   console.log(name, state.machine.apply({ value: "" }, 0)); // { applied: false, result: "the value is empty" }
+ * for (const { state } of nodes) {
+ *   console.log(state.machine.apply({ value: "" }, 0)); // { applied: false, result: "the value is empty" }
  * }
  * ```
  *

@@ -100,32 +100,20 @@ const KEY_HINT = " To use a key, pass { key }.";
  * It learns new addresses from the members, or else from `locate`. It follows a recovered or re-created cluster once a
  * quorum has the new `clusterId`; pending writes then end as `unknown`.
  *
- * This example turns on a feature flag, unless somebody has changed it in the meantime, and then watches it:
- *
  * ```ts
- * import { ConfigurationError, PaxosClient, WatchGapError, WatchRefusedError } from "@paxos/paxos/client";
+ * import { ConfigurationError, PaxosClient } from "@paxos/paxos/client";
+ * import { runNode } from "@paxos/paxos/server";
  *
- * const at = (port: number) => ({ host: "127.0.0.1", port });
- * const client = await PaxosClient.open({ cluster: "local", nodes: { A: at(1234), B: at(1235), C: at(1236) } });
- * const turned = await client.propose("on", { key: "dark-mode", expect: "off", timeoutMs: 200 });
- * // Without running nodes: unknown no answer from A, B, C in 0.2 s; the value may still be chosen
- * console.log(turned.outcome, turned.outcome === "chosen" ? turned.instanceNumber : turned.reason);
+ * await using node = await runNode(); // a temporary one-node cluster
+ * using client = await PaxosClient.open({ cluster: "embedded", nodes: { A: node.address } });
+ * console.log((await client.kv.put("dark-mode", "on")).outcome); // chosen
  *
- * try {
- *   for await (const event of client.watch({ key: "dark-mode", signal: AbortSignal.timeout(200) })) {
- *     if (event.kind === "update") console.log("the flag is now", event.value);
- *     else console.log("may have missed a change, and reads:", await client.get({ key: "dark-mode" }));
- *   }
- * } catch (error) {
- *   // Only `kv.watch` with `from` throws a WatchGapError.
- *   if (error instanceof WatchGapError || !(error instanceof WatchRefusedError)) throw error;
- * }
  * const failure = await client.get({ node: "nobody" }).catch((error) => error);
  * console.log(failure instanceof ConfigurationError); // true: there is no such node
- * client.close();
  * ```
  *
- * This one makes a backup while no other program does:
+ * In the examples of the methods, `client` is open, and its cluster is empty. Keys are under {@link PaxosClient.kv}.
+ * This example uses {@link PaxosClient.acquire} to make a backup while no other program does:
  *
  * ```ts
  * import { LeaseError, PaxosClient } from "@paxos/paxos/client";
@@ -250,7 +238,20 @@ export class PaxosClient extends ComposedCalls {
 
   /** @deprecated Use `propose(value, { node })`. */
   override propose(node: string | null, value: string, options?: ConditionOptions): Promise<ProposeOutcome>;
-  /** Sets a value, or deletes it (`null`), and waits for the outcome. */
+  /**
+   * Sets a value, or deletes it (`null`), and waits for the outcome.
+   *
+   * A timeout is not thrown. Its outcome is `unknown`, and the value may still be chosen.
+   *
+   * ```ts
+   * await client.propose("off", { key: "dark-mode" });
+   * const turnOn = () => client.propose("on", { key: "dark-mode", expect: "off" });
+   * console.log((await turnOn()).outcome); // chosen
+   * console.log((await turnOn()).outcome); // not_chosen: the value is no longer "off"
+   * ```
+   *
+   * @throws {ConfigurationError} If `node` is not a node of the cluster.
+   */
   override propose(value: string | null, options?: ProposeOptions): Promise<ProposeOutcome>;
   override async propose(
     ...args: [string | null, (string | ProposeOptions)?, ConditionOptions?]
@@ -269,7 +270,17 @@ export class PaxosClient extends ComposedCalls {
 
   /** @deprecated Use `get({ node })`. */
   override get(node: string | null, options?: GetOptions): Promise<GetOutcome>;
-  /** Reads a value. */
+  /**
+   * Reads a value.
+   *
+   * ```ts
+   * await client.propose("on", { key: "dark-mode" });
+   * const found = await client.get({ key: "dark-mode" });
+   * console.log(found.outcome === "value" ? found.value : found.reason); // on
+   * ```
+   *
+   * @throws {ConfigurationError} If `node` is not a node of the cluster.
+   */
   override get(options?: GetOptions): Promise<GetOutcome>;
   override async get(first?: string | null | GetOptions, second?: GetOptions): Promise<GetOutcome> {
     const options: GetOptions = optionsOf(first, second);
@@ -301,8 +312,26 @@ export class PaxosClient extends ComposedCalls {
    * Returns each update once and in order, as soon as the node has applied it. Updates that have left the history are
    * reported as a gap. If the cluster is recovered or re-created, a gap from instance 0 follows.
    *
-   * It ends with `signal`, with `close`, or when you leave the loop. Throws a `WatchRefusedError` if no node allows it,
-   * or after `maxOutageMs` without a quorum.
+   * It ends with `signal`, with `close`, or when you leave the loop.
+   *
+   * ```ts
+   * import { WatchGapError, WatchRefusedError } from "@paxos/paxos/client";
+   *
+   * const written = await client.propose("on", { key: "dark-mode" });
+   * if (written.outcome !== "chosen") throw new Error(written.reason);
+   * try {
+   *   for await (const event of client.watch({ key: "dark-mode", from: written.instanceNumber })) {
+   *     console.log(event.kind === "update" ? event.value : "a gap: read the value again"); // on
+   *     break;
+   *   }
+   * } catch (error) {
+   *   // Only `kv.watch` with `from` throws a WatchGapError.
+   *   if (error instanceof WatchGapError || !(error instanceof WatchRefusedError)) throw error;
+   *   console.error(error.message);
+   * }
+   * ```
+   *
+   * @throws {WatchRefusedError} If no node allows the watch, or after `maxOutageMs` without a quorum.
    */
   watch(options?: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
@@ -326,7 +355,16 @@ export class PaxosClient extends ComposedCalls {
     return found?.value ?? { outcome: "unknown", reason: "nothing has changed, or no node has answered" };
   }
 
-  /** Returns the status of a node; `null` if it does not answer in time. */
+  /**
+   * Returns the status of a node; `null` if it does not answer in time.
+   *
+   * ```ts
+   * const status = await client.status("A");
+   * console.log(status?.members.map(({ name }) => name)); // [ "A" ]
+   * ```
+   *
+   * @throws {ConfigurationError} If `node` is not a node of the cluster.
+   */
   async status(node: string, options: StatusOptions = {}): Promise<StatusResult | null> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, reach = false, tcp } = options;
     const [name = node] = await this.#router.candidates(node);
@@ -357,6 +395,12 @@ export class PaxosClient extends ComposedCalls {
   /**
    * Sets the limit on the size of the store, from 1,000 to 1,000,000,000 bytes; rejects with a `RangeError` otherwise.
    * A limit below the present use deletes nothing. The outcome is `not_chosen` if a member cannot hold a large store.
+   *
+   * ```ts
+   * await client.setQuota(5_000_000);
+   * const found = await client.quota();
+   * if (found.outcome === "value") console.log(found.quota); // 5000000
+   * ```
    */
   async setQuota(bytes: number, options: CallOptions = {}): Promise<ProposeOutcome> {
     return this.#withAuthFailure(await setQuota(this.#router, bytes, options));

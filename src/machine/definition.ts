@@ -24,7 +24,22 @@ export interface RunPolicy {
   readonly everyNode?: boolean;
 }
 
-/** The context of a command. */
+/**
+ * The context of a command.
+ *
+ * ```ts
+ * import { defineMachine, setTime } from "@paxos/paxos/machine";
+ *
+ * const Door = defineMachine({
+ *   name: "door",
+ *   initial: { openedAt: 0 },
+ *   commands: { open: (state, _: void, { now }) => state.openedAt = now },
+ * });
+ * const door = new Door();
+ * setTime(door, 5000);
+ * console.log(door.do("open")); // 5000
+ * ```
+ */
 export interface Moment {
   /** The command's unique ID. */
   readonly id: string;

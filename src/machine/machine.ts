@@ -64,18 +64,52 @@ export interface ClassDefinition extends Edition {
   readonly class: new () => StateMachine;
 }
 
-/** Declares a collection with these types of keys and values. */
+/** Declares a {@link Collection} with these types of keys and values. */
 export function collection<K extends keyed.Key, Value>(): { readonly type?: keyed.Collection<K, Value> } {
   return {};
 }
 
-/** Creates a state machine whose state is a single object of up to 300 kB. It replaces the key-value store. */
+/**
+ * Creates a state machine whose state is a single object of up to 300 kB. It replaces the key-value store.
+ *
+ * ```ts
+ * import { defineMachine } from "@paxos/paxos/machine";
+ *
+ * const Counter = defineMachine({
+ *   name: "counter",
+ *   initial: { count: 0 },
+ *   commands: { add: (state, amount: number) => state.count += amount },
+ *   queries: { count: (state) => state.count },
+ * });
+ * const counter = new Counter();
+ * counter.do("add", 2);
+ * console.log(counter.ask("count")); // 2
+ * ```
+ */
 export function defineMachine<
   State extends object,
   Calls extends Commands<State>,
   Asks extends Queries<State>,
 >(definition: Definition<State, Calls, Asks>): MachineClass<State, Calls, Asks>;
-/** Creates a state machine whose state is collections in the key-value store. */
+/**
+ * Creates a state machine whose state is collections in the key-value store.
+ *
+ * A command receives each {@link Collection} by name, then its argument, the {@link Moment} and the {@link Timers}.
+ *
+ * ```ts
+ * import { collection, defineMachine } from "@paxos/paxos/machine";
+ *
+ * const Votes = defineMachine({
+ *   name: "votes",
+ *   collections: { votes: collection<string, number>() },
+ *   commands: { vote: ({ votes }, drink: string) => votes.set(drink, (votes.get(drink) ?? 0) + 1) },
+ *   queries: { all: ({ votes }) => votes.scan() },
+ * });
+ * const votes = new Votes();
+ * votes.do("vote", "tea");
+ * console.log(votes.ask("all")); // [ [ "tea", 1 ] ]
+ * ```
+ */
 export function defineMachine<
   S extends keyed.Schema,
   Calls extends Commands<keyed.Collections<S>, [timers: keyed.Timers]>,
@@ -134,7 +168,7 @@ export function defineMachine(
  * set.
  *
  * The timers that are due then run, with this `now`. If some fail, they are removed, and the first error is thrown
- * after the last timer.
+ * after the last timer. {@link Timers} has an example.
  */
 export function setTime(machine: StateMachine, now: number): void {
   if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);

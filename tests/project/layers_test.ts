@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
-import { importsOf, tokensOf } from "../support/source.ts";
+import { importsOf, ROOT, sourceFiles, tokensOf } from "../support/source.ts";
 import { type Files, layerOf, misordered, PURE, violations, warnings } from "./layers.ts";
 
 /** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
@@ -17,18 +17,6 @@ const ONE_JOB = [
   ],
   ...["sim/storms/liveness.ts", "sim/storms/storm.ts", "sim/world/host.ts", "sim/world/world.ts"],
 ];
-
-const ROOT = new URL("../../", import.meta.url);
-
-function sourceFiles(folder = "src"): Map<string, string> {
-  const files = new Map<string, string>();
-  for (const { name, isDirectory } of Deno.readDirSync(new URL(folder, ROOT))) {
-    const path = `${folder}/${name}`;
-    if (isDirectory) { for (const [inner, text] of sourceFiles(path)) files.set(inner, text); }
-    else if (name.endsWith(".ts")) files.set(path, Deno.readTextFileSync(new URL(path, ROOT)));
-  }
-  return files;
-}
 
 function planted(path: string, source: string): Files {
   return new Map([[path, source]]);

@@ -1,8 +1,10 @@
 // Checks the library's entry points: documentation, examples and dependencies.
 import deno from "../../deno.json" with { type: "json" };
-import { assert, assertEquals } from "../assert.ts";
+import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
+import { sourceFiles } from "../support/source.ts";
+import { examplesIn, runExamples } from "./doc_examples.ts";
 
 const root = new URL("../../", import.meta.url);
 
@@ -69,9 +71,26 @@ longTest(
 
 longTest("the examples in documentation comments type-check and run", async () => {
   // commands_test.ts runs the programs in src/docs, whose other code blocks are excerpts.
-  const flags = ["-A", "--doc", "--ignore=src/docs,**/*.md", "--import-map=src/npm_import_map.json"];
-  const { success, stdout, stderr } = await run("test", ...flags, "src");
-  assert(success, stdout + stderr);
+  const files = sourceFiles();
+  const examples = examplesIn(files);
+  assertEquals(examples.length, [...files.values()].join().match(/\* +```(ts|typescript|js)\b/g)!.length);
+  const { success, report } = await runExamples(examples);
+  assert(success && report.includes(`| ${examples.length} passed |`), report);
+});
+
+longTest("an example fails if it has a type error, throws, or does not print what it states", async () => {
+  const failureOf = async (...lines: string[]) => {
+    const source = lines.flatMap((line) => ["/**", " * ```ts", ` * ${line}`, " * ```", " */"]).join("\n");
+    const { success, report } = await runExamples(examplesIn(new Map([["a.ts", source]])));
+    assert(!success, report);
+    return report;
+  };
+  // This is an error only under the project's compiler options.
+  assertMatch(await failureOf("const first: number = [1].slice()[0];"), /TS2322.*a\.ts:3:/s);
+  assertMatch(
+    await failureOf('JSON.parse("{");', "console.log(1 + 1); // 22", "if (Date.now() < 0) console.log(1); // 1"),
+    /SyntaxError.*prints 2 instead of 22.*never prints 1.*0 passed \| 3 failed/s,
+  );
 });
 
 /** Returns the names of a module's value exports. */

@@ -33,7 +33,7 @@ export type QueryOutcome<Result> =
   | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
   | Exclude<GetOutcome, { outcome: "value" }>;
 
-/** A typed proxy for the cluster's state machine. */
+/** A typed proxy for the cluster's state machine. {@link ComposedCalls.machine} has an example. */
 export interface MachineClient<Machine extends MachineType> {
   /** Runs a command. */
   do<Name extends Names<Machine["definition"]["commands"]>>(
@@ -72,6 +72,13 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   /**
    * Atomically replaces a value with the result of `change`, which is called again after a conflicting write. It never
    * retries after `unknown`, so the change is applied at most once.
+   *
+   * ```ts
+   * const counted = await client.update((old) => String(Number(old ?? 0) + 1), { key: "visits" });
+   * if (counted.outcome === "chosen") console.log(counted.value); // 1
+   * ```
+   *
+   * @throws {TypeError} If `change` returns neither a string nor `null`.
    */
   update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
     return this.#updates.add(change, options);
@@ -81,8 +88,16 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * Acquires the lease on a key, using the same protocol as `paxos elect`. `await using` releases it at the end of the
    * block.
    *
-   * Rejects with the reason of `signal` if that aborts first, and with a `LeaseError` after `timeoutMs` or if waiting
-   * cannot help.
+   * ```ts
+   * import { LeaseError } from "@paxos/paxos/client";
+   *
+   * await using lease = await client.acquire("backup");
+   * const second = await client.acquire("backup", { timeoutMs: 0 }).catch((error) => error);
+   * console.log(second instanceof LeaseError); // true: the lease is taken
+   * ```
+   *
+   * @throws {LeaseError} After `timeoutMs`, or if waiting cannot help.
+   * @throws The reason of `signal`, if that aborts first.
    */
   async acquire(key: string, options: LeaseOptions = {}): Promise<HeldLease> {
     refuseMisspeltTtl("acquire", options);
@@ -97,6 +112,16 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    *
    * `signal` and `close` end the loop, and abort the signal of the lease. After `signal`, the lease is renewed until
    * the body has ended.
+   *
+   * ```ts
+   * const shutdown = new AbortController();
+   * for await (const lease of client.terms("leader", { value: "host-1", signal: shutdown.signal })) {
+   *   // This program is the leader until lease.signal aborts. Any client can see that:
+   *   const leader = await client.get({ key: "leader" });
+   *   if (leader.outcome === "value") console.log(leader.value); // host-1
+   *   shutdown.abort();
+   * }
+   * ```
    */
   async *terms(key: string, options: LeaseOptions = {}): AsyncGenerator<HeldLease, void, void> {
     refuseMisspeltTtl("terms", options);
@@ -144,6 +169,25 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   /**
    * Returns a typed proxy for the cluster's state machine: `client.machine<typeof Stock>()`. A type-only import of the
    * machine is enough.
+   *
+   * ```ts
+   * import { defineMachine } from "@paxos/paxos/machine";
+   * import { runNode } from "@paxos/paxos/server";
+   *
+   * const Counter = defineMachine({
+   *   name: "counter",
+   *   initial: { count: 0 },
+   *   commands: { add: (state, amount: number) => state.count += amount },
+   *   queries: { count: (state) => state.count },
+   * });
+   * await using node = await runNode({ machine: Counter });
+   * const counter = node.client.machine<typeof Counter>();
+   *
+   * const added = await counter.do("add", 2);
+   * if (added.outcome === "chosen") console.log(added.answer); // 2
+   * const found = await counter.ask("count");
+   * if (found.outcome === "value") console.log(found.answer); // 2
+   * ```
    */
   machine<Machine extends MachineType>(options: CallOptions = {}): MachineClient<Machine> {
     return {

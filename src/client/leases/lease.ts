@@ -23,6 +23,15 @@ export interface LeaseOptions {
 
 /**
  * The right to do something that only one program may do at a time. The client renews it until it is released or lost.
+ *
+ * It comes from {@link PaxosClient.acquire} or {@link PaxosClient.terms}.
+ *
+ * ```ts
+ * const first = await client.acquire("backup");
+ * await first.release();
+ * await using second = await client.acquire("backup");
+ * console.log(first.signal.aborted, second.fence > first.fence); // true true
+ * ```
  */
 export interface HeldLease {
   /**

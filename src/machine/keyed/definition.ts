@@ -27,13 +27,42 @@ export interface Range<K extends Key> {
 /** A value of a collection. It is a copy, so a change takes effect only through `set`. */
 export type Stored<Value> = unknown extends Value ? Value : Readonly<Value>;
 
-/** An ordered map in the store. */
+/**
+ * An ordered map in the store.
+ *
+ * ```ts
+ * import { collection, defineMachine } from "@paxos/paxos/machine";
+ *
+ * type Line = [user: string, item: string];
+ * const Carts = defineMachine({
+ *   name: "carts",
+ *   collections: { lines: collection<Line, number>() },
+ *   commands: {
+ *     add: ({ lines }, line: Line) => lines.set(line, (lines.get(line) ?? 0) + 1),
+ *     remove: ({ lines }, line: Line) => lines.delete(line),
+ *   },
+ *   queries: {
+ *     items: ({ lines }, user: string) => lines.scan({ prefix: [user], limit: 100 }).map(([[, item]]) => item),
+ *   },
+ * });
+ * const carts = new Carts();
+ * carts.do("add", ["ann", "tea"]);
+ * carts.do("add", ["ann", "milk"]);
+ * carts.do("add", ["bob", "coffee"]);
+ * console.log(carts.ask("items", "ann")); // [ "milk", "tea" ]
+ * console.log(carts.do("remove", ["bob", "tea"])); // false
+ * ```
+ */
 export interface Collection<K extends Key, Value> {
   /** Returns the value; `undefined` if there is none. */
   get(key: K): Stored<Value> | undefined;
-  /** Returns the items of a range in key order. */
+  /** Returns the items of a {@link Range} in key order. */
   scan(range?: Range<K>): [key: K, value: Stored<Value>][];
-  /** Stores a value. Throws unless it is JSON. */
+  /**
+   * Stores a value.
+   *
+   * @throws {Error} If the value is not plain JSON, such as `NaN` or a `Map`, or if the item is too large.
+   */
   set(key: K, value: Stored<Value>): void;
   /** Deletes an item, and returns whether it existed. */
   delete(key: K): boolean;
@@ -42,9 +71,35 @@ export interface Collection<K extends Key, Value> {
 /**
  * Commands that the cluster runs later. They are part of the state, so a command that throws schedules and cancels
  * nothing.
+ *
+ * ```ts
+ * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
+ *
+ * const Presence = defineMachine({
+ *   name: "presence",
+ *   collections: { timerIds: collection<string, string>() },
+ *   commands: {
+ *     ping({ timerIds }, user: string, { now }, timers) {
+ *       timers.cancel(timerIds.get(user));
+ *       timerIds.set(user, timers.schedule(now + 60_000, "expire", user));
+ *     },
+ *     expire: ({ timerIds }, user: string) => timerIds.delete(user),
+ *   },
+ *   queries: { isOnline: ({ timerIds }, user: string) => timerIds.get(user) !== undefined },
+ * });
+ * const presence = new Presence();
+ * presence.do("ping", "ann");
+ * console.log(presence.ask("isOnline", "ann")); // true
+ * setTime(presence, 60_000);
+ * console.log(presence.ask("isOnline", "ann")); // false
+ * ```
  */
 export interface Timers {
-  /** Runs a command once, when `now` has reached `at`, in Unix milliseconds. Returns the ID of the timer. */
+  /**
+   * Runs a command once, when `now` has reached `at`, in Unix milliseconds. Returns the ID of the timer.
+   *
+   * @throws {Error} If `at` looks like a delay, the command is unknown, or the argument is too large or not JSON.
+   */
   schedule(at: number, name: string, argument?: unknown): string;
   /** Removes a timer, and returns whether it was still waiting. */
   cancel(id: string | undefined): boolean;
