@@ -5,11 +5,12 @@ import { Chain } from "../../../src/node/replica/chain.ts";
 import type { Entry } from "../../../src/node/state/entry.ts";
 import { DEFAULT_SETTINGS } from "../../../src/node/replica/ports.ts";
 import { ReplicatedValue } from "../../../src/node/service/replicated_value.ts";
-import { MasterNode } from "../../../src/mod.ts";
+import { type Heartbeats, type Hello, MasterNode } from "../../../src/mod.ts";
 import { Resolution } from "../../../src/paxos/strategies/resolution.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { accept, accepted, copy, id, nack, prepare, promise } from "../../paxos/instance/ids.ts";
 import { answers, begin, entry } from "../../support/alone.ts";
+import { PARTS } from "../../../src/node/replica/context.ts";
 
 /** Lets the node learn that its instance chose the value. */
 function choose(node: ReplicatedValue, proposalId: string, value: string): string[] {
@@ -146,4 +147,22 @@ Deno.test("at most five calls lie between Chain.step and the proposer", () => {
     answers(node, "B", promise<Entry>("1.A"));
     assert(methods.length > 0 && methods.length <= 5, methods.join(", "));
   }
+});
+
+Deno.test("the internal parts use the heartbeats that a subclass has put in place", () => {
+  const Built = begin(ReplicatedValue).heartbeats.constructor as typeof Heartbeats;
+  class Acquainted extends Built {
+    override of(): Hello {
+      return { version: 2 } as Hello;
+    }
+  }
+  class Mine extends ReplicatedValue {
+    override readonly introductions: Heartbeats = new Acquainted(this);
+  }
+  const waits = [ReplicatedValue, Mine].map((NodeClass) => {
+    const node = new NodeClass(begin(ReplicatedValue).options);
+    node.save();
+    return node[PARTS].v1Peers.delaysBootstrap("B");
+  });
+  assertEquals(waits, [true, false]);
 });
