@@ -1,3 +1,20 @@
+// The queue from which entries are filled. Proposing an update does not remove it, because another node's entry may win
+// the instance. So the queue need not know what is in flight: each entry is filled from the front again.
+//
+// An update comes from a client (`add`) or from a peer (`addForwarded`). It is passed over while flow control or a
+// reservation holds it back. It leaves when it has a result (`settle`), at its deadline (`expire`), when another node
+// takes over (`handOver`, `dropForwarded`), or when its session sends a newer one.
+//
+// States of the queue:
+// - Normal: it takes `MAX_PROPOSALS` updates.
+// - Overloaded: `OVERLOAD_TIMEOUTS` updates have expired in a long queue. It takes `SHORT_QUEUE` until it has been
+//   empty.
+// Updates are in order of arrival. If one entry cannot hold them all, small ones with earlier deadlines go first.
+//
+// Invariants:
+// - A session has at most one update here, and a forwarded one never replaces that of a waiting client.
+// - `#bytes` and `#forwarded` are totals over `#updates`, and `#bytes` never exceeds `MAX_WAITING_BYTES`.
+// - No write follows a conditional update of the same key in one entry (C5 in safety.md).
 import type { Entry, Update } from "../state/entry.ts";
 import { OVERHEAD_BYTES } from "../state/store/changes.ts";
 import { FULL_INSTANCE_WEIGHT, MAX_ACTIVE_SESSIONS, MAX_ENTRY_BYTES } from "../state/limits.ts";
@@ -46,6 +63,8 @@ const URGENT_MS = 100;
 
 /** Minimum number of removals before the map is rebuilt. */
 const MIN_REMOVALS = 16;
+/** The same minimum as a share of the map's size, which keeps the cost per removal constant. */
+const MIN_REMOVED_SHARE = 1 / 4;
 
 /** Maximum total size of pending updates. */
 export const MAX_WAITING_BYTES = 32_000_000;
@@ -196,7 +215,7 @@ export class PendingUpdates {
   /** Selects the next batch, earliest deadline first if not all updates fit. */
   #batch(maxBytes: number): Update[] {
     // V8 retains a Map's deleted entries until the next major collection. Rebuilding the map releases them.
-    if (this.#removed >= Math.max(this.size / 4, MIN_REMOVALS)) this.#rebuild(this.#updates);
+    if (this.#removed >= Math.max(MIN_REMOVED_SHARE * this.size, MIN_REMOVALS)) this.#rebuild(this.#updates);
     const updates = this.#fillEntry(maxBytes);
     if (this.#isInOrder || updates.length === this.size) return updates;
     // A large update has a late deadline and travels alone, so a stream of small ones would keep overtaking it.

@@ -1,3 +1,26 @@
+// Replicas cannot end a key lease by their own clocks, or they would differ. They only time it, and a chosen entry ends
+// it.
+//
+// Each node times a lease from when it first saw the lease's revision. The holder sent its renewal before that, so the
+// holder's time is up first. The proposal names the revision, so a later renewal defeats it.
+//
+// Nodes regularly add the time that has passed to the replicated lease clock, so a restart resets no lease. A working
+// cluster therefore never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on
+// **service time**, which leaves it out. An outage thus ages a lease by at most two intervals of the lease clock.
+// Afterwards the holder has at least as long as the outage lasted, half the lifetime or 30 seconds, whichever is least.
+// A lease still ends if there is a quorum and some node stays up for two intervals.
+//
+// States:
+// - Idle: no lease has a countdown, and nothing is proposed.
+// - Timing: `review` follows the history, and restarts the countdown of each lease that has changed.
+// - Scanning (`#scan`), besides timing: the history has a gap, or the lease clock has run ahead of this node. All
+//   leases are visited, `MAX_PER_STEP` at a time.
+// - Outage: nothing was decided for `maxGapMs`. Service time stands still, and no expiry is proposed. The next decision
+//   grants the grace, and timing goes on.
+//
+// Invariants (C6 and C7 in safety.md):
+// - A countdown may end late, but never early.
+// - Service time never runs faster than this node's clock.
 import type { TimerName } from "../replica/outbox.ts";
 import { isKeyChange } from "../state/store/changes.ts";
 import type { Entry } from "../state/entry.ts";
@@ -16,25 +39,22 @@ const MAX_PER_ENTRY = 100;
 /** Maximum number of unchanged leases to visit in one step. The others wait, because a late countdown is safe. */
 const MAX_PER_STEP = 1000;
 
-/** How often the lease clock advances within the shortest lifetime, and the limits of that interval. */
+/** How often the lease clock advances within the shortest lifetime. */
 const ADVANCES_PER_LIFETIME = 6;
+/** The shortest interval of the lease clock. Each advance needs a decision. */
 const MIN_INTERVAL_MS = 250;
+/** The longest interval of the lease clock. */
 const MAX_INTERVAL_MS = 60_000;
 /** On slow links, a shorter interval would make nodes duel, and ordinary decisions look like outages. */
 const MIN_INTERVAL_ROUND_TRIPS = 16;
+/** A gap of more than this many intervals between decisions is an outage. Every member has had its turn by then. */
+const OUTAGE_INTERVALS = 2;
+/** After this share of an interval, an entry that is proposed anyway advances the lease clock. */
+const EARLY_SHARE = 1 / 2;
+/** The share of an interval over which the members' turns to advance the lease clock are spread. */
+const TURNS_SHARE = 1 / 2;
 
-/**
- * Proposes the end of overdue key leases and lock delays.
- *
- * Each node times a lease from when it first saw the lease's revision. The holder sent its renewal before that, so the
- * holder's time is up first. The proposal names the revision, so a later renewal defeats it.
- *
- * Nodes regularly add the time that has passed to the replicated lease clock, so a restart resets no lease. A working
- * cluster therefore never goes long without a decision. Such a gap is an outage, whatever its cause, and leases run on
- * **service time**, which leaves it out. An outage thus ages a lease by at most two intervals of the lease clock.
- * Afterwards the holder has at least as long as the outage lasted, half the lifetime or 30 seconds, whichever is least.
- * A lease still ends if there is a quorum and some node stays up for two intervals.
- */
+/** Proposes the end of overdue key leases and lock delays. */
 export class LeaseExpiry {
   readonly #countdowns = new Countdowns();
   /** The history that the countdowns follow, and the first instance whose changes they lack. */
@@ -54,7 +74,7 @@ export class LeaseExpiry {
 
   /** The longest time between decisions that is no outage. */
   protected get maxGapMs(): number {
-    return this.node.state.rules.hasLeaseClock ? 2 * this.#intervalMs : Infinity;
+    return this.node.state.rules.hasLeaseClock ? OUTAGE_INTERVALS * this.#intervalMs : Infinity;
   }
 
   get #gapMs(): number {
@@ -202,7 +222,7 @@ export class LeaseExpiry {
    */
   #advanceAtMs(hasEntry: boolean): number {
     const { name, state: { rules, members: { names } } } = this.node;
-    const intervals = hasEntry ? 1 / 2 : 1 + Math.max(names.indexOf(name), 0) / (2 * names.length);
+    const intervals = hasEntry ? EARLY_SHARE : 1 + TURNS_SHARE * Math.max(names.indexOf(name), 0) / names.length;
     return rules.hasLeaseClock ? this.#clock.sinceMs + intervals * this.#intervalMs : Infinity;
   }
 

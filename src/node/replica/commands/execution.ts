@@ -1,3 +1,23 @@
+// Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has
+// exactly the state to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command
+// does.
+//
+// A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore
+// sends them a slow command with its output. They propose that before any other command, and run it only if another one
+// has changed the state.
+//
+// States of the remembered run (`#last`):
+// - None: the next entry's commands are run.
+// - Quick: it is reused if this node proposes again in the same instance, and forgotten afterwards.
+// - Slow: it took `SLOW_MS` or came from a peer, and has priority until its last update has a result, or until
+//   `untilMs`.
+// - Stale: it is slow, and the machine's state has changed since. Only its last command keeps the priority, and is run
+//   again. If that command's argument was cut, the entry's own updates run instead.
+//
+// Invariants (C11 in safety.md):
+// - An output is proposed only for the state on which its command ran (`isUnchangedSince`).
+// - A run leaves the replicated state as it was, even if it is interrupted. Only a chosen entry changes that.
+// - A run has one output for each update, which is null if the update is no command or already has a result.
 import type { CommandRun } from "../../protocol/messages.ts";
 import { runSync } from "../../protocol/sync.ts";
 import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
@@ -24,17 +44,15 @@ import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 const START_WITHIN_MS = 20;
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
+/** A timer is refused once the process has ended this often while running it. One crash may be a coincidence. */
+const FATAL_CRASHES = 2;
+/** If a run gets through less than this share of its updates, the queued commands move behind the other updates. */
+const MIN_RUN_SHARE = 1 / 2;
 
 type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
 
 /**
- * Runs the commands of this node's entry, and adds their outputs to it. Only one instance is open, so the proposer has
- * exactly the state to which the entry will be applied. Replicas apply the outputs, and so agree whatever a command
- * does.
- *
- * A node is silent while a command runs, so the peers may decide its instance without it, again and again. It therefore
- * sends them a slow command with its output. They propose that before any other command, and run it only if another one
- * has changed the state.
+ * Completes this node's entries with the outputs of their commands and migrations.
  *
  * @internal
  */
@@ -113,7 +131,9 @@ export class Execution {
     const { tookMs, reserves, ...done } = this.#run({ ...entry, updates }, now, maxBytes, waiting === null);
     const run = { instanceNumber, now, ...done };
     // A queue of heavy commands would hold up lease renewals for many instances.
-    if (!reserves && 2 * run.updates.length < updates.length) proposals[DEFER]((update) => this.#isCommand(update));
+    if (!reserves && run.updates.length < MIN_RUN_SHARE * updates.length) {
+      proposals[DEFER]((update) => this.#isCommand(update));
+    }
     // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
     if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
     // Sharing a large output takes time too.
@@ -205,8 +225,7 @@ export class Execution {
   #refusalOf({ value, timer }: Update): Refusal | null {
     if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring();
     if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
-    // A timer is refused only after two crashes, because one may be a coincidence.
-    return (this.node.options.markTimer?.(timer) ?? 0) >= 2 ? REFUSALS.fatal() : null;
+    return (this.node.options.markTimer?.(timer) ?? 0) >= FATAL_CRASHES ? REFUSALS.fatal() : null;
   }
 
   /**

@@ -1,3 +1,21 @@
+// A large store cannot be rewritten for every vote. So the state file holds only the latest changes, the tail, and
+// names the immutable segments that hold the rest. A `Sweep` decides what the segments of one store contain. This file
+// orders the writes, saves and deletions.
+//
+// States of a log:
+// - Staged: it follows the copy that a transfer is filling, so that little is left to write when the node installs
+//   that.
+// - Current: it follows the node's own store. It is referenced from its first save on.
+// - Retired: its store was replaced or abandoned, or a new log is cheaper than its backlog. Its segments are deleted at
+//   once, or after the next save if it was referenced.
+//
+// A save waits in `#waiting` until the segments and a short tail hold the whole store (`isReady`). `advance` starts
+// whatever is due, and runs again after each segment. A failed write or save stops the log for good.
+//
+// Invariants (S11 in safety.md):
+// - A saved state names only durable segments, and those are deleted only after a durable save has dropped them.
+// - One segment is written at a time, and the current log goes first.
+// - Each new log has a higher generation, so its segments never overwrite those that the state file names.
 import { Contents } from "../../state/store/contents.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 import { type NodeState, StateDamage } from "../node_state.ts";
@@ -13,8 +31,6 @@ export type LoggedNode = Pick<Parts, "state" | "transfer" | "sizes" | "voter">;
 /**
  * Saves a state whose snapshot has only a digest of the keys. The state file gets the latest changes, so a commit is
  * still one write and one sync. Older changes move to segments in the background.
- *
- * A saved state names only durable segments, and a segment is deleted only after a durable save has dropped it.
  */
 export class ChangeLog implements Store {
   #directory: string | null = null;

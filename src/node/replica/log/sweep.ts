@@ -1,3 +1,21 @@
+// A log that compacts itself. A segment holds the oldest unwritten changes and a page, which is a copy of the next
+// range of keys. Sizes are weights, as `weightOf` measures them.
+//
+// The pages are about twice as large as the changes they go with. The pages sweep over the keys again and again, and a
+// segment is dropped once later pages have covered every key and its changes have left the history. That is the only
+// compaction, and no snapshot is ever written in one piece.
+//
+// A change waits in the tail until a segment with it is durable. States of a segment:
+// - Cut: `cut` has returned it, and its changes are still in the tail.
+// - Needed: it is durable (`written`), and may have the only copy of a key.
+// - Covered: later pages have gone once around the keys. It remains only for the history, and up to a size limit.
+// - Dropped: `save` has left it out of the log, and has returned its name for deletion.
+// While a save waits for the tail to shrink, segments go without pages, which are made up for later.
+//
+// Invariants:
+// - Once the first sweep is complete, replaying the segments and then the tail yields the store. No save happens
+//   earlier.
+// - Each page begins where the previous one ends, so the covered segments are always the oldest.
 import { type Change, type Cursor, type InstanceChanges, isKeyChange, weightOf } from "../../state/store/changes.ts";
 import type { Contents } from "../../state/store/contents.ts";
 import { compareKeys, isBefore } from "../../state/store/key_order.ts";
@@ -5,6 +23,21 @@ import { historyWeightOf, MIN_HISTORY_BYTES } from "../../state/limits.ts";
 import type { Sizes } from "../sizes.ts";
 import { type LogState, type Segment, segmentName } from "./segment.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
+
+/** The weight of pages that is written for each unit of changes. */
+const PAGE_RATIO = 2;
+/** Maximum weight of the changes that one page makes up for, in units of `sizes.segment`. */
+const MAX_PAGED_SEGMENTS = 2;
+/** The weight of a segment's changes while a save waits, in units of `sizes.segment`. */
+const URGENT_SEGMENTS = 3;
+/** A log that weighs this many times as much as its store is compacted even without changes. */
+const BLOAT_RATIO = 2;
+/** What a log may weigh beyond `BLOAT_RATIO`, in units of `sizes.segment`. */
+const BLOAT_SLACK_SEGMENTS = 6;
+/**
+ * Maximum weight of the deferred pages, as a share of the store. The pages for one full tail may always be deferred.
+ */
+const MAX_DEFERRED_SHARE = 1 / 8;
 
 /**
  * How far the pages have swept: the number of complete passes over the keys, and the cursor within the current pass.
@@ -21,13 +54,7 @@ interface Written extends Position {
   readonly weight: number;
 }
 
-/**
- * The log of one store: which segments hold it, and what the next one contains.
- *
- * Every segment has a page that is twice as large as its changes. The pages sweep over the keys again and again, and a
- * segment is dropped once later pages have covered every key and its changes have left the history. That is the only
- * compaction, and no snapshot is ever written in one piece.
- */
+/** The log of one store: which segments hold it, and what the next one contains. */
 export class Sweep {
   /** Whether a state file may name this log. */
   isReferenced = false;
@@ -104,7 +131,7 @@ export class Sweep {
    */
   get isOutgrown(): boolean {
     const { savesSpace = false, tail } = this.sizes;
-    return (savesSpace || !this.isReferenced) && 3 * (this.#tailWeight - tail) > this.contents.weight;
+    return (savesSpace || !this.isReferenced) && (1 + PAGE_RATIO) * (this.#tailWeight - tail) > this.contents.weight;
   }
 
   /**
@@ -135,19 +162,21 @@ export class Sweep {
     const { sweeps, cursor } = this.#position;
     const isFirstSweep = sweeps === 0;
     // Deletions weigh little, so after large values are deleted, the changes alone would not trigger compaction.
-    const isBloated = this.#neededWeight + this.#tailWeight > 2 * contents.weight + 6 * sizes.segment;
+    const isBloated =
+      this.#neededWeight + this.#tailWeight > BLOAT_RATIO * contents.weight + BLOAT_SLACK_SEGMENTS * sizes.segment;
     // Only a save deletes covered segments, so on a nearly full disk compaction waits for it instead of writing more.
     const awaitsSave = sizes.savesSpace && this.#covered.count > this.#coveredAtSave;
     const isDue = isFirstSweep || (isBloated && !awaitsSave) || this.#tailWeight >= sizes.segment ||
-      this.#deferredPageWeight >= 2 * sizes.segment;
+      this.#deferredPageWeight >= PAGE_RATIO * sizes.segment;
     if (!isDue) return null;
     const changes: InstanceChanges[] = [];
     let weight = 0;
     // While a save waits for the tail to shrink, larger segments shorten that wait.
-    const wanted = isSaveWaiting ? 3 * sizes.segment : sizes.segment;
+    const wanted = isSaveWaiting ? URGENT_SEGMENTS * sizes.segment : sizes.segment;
     // Pages are deferred while a save waits, which under overload is always. Without a limit, no segment would ever be
     // dropped.
-    const isOverdue = !isFirstSweep && this.#deferredPageWeight > Math.max(2 * sizes.tail, contents.weight / 8);
+    const isOverdue = !isFirstSweep &&
+      this.#deferredPageWeight > Math.max(PAGE_RATIO * sizes.tail, MAX_DEFERRED_SHARE * contents.weight);
     const maxWeight = isOverdue ? 0 : wanted;
     while (changes.length < this.#tail.length && weight < maxWeight) {
       weight += this.#weights[changes.length]!;
@@ -156,12 +185,14 @@ export class Sweep {
     const weights = this.#weights.slice(0, changes.length);
     const common = { changes, weights, savedAt: this.#savedAt };
     if (isSaveWaiting && !isFirstSweep && !isOverdue) {
-      this.#deferredPageWeight += 2 * weight;
+      this.#deferredPageWeight += PAGE_RATIO * weight;
       return { ...common, page: { cursor, next: cursor, rows: [], leases: [] }, pageWeight: 0, sweeps };
     }
     const [page, pageWeight] = contents.page(cursor, this.pageWeight(weight));
     if (filled !== null && (page.next === "" || compareKeys(page.next, filled) > 0)) return null;
-    this.#deferredPageWeight = page.next === "" ? 0 : Math.max(this.#deferredPageWeight + 2 * weight - pageWeight, 0);
+    this.#deferredPageWeight = page.next === ""
+      ? 0
+      : Math.max(this.#deferredPageWeight + PAGE_RATIO * weight - pageWeight, 0);
     return { ...common, page, pageWeight, sweeps: sweeps + Number(page.next === "") };
   }
 
@@ -170,7 +201,7 @@ export class Sweep {
    * cover them.
    */
   protected pageWeight(changesWeight: number): number {
-    return 2 * Math.min(Math.max(changesWeight, this.sizes.segment), 2 * this.sizes.segment);
+    return PAGE_RATIO * Math.min(Math.max(changesWeight, this.sizes.segment), MAX_PAGED_SEGMENTS * this.sizes.segment);
   }
 
   /** Call this when the segment that `cut` returned is durable. */

@@ -1,3 +1,24 @@
+// An old copy of a state file is intact and has the right storage ID, so only the peers can tell that it lacks votes.
+//
+// Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority,
+// have reported what they recorded. If a report is ahead of the file, the node takes a new storage ID and must be
+// readmitted, as after a disk loss.
+//
+// Beside a peer of 0.1 the check may end without that majority. It then resumes as soon as the node reaches a later
+// protocol version.
+//
+// States:
+// - Asking (`#progressAtStart` is set): from `restore` until enough peers have answered, or one reports a rollback.
+// - Suspended (`#isSuspended`): the check has ended without a majority, and the node may vote. `resumeIfSuspended`
+//   returns to asking, unless a majority has answered meanwhile.
+// - Done: a node without a state file starts here. Heartbeats are still compared, now with the current progress.
+//
+// Invariants (M10 in safety.md):
+// - While asking, reports are compared with the progress from when the asking began, because catching up would hide a
+//   loss.
+// - An answer counts only if it comes from the storage ID in the peer's seat, and echoes this start's `check`. Peers
+//   before `ECHO_VERSION` are exempt from the echo.
+// - A peer's record must never be ahead of what that peer has saved, or an ordinary restart would look like a rollback.
 import { compareProposalIds, type ProposalId } from "../../../paxos/instance/proposal_id.ts";
 import type { ChainMessage, Hello, PeerProgress, Place, Progress } from "../../protocol/messages.ts";
 import { ROLLBACK_CHECK_TIMEOUT } from "../compat/protocol_v1.ts";
@@ -11,13 +32,6 @@ const ECHO_VERSION = 4;
 
 /**
  * Detects a restart from an outdated copy of the state file, which has lost promises and votes.
- *
- * Each node records its peers' progress. A restarted node does not vote until all peers, or after a timeout a majority,
- * have reported what they recorded. If a report is ahead of the file, the node takes a new storage ID and must be
- * readmitted, as after a disk loss.
- *
- * Beside a peer of 0.1 the check may end without that majority. It then resumes as soon as the node reaches a later
- * protocol version.
  *
  * @internal
  */
