@@ -128,8 +128,8 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** A longer file may have more than one job. */
-const LONG_FILE_LINES = 300;
+/** A longer file may have more than one job. Comments and blank lines do not count, so that nobody squeezes them. */
+const LONG_FILE_LINES = 250;
 
 /** The only files in `src/node/service` that may import Chain. The others use ChainView. */
 const CHAIN_IMPORTERS: readonly string[] = ["src/node/service/chain_view.ts", "src/node/service/replicated_value.ts"];
@@ -206,8 +206,8 @@ export function violations(files: Files): string[] {
 /** Returns a warning for each long file. */
 export function warnings(files: Files): string[] {
   return [...files].flatMap(([path, source]) => {
-    const lines = source.trimEnd().split("\n").length;
-    return lines > LONG_FILE_LINES ? [`${path}: it has ${lines} lines: does it have one job?`] : [];
+    const lines = source.split("\n").filter((line) => !/^\s*(\/\/|\/?\*|$)/.test(line)).length;
+    return lines > LONG_FILE_LINES ? [`${path}: it has ${lines} lines of code: does it have one job?`] : [];
   });
 }
 
