@@ -47,14 +47,17 @@ export class Handlers {
   }
 }
 
-/** A function of a machine has returned a promise. */
-export class AsyncFunctionError extends Error {}
+/**
+ * The `code` of the error for a function that has returned a promise. A class would not do, because a machine may
+ * bundle its own copy of this module.
+ */
+export const RETURNED_PROMISE = "returned_promise";
 
 /** Returns the result of a function, unless it is a promise. */
 export function synchronous(name: string, result: unknown, kind = "command"): unknown {
   if (!(result instanceof Promise)) return result;
   result.catch(() => {});
-  throw new AsyncFunctionError(`${name} must not be async: a ${kind} cannot wait`);
+  throw Object.assign(new Error(`${name} must not be async: a ${kind} cannot wait`), { code: RETURNED_PROMISE });
 }
 
 export function momentAt({ instanceNumber, position, now }: CommandPlace): Moment {

@@ -14,7 +14,7 @@ import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
 import { fromJson } from "../../node/state/json.ts";
-import { AsyncFunctionError } from "../../machine/handlers.ts";
+import { RETURNED_PROMISE } from "../../machine/handlers.ts";
 
 /** The number of commands in a short round. */
 export const MIN_ROUND = 20;
@@ -174,7 +174,7 @@ export class ReplicaPair {
     }
     if (this.isOld) return null;
     if (call.timer !== undefined && other.refusal !== null) return { what: other.response, why: TIMER_RULE };
-    if (restarted.thrown instanceof AsyncFunctionError && restarted.isKeyed()) {
+    if (Object(restarted.thrown).code === RETURNED_PROMISE && restarted.isKeyed()) {
       return { what: other.response, why: ASYNC_RULE, failsForAnyArgument: true };
     }
     // A built-in error such as TypeError on a command from `sample` is a bug, not a deliberate refusal.
