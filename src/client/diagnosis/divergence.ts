@@ -1,6 +1,6 @@
 // When replicas differ and no state has a majority, merges the nodes' findings about that into one, with one piece of
 // advice.
-import { isDivergence } from "../../node/protocol/diagnostic.ts";
+import { descriptionOf, isDivergence } from "../../node/protocol/diagnostic.ts";
 import { diagnosticsOf } from "./diagnostics.ts";
 import type { NodeReport } from "./reports.ts";
 
@@ -16,12 +16,11 @@ export function withDivergence<F extends Record<"kind" | "text" | "next", string
   );
   const cause = differences.find(isDivergence) ?? differences.find(({ code }) => code === "majority_unknown");
   if (cause === undefined) return findings;
-  const [text = "", ...advice] = cause.text.split(": ");
-  const next = advice.join(": ");
+  const { next = "" } = cause;
   // Replace the advice to report a bug, because replicas can differ although they agree on every entry.
   const advised = findings.map((finding) => finding.kind === "agreement_broken" ? { ...finding, next } : finding);
   if (!isDivergence(cause)) return advised;
   // One recovery repairs all differences, and advice that counts on a majority would contradict it.
   const others = advised.filter((finding) => !differences.some((difference) => difference.text === finding.text));
-  return [{ kind: "diverged", node: null, text, next }, ...others];
+  return [{ kind: "diverged", node: null, text: descriptionOf(cause), next }, ...others];
 }

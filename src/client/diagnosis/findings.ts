@@ -33,7 +33,7 @@ export interface Finding {
     | "blocked_tcp"
     | "one_way_connection"
     | "cut_connection";
-  /** For a shortage, the resource that is short, as named in a node's `/status` and metrics. */
+  /** Present for a shortage, and for a diagnostic that `kind` does not identify. See `codeOf`. */
   readonly code?: string;
   /** The node to repair; `null` if it is unknown. */
   readonly node: string | null;
@@ -46,6 +46,11 @@ export interface Finding {
 export type Notice = Omit<Finding, "kind"> & {
   readonly kind: Finding["kind"] | "credentials" | "unused_segments" | "lasting_locks";
 };
+
+/** Returns the code under which the manual's table of findings has it. */
+export function codeOf({ kind, code }: Finding | Notice): string {
+  return code ?? kind;
+}
 
 /** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
@@ -165,6 +170,7 @@ function outdatedNodes(reports: readonly NodeReport[], options: StartOptions): F
   const used = version === 1 ? "a later protocol version" : `protocol version ${version}`;
   return [...names].map((name) => ({
     kind: "other",
+    code: "outdated_release",
     node: name,
     text: `node ${name} needs an upgrade: the cluster uses ${used}`,
     next: `stop ${name} now, install the same version as the other nodes on the host of ${name}, ` +
@@ -224,15 +230,16 @@ function reportedProblems(reports: readonly NodeReport[], options: StartOptions,
     reported.filter((problem) => problem.kind === kind && problem.about === about).length;
   const found = new Map<string, Finding>();
   for (const problem of reported) {
-    const { about, text, by } = problem;
+    const { code, about, text, by } = problem;
     const kind = isStall(problem) ? "stalled" : problem.kind;
     if (MUTUAL.includes(kind) && about !== null && complaints(kind, about) < complaints(kind, by)) continue;
     // A node that receives the store may wait for several reasons, which only it reports, so keep one finding for each
     // text.
     const subject = kind === "waiting" && about === by && isReceiving(by, reports) ? text : about ?? text;
-    const key = `${kind} ${subject} ${kind === "other" && problem.code}`;
+    const key = `${kind} ${subject} ${kind === "other" && code}`;
     if (!found.has(key)) {
-      found.set(key, { kind, node: about ?? by, text, next: nextStep(problem, about ?? by, reports, options, absent) });
+      const next = nextStep(problem, about ?? by, reports, options, absent);
+      found.set(key, { kind, ...(code && code !== kind && { code }), node: about ?? by, text, next });
     }
   }
   return [...found.values()];
@@ -242,8 +249,9 @@ function isReceiving(name: string, reports: readonly NodeReport[]): boolean {
   return reports.some((report) => report.name === name && report.status?.transfer !== undefined);
 }
 
+/** Prefers advice that draws on all reports and on this command's options to that of the reporting node. */
 function nextStep(
-  { kind, code, text }: Diagnostic,
+  { kind, code, next }: Diagnostic,
   name: string,
   reports: readonly NodeReport[],
   options: StartOptions,
@@ -275,12 +283,8 @@ function nextStep(
     case "clock_jump":
       return `find out what sets the clock, on the host of ${name}: timedatectl timesync-status`;
     case "stood_still":
-      return text.includes("of the state machine")
-        ? "make that call faster, or lower the machine's timeLimitMs"
-        : `find out what keeps the ${text.includes("event loop") ? "application or " : ""}host of ${name} busy: uptime`;
     case "other":
-      // These diagnostics end with their own advice.
-      return text.includes(": ") ? text.slice(text.indexOf(": ") + 2) : `read the log of node ${name}`;
+      return next ?? `read the log of node ${name}`;
   }
 }
 

@@ -22,31 +22,82 @@ export interface Diagnostic {
   /** Its kind. */
   readonly kind: DiagnosticKind;
   /**
-   * Identifies a problem whose repair does not follow from `kind`. Nodes before 0.5 omit it, and later releases may add
-   * codes.
+   * Identifies the problem, as listed in the manual's table of findings. Nodes before 0.5 omit it, and 0.5 and 0.6 set
+   * it only for some problems. Later releases may add codes.
    */
   readonly code?:
+    | Exclude<DiagnosticKind, "other">
+    | "cannot_hold_quota"
     | "diverged"
+    | "duplicate_node"
     | "kept_state"
+    | "lookup_failed"
     | "majority_unknown"
     | "newer_copy"
+    | "other_machine"
+    | "other_machine_code"
     | "outdated_release"
     | "outvoted"
+    | "proposals_exhausted"
     | "replaced_cluster"
     | "restoring"
     | "separate_clusters"
     | "stalled"
+    | "unusable_secret"
+    | "upgrade_failed"
     | "waits_for_all";
   /** The node to repair; `null` if it is unknown. */
   readonly about: string | null;
-  /** A description, without a full stop. Any advice follows its first colon. */
+  /** A description, without a full stop. It may end with the advice, because clients up to 0.6 look for it there. */
   readonly text: string;
+  /** What to do, if the node can tell. Nodes up to 0.6 omit it. */
+  readonly next?: string;
 }
 
+export type DiagnosticCode = NonNullable<Diagnostic["code"]>;
+
+/** The codes whose kind is not `other`. */
+const KINDS: Readonly<Partial<Record<DiagnosticCode, DiagnosticKind>>> = {
+  waiting: "waiting",
+  waits_for_all: "waiting",
+  not_a_member: "not_a_member",
+  other_configuration: "other_configuration",
+  separate_clusters: "other_configuration",
+  wrong_secret: "wrong_secret",
+  slow_disk: "slow_disk",
+  clock_jump: "clock_jump",
+  stood_still: "stood_still",
+};
+
+/** Creates a diagnostic, and derives its `kind` and `text`. */
+export function diagnostic(code: DiagnosticCode, about: string | null, description: string, next?: string): Diagnostic {
+  const wording = next === undefined ? { text: description } : { text: `${description}: ${next}`, next };
+  return { kind: KINDS[code] ?? "other", code, about, ...wording };
+}
+
+/** Returns the text without the advice that was appended to it, for output that shows `next` separately. */
+export function descriptionOf({ text, next }: Pick<Diagnostic, "text" | "next">): string {
+  const suffix = next && [`: ${next}`, `; ${next}`].find((suffix) => text.endsWith(suffix));
+  return suffix ? text.slice(0, -suffix.length) : text;
+}
+
+/** The shortages that this release reports. */
+export type ShortageCode =
+  | "call_suspended"
+  | "no_room"
+  | "volatile_state"
+  | "write_refused"
+  | `full_${"store" | "keys" | "leases"}`
+  | `low_${"memory" | "heap" | "disk"}`
+  | `token_${"bytes" | "leases" | "reserve"}`
+  | `out_of_${"sessions" | "queue" | "reads" | "watchers" | "results" | "tcp_connections"}`
+  | `out_of_${"connections" | "requests" | "polls" | "writes" | "upload_bytes" | "download_bytes"}`
+  | `out_of_${"lists" | "histories" | "event_readers" | "redacted_event_readers"}`;
+
 /** A resource that a node or the cluster is short of. */
-export interface ShortageReport {
+export interface ShortageReport<Code extends string = string> {
   /** Identifies the shortage. Later releases may add codes. */
-  readonly code: string;
+  readonly code: Code;
   /** The name of the token whose writes are refused, or that holds the most of what is lacking. */
   readonly token?: string;
   /** A description, without a full stop. */
@@ -66,4 +117,10 @@ export function isDivergence({ code }: Diagnostic): boolean {
 /** Returns whether the problem is that a node's updates are not being decided. */
 export function isStall({ code }: Diagnostic): boolean {
   return code === "stalled";
+}
+
+/** Returns the advice for `stood_still`. `wasInCall` says whether a call of the state machine has caused it. */
+export function stoodStillAdvice(name: string, wasInCall: boolean, isEmbedded: boolean): string {
+  if (wasInCall) return "make that call faster, or lower the machine's timeLimitMs";
+  return `find out what keeps the ${isEmbedded ? "application or " : ""}host of ${name} busy: uptime`;
 }

@@ -1,5 +1,6 @@
 // Parses the wording of older nodes and of stored results. Earlier releases sent and stored texts without codes,
 // and these functions recover the codes. Never use them for a new message: give that a code.
+import { type Diagnostic, type DiagnosticCode, stoodStillAdvice } from "./diagnostic.ts";
 import { causeOfCode, MISMATCH, type RefusalCode } from "../state/refusals.ts";
 import type { Lack } from "../state/stand_in.ts";
 import type { StepFailure } from "../state/store/steps.ts";
@@ -54,4 +55,39 @@ export function lacksIn(result: string): Lack[] {
 /** Returns the cause of a result that has no code. */
 export function causeOfResult(result: string): string {
   return causeOfCode(codeOfResult(result));
+}
+
+/** Phrases of the diagnostics that have had a code only since 0.5. */
+const DIAGNOSTIC_PHRASES: readonly (readonly [phrase: string, code: DiagnosticCode])[] = [
+  ["bootstrapped separately", "separate_clusters"],
+  ["a majority of the members have different states", "outvoted"],
+  [": install the program of the other nodes", "outdated_release"],
+];
+
+/** Infers the fields that a node of 0.6 or earlier, named `by`, has left out of a diagnostic. */
+export function completeDiagnostic(
+  found: Diagnostic,
+  by: string,
+  members: readonly Readonly<{ name: string; address: string }>[],
+): Diagnostic {
+  const { text } = found;
+  const next = found.next ?? adviceIn(found, by);
+  const advised = { ...found, ...(next && { next }) };
+  if (found.code !== undefined) return advised;
+  const code = DIAGNOSTIC_PHRASES.find(([phrase]) => text.includes(phrase))?.[1];
+  // A diagnostic about dropped datagrams may identify the sender only by address.
+  const about = found.about ?? members.find(({ address }) => text.includes(` ${address} `))?.name ?? null;
+  return { ...advised, ...(code && { code }), about };
+}
+
+function adviceIn({ kind, text }: Diagnostic, by: string): string | undefined {
+  if (kind === "stood_still") {
+    return stoodStillAdvice(by, text.includes("of the state machine"), text.includes("event loop"));
+  }
+  return kind === "other" ? /: (.*)/s.exec(text)?.[1] : undefined;
+}
+
+/** Removes a migration's error from a diagnostic of 0.6 or earlier, which lacks the code `upgrade_failed`. */
+export function withoutMigrationError(text: string): string {
+  return text.replace(/(cannot be upgraded to version \d+: ).*/s, "$1the node's log says why");
 }

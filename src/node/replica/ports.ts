@@ -180,10 +180,17 @@ export type Effect =
   | { readonly kind: "caught_up"; readonly instanceNumber: number; readonly from: string }
   /** The lease has changed, as far as this node knows. */
   | LeaseEvent
-  /**
-   * A warning for the log. With `isContradicted`, the node is about to replace a store that may be the only right one.
-   */
-  | { readonly kind: "trouble"; readonly text: string; readonly isContradicted?: boolean }
+  /** A warning for the log. */
+  | {
+    readonly kind: "trouble";
+    readonly text: string;
+    /** Identifies the warnings that a host may want to act on. */
+    readonly code?: "other_keys" | "overlong_call";
+    /** For `overlong_call`, the refusal that the caller gets. */
+    readonly reason?: string;
+    /** Whether the node is about to replace a store that may be the only right one. */
+    readonly isContradicted?: boolean;
+  }
   /** A valid message that was ignored. These are counted by reason. */
   | { readonly kind: "dropped"; readonly reason: string }
   /** This node is no longer a member and no longer needed, so its process should end. */

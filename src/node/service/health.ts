@@ -4,7 +4,7 @@ import { STATUS_POLLS } from "../protocol/positions.ts";
 import type { Poll } from "../replica/peers/polls.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { PeerReport, StatusResult, StoreUsage } from "../protocol/requests.ts";
-import type { Diagnostic } from "../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, type ShortageCode } from "../protocol/diagnostic.ts";
 import { storeOf } from "../state/values.ts";
 import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -156,7 +156,7 @@ export class Health {
     const refusals = [
       ...partsOf(this.node).refusals.list(),
       ...suspended.map((name) => ({
-        code: "call_suspended",
+        code: "call_suspended" satisfies ShortageCode,
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
         next: "check it for an endless loop, or raise the machine's timeLimitMs",
       })),
@@ -210,20 +210,18 @@ export class Health {
     const { name, voter, upgrade, machines, paxos: { proposer: { exhausted, highestNumber } } } = this.node;
     const text =
       `node ${name} can propose nothing: it has seen proposal number ${highestNumber}, the highest there is, ` +
-      "which no correct node reaches: find out which peer sent it";
+      "which no correct node reaches";
     const transfer = this.node.transfer.report;
     const receiving = transfer && `node ${name} is receiving ${describeTransfer(transfer)}`;
     return [
       // A transfer explains the wait.
-      ...(receiving === null
-        ? partsOf(this.node).progress.troubles
-        : [{ kind: "waiting", about: name, text: receiving } as const]),
+      ...(receiving === null ? partsOf(this.node).progress.troubles : [diagnostic("waiting", name, receiving)]),
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,
       ...quotaTroubles(this.node),
       ...this.node.stateChecksums.troubles,
-      ...(exhausted ? [{ kind: "other", about: null, text } as const] : []),
+      ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),
     ];
   }
 }

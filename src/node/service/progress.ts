@@ -1,5 +1,5 @@
 import type { Poll } from "../replica/peers/polls.ts";
-import type { Diagnostic } from "../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import type { Update } from "../state/entry.ts";
 import { type Context, PARTS } from "../replica/context.ts";
 
@@ -68,7 +68,8 @@ export class Progress {
     if (waitedMs < Math.max(STALL_MS, 2 * settings.takeoverMs)) return [];
     const text =
       `node ${name} hears a quorum, but updates have waited ${Math.floor(waitedMs / 1000)} s for a decision, ` +
-      `now in instance ${instanceNumber}: check the members' disks, and that large packets and TCP pass between them`;
-    return [{ kind: "other", code: "stalled", about: name, text }];
+      `now in instance ${instanceNumber}`;
+    const next = "check the members' disks, and that large packets and TCP pass between them";
+    return [diagnostic("stalled", name, text, next)];
   }
 }

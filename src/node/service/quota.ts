@@ -1,5 +1,5 @@
 // Explains to an operator why the cluster cannot have a quota, or why its store is full.
-import type { Diagnostic } from "../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../protocol/diagnostic.ts";
 import { holdsQuota } from "../replica/peers/heartbeats.ts";
 import { USUAL_MACHINE } from "../state/state_machine.ts";
 import { isCustomized, storeOf } from "../state/values.ts";
@@ -59,9 +59,8 @@ function whyMembersCannotHold({ name: self, firstQuota, heartbeats }: ChainView)
 export function quotaTroubles(node: ChainView): Diagnostic[] {
   const { name, state: { quota } } = node;
   if (quota === undefined || holdsQuota(node)) return [];
-  const text = `node ${name} saves all keys at every commit, so it cannot hold the quota of ${quota} bytes: ` +
-    `run it ${HOW_TO_HOLD}`;
-  return [{ kind: "other", about: name, text }];
+  const text = `node ${name} saves all keys at every commit, so it cannot hold the quota of ${quota} bytes`;
+  return [diagnostic("cannot_hold_quota", name, text, `run it ${HOW_TO_HOLD}`)];
 }
 
 /** Returns what to do about an update that has found the store full; `null` for a machine without a store. */

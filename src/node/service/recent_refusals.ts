@@ -1,7 +1,7 @@
 // Remembers which requests a node has refused for lack of a resource. Reporting only current usage would miss a brief
 // shortage.
 import { setBounded } from "../replica/bounded_map.ts";
-import type { ShortageReport } from "../protocol/diagnostic.ts";
+import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import { PARTS } from "../replica/context.ts";
 
 /** Longer than the usual interval between two scrapes of the metrics. */
@@ -9,7 +9,7 @@ const RETENTION_MS = 60_000;
 /** Maximum number of reported refusals. The status must fit in a datagram. */
 const MAX_REPORTS = 16;
 
-export interface Refusal extends ShortageReport {
+export interface Refusal extends ShortageReport<ShortageCode> {
   /** Returns whether the shortage has ended, which removes the report before `RETENTION_MS`. */
   readonly isOver?: () => boolean;
 }

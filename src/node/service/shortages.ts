@@ -1,6 +1,6 @@
 // Builds the list of shortages of a node and its cluster, which the log, `status`, `doctor`, `/ui` and the metrics all
 // show.
-import type { ShortageReport } from "../protocol/diagnostic.ts";
+import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { describeNearlyFull, describeNoRoom, fullness, shortagesOf } from "./capacity.ts";
@@ -39,24 +39,24 @@ function volatileState(name: string, type: string): ShortageFinding {
   const cause = type === "overlayfs" ? "replacing its container" : "a reboot";
   const text = `node ${name} keeps its state on ${type}, so ${cause} erases it`;
   const next = "stop the node, move its state directory to a persistent disk or volume, and set stateDir";
-  return { code: "volatile_state", level: "notice", source: "file system", text, next };
+  return { code: "volatile_state" satisfies ShortageCode, level: "notice", source: "file system", text, next };
 }
 
-function storeShortages({ usage, noRoom }: Levels): ShortageReport[] {
+function storeShortages({ usage, noRoom }: Levels): ShortageReport<ShortageCode>[] {
   if (usage === undefined) return [];
   const full = describeNearlyFull(usage);
   const { keys, leaseBytes, maxLeaseBytes } = usage;
   return [
-    ...noRoom === undefined ? [] : [{ code: "no_room", ...describeNoRoom(noRoom) }],
-    ...full === null ? [] : [{ code: "full_store", ...full }],
+    ...noRoom === undefined ? [] : [{ code: "no_room" as const, ...describeNoRoom(noRoom) }],
+    ...full === null ? [] : [{ code: "full_store" as const, ...full }],
     ...leaseBytes < WARN_FROM * maxLeaseBytes ? [] : [{
-      code: "full_leases",
+      code: "full_leases" as const,
       text: `key leases take ${fullness(leaseBytes, maxLeaseBytes)}; at the limit, new ones are refused`,
       next: "find unused leases with `paxos lease list` and end them with `paxos lease revoke ID` or " +
         "`paxos lease revoke --granted-by TOKEN`, or let keys share one",
     }],
     ...keys < (1 + WARN_FROM) / 2 * MAX_KEYS ? [] : [{
-      code: "full_keys",
+      code: "full_keys" as const,
       text: `the store has ${keys} of ${MAX_KEYS} keys; at the limit, new ones are refused`,
       next: "delete keys, or combine small values",
     }],

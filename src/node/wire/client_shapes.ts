@@ -88,6 +88,7 @@ const peer = recordOf<PeerReport>("remove", { name, heardMs: orNull(typed("numbe
 const tcpLink = openRecord({ name, address: text(), connects: orNull(flag) }, { reason: text() });
 const diagnostic = recordOf<Diagnostic>("remove", { kind: text(), about: orNull(name), text: text() }, {
   code: text(),
+  next: text(),
 });
 
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };

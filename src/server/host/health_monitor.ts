@@ -1,5 +1,11 @@
-import { describeOutdated } from "../../node/replica/compat/outdated_peers.ts";
-import type { Diagnostic, DiagnosticKind } from "../../node/protocol/diagnostic.ts";
+import { outdatedRelease } from "../../node/replica/compat/outdated_peers.ts";
+import {
+  type Diagnostic,
+  diagnostic,
+  type DiagnosticCode,
+  type DiagnosticKind,
+  stoodStillAdvice,
+} from "../../node/protocol/diagnostic.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { Refused } from "../../system/security/message_security.ts";
 import { isClientName } from "../../system/security/secret.ts";
@@ -41,7 +47,7 @@ type Occurrence = Diagnostic & { readonly atMs: number };
 export class HealthMonitor {
   /** Whether the node shares its process with an application. */
   isEmbedded = false;
-  /** Keyed by kind and subject. */
+  /** Keyed by code and subject. */
   readonly #seen = new Map<string, Occurrence>();
   /** The latest reason for dropping each sender's messages, keyed by name or address. */
   readonly #dropped = new Map<string, Occurrence>();
@@ -83,7 +89,7 @@ export class HealthMonitor {
     const text = call
       ? `node ${this.name} spent ${seconds(pausedMs)} in ${call} of the state machine`
       : `the process of node ${this.name} was paused for ${seconds(pausedMs)}${suspect}`;
-    this.#record("stood_still", this.name, text);
+    this.#record("stood_still", this.name, text, stoodStillAdvice(this.name, Boolean(call), this.isEmbedded));
   }
 
   saved(saveMs: number, isSlowerThanPeers = false): void {
@@ -95,16 +101,16 @@ export class HealthMonitor {
   onAuthFailure(address: string, refusal: Refused): void {
     const { sender } = refusal;
     const who = sender === null ? "" : isClientName(sender) ? " of a client" : ` of node ${sender}`;
-    const [kind, what] = describeAuthFailure(refusal);
+    const [code, what] = describeAuthFailure(refusal);
     const text = `datagrams${who} from ${address} ${what}, so node ${this.name} drops them`;
-    this.#recordDrop(address, kind, null, text);
+    this.#recordDrop(address, code, null, text);
   }
 
   /** `error` is why the secret file is unusable, or `null` after a successful reload. */
   onSecretsReload(error: string | null): void {
-    if (error === null) return void this.#seen.delete(`other ${this.name}`);
+    if (error === null) return void this.#seen.delete(`unusable_secret ${this.name}`);
     const text = `node ${this.name} keeps its previous secrets. ${error.replace(/\.$/, "")}`;
-    this.#record("other", this.name, text);
+    this.#record("unusable_secret", this.name, text, `correct the secret file on the host of ${this.name}`);
   }
 
   /**
@@ -120,7 +126,7 @@ export class HealthMonitor {
    * itself.
    */
   onOutdated(peer: string): void {
-    if (!this.#outdated.has(peer)) this.warn(describeOutdated(peer));
+    if (!this.#outdated.has(peer)) this.warn(outdatedRelease(peer).text);
     setBounded(this.#outdated, peer, true, MAX_RECORDS);
   }
 
@@ -129,7 +135,9 @@ export class HealthMonitor {
   }
 
   onLookupFailure(peer: string, why: string): void {
-    this.#record("other", peer, `node ${this.name} cannot reach node ${peer} yet: ${why.replace(/\.$/, "")}`);
+    const text = `node ${this.name} cannot reach node ${peer} yet: ${why.replace(/\.$/, "")}`;
+    const next = `check the host name of node ${peer}, and that it resolves on the host of ${this.name}`;
+    this.#record("lookup_failed", peer, text, next);
   }
 
   /**
@@ -145,29 +153,37 @@ export class HealthMonitor {
       }).slice(0, 1)
     );
     const nowMs = this.clocks.monotonicMs();
-    return [...own, ...explaining].flatMap(({ kind, about, text, atMs }) => {
+    return [...own, ...explaining].flatMap(({ atMs, ...found }) => {
+      const { kind, text } = found;
       const agoMs = nowMs - atMs;
       if (agoMs > (RETENTION_MS[kind] ?? 0)) return [];
-      return [{ kind, about, text: agoMs < 1000 ? text : `${text}, ${Math.round(agoMs / 1000)} s ago` }];
+      return [{ ...found, text: agoMs < 1000 ? text : `${text}, ${Math.round(agoMs / 1000)} s ago` }];
     });
   }
 
-  #recordDrop(sender: string, kind: DiagnosticKind, about: string | null, text: string, isQuiet = false): void {
-    setBounded(this.#dropped, sender, { kind, about, text, atMs: this.clocks.monotonicMs() }, MAX_RECORDS);
-    if (!isQuiet) this.#record(kind, about, text);
+  #recordDrop(sender: string, code: DiagnosticCode, about: string | null, text: string, isQuiet = false): void {
+    setBounded(
+      this.#dropped,
+      sender,
+      { ...diagnostic(code, about, text), atMs: this.clocks.monotonicMs() },
+      MAX_RECORDS,
+    );
+    if (!isQuiet) this.#record(code, about, text);
   }
 
-  #record(kind: DiagnosticKind, about: string | null, text: string): void {
-    const key = `${kind} ${about}`;
+  #record(code: DiagnosticCode, about: string | null, text: string, next?: string): void {
+    // The advice stays out of the text, to which `diagnostics` appends the age.
+    const found = { ...diagnostic(code, about, text), ...(next && { next }) };
+    const key = `${code} ${about}`;
     const atMs = this.clocks.monotonicMs();
     const before = this.#seen.get(key);
-    const isNew = before === undefined || atMs - before.atMs > (RETENTION_MS[kind] ?? 0);
-    setBounded(this.#seen, key, { kind, about, text, atMs }, MAX_RECORDS);
+    const isNew = before === undefined || atMs - before.atMs > (RETENTION_MS[found.kind] ?? 0);
+    setBounded(this.#seen, key, { ...found, atMs }, MAX_RECORDS);
     if (isNew) this.warn(text);
   }
 }
 
-function describeAuthFailure({ refused, fingerprint }: Refused): [DiagnosticKind, string] {
+function describeAuthFailure({ refused, fingerprint }: Refused): [DiagnosticCode, string] {
   switch (refused) {
     case "only a signature":
       return ["wrong_secret", "are only signed, which the secret file forbids"];

@@ -1,12 +1,31 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
-import type { ShortageReport } from "../../node/protocol/diagnostic.ts";
+import type { Diagnostic, DiagnosticCode, ShortageReport } from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { shortageFindings } from "./node_view.ts";
 
 export interface NodeFinding extends ShortageReport {
   /** A `problem` concerns the nodes, a `warning` is a shortage, and a `notice` harms no request yet. */
   readonly level: "problem" | "warning" | "notice";
+  /** If `code` is `other`, the code of the diagnostic. */
+  readonly detail?: DiagnosticCode;
 }
+
+/** The findings that a node's HTTP service adds to the diagnostics and shortages. */
+export type ServiceCode = "no_quorum" | "unreachable" | "credentials";
+
+/** Release 0.6 reports these problems with the code `other`. Alert rules may match that, so it stays. */
+const RELEASED_AS_OTHER: readonly DiagnosticCode[] = [
+  "cannot_hold_quota",
+  "duplicate_node",
+  "lookup_failed",
+  "other_machine",
+  "other_machine_code",
+  "proposals_exhausted",
+  "unusable_secret",
+  "upgrade_failed",
+];
+
+const RUN_DOCTOR = "paxos doctor";
 
 export function hasQuorum({ members, voters = [] }: StatusResult): boolean {
   return voters.length > members.length / 2;
@@ -14,19 +33,29 @@ export function hasQuorum({ members, voters = [] }: StatusResult): boolean {
 
 /** Returns the findings of a status for which the node has probed its peers, the most serious first. */
 export function nodeFindings(name: string, status: StatusResult): NodeFinding[] {
-  const problem = (code: string, text: string): NodeFinding => ({ code, level: "problem", text, next: "paxos doctor" });
+  const problem = (code: ServiceCode, text: string): NodeFinding => ({
+    code,
+    level: "problem",
+    text,
+    next: RUN_DOCTOR,
+  });
   const silent = status.peers.filter(({ answers }) => answers === false);
   return [
     ...hasQuorum(status) ? [] : [
       problem("no_quorum", `node ${name} cannot write until a majority of the members is running and connected`),
     ],
     ...silent.map((peer) => problem("unreachable", `node ${peer.name} does not answer node ${name}`)),
-    ...status.troubles.map(({ kind, code, text }) => problem(code ?? kind, text)),
+    ...status.troubles.map(problemOf),
     ...shortageFindings(name, status).map(({ source: _, ...finding }) => finding),
     ...(status.credentials?.warnings ?? []).map((one): NodeFinding => ({
-      code: "credentials",
+      code: "credentials" satisfies ServiceCode,
       level: "notice",
       ...one,
     })),
   ];
+}
+
+function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFinding {
+  const codes = code && RELEASED_AS_OTHER.includes(code) ? { code: "other", detail: code } : { code: code ?? kind };
+  return { ...codes, level: "problem", text, next };
 }

@@ -80,8 +80,14 @@ function statusGauges(name: string, status: StatusResult): Family[] {
   const { transfer, capacity = [] } = status;
   const findings = nodeFindings(name, status);
   const shortages = findings.filter(({ level }) => level === "warning");
-  const findingCounts = [...Map.groupBy(findings, ({ code, level, token }) => `${code} ${level} ${token}`).values()]
-    .map((same): Sample => [{ code: same[0]!.code, level: same[0]!.level, token: same[0]!.token ?? "" }, same.length]);
+  const labels = findings.map(({ code, level, token = "", detail }) => ({
+    code,
+    level,
+    token,
+    ...(detail && { detail }),
+  }));
+  const findingCounts = [...Map.groupBy(labels, (one) => JSON.stringify(one)).values()]
+    .map((same): Sample => [same[0]!, same.length]);
   const peersUp = byLabel("peer", peers.map(({ name, answers }) => [name, answers]));
   const remainingBytes = transfer === undefined ? 0 : Math.max(transfer.totalBytes - transfer.bytes, 0);
   const leases = mode === "plain" ? [] : [

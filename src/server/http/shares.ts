@@ -60,7 +60,7 @@ export function createShares(node: string, refusals: Pick<RecentRefusals, "add">
       );
       const held = user === null ? "" : `, and ${own} of ${all} are held by ${who}`;
       const text = `node ${node} has run out of ${what}${held}`;
-      refusals.add({ code: `out_of_${resource}`, ...(isToken && { token: user }), text, next });
+      refusals.add({ code: `out_of_${resource as Resource}`, ...(isToken && { token: user }), text, next });
     };
     const pool: Pool = new Pool({ ...options, onShortage });
     return [resource, pool];

@@ -1,6 +1,5 @@
 import type { PeerMessage } from "../../node/protocol/messages.ts";
 import type { Effect } from "../../node/replica/ports.ts";
-import { OTHER_KEYS } from "../../node/replica/transfer/transfer.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Witness } from "./checker.ts";
 import { textOf, type TrueChain } from "./true_chain.ts";
@@ -29,7 +28,7 @@ export class ChainChecker implements Checker {
 
   announced({ name, instanceNumber, snapshot }: Witness, effect: Effect): Violation | null {
     // Report a node's finding that it has other keys as a violation. The node would repair them, and so hide the fault.
-    if (effect.kind === "trouble" && effect.text.includes(OTHER_KEYS)) return { kind: "chain", message: effect.text };
+    if (effect.kind === "trouble" && effect.code === "other_keys") return { kind: "chain", message: effect.text };
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
     // If the node has already moved on, only its last announcement can be checked.
     if (instanceNumber !== effect.instanceNumber + (effect.kind === "chosen" ? 1 : 0)) return null;

@@ -19,8 +19,8 @@ export class InvariantChecker implements Checker {
   }
 
   announced({ name, instanceNumber, snapshot: { machine, runs } }: Witness, effect: Effect): Violation | null {
-    if (effect.kind === "trouble" && effect.text.includes("timeLimitMs")) {
-      return { kind: "error", message: effect.text.split(". ")[0]!, rule: "every command ends within its time limit" };
+    if (effect.kind === "trouble" && effect.code === "overlong_call") {
+      return { kind: "error", message: effect.reason ?? effect.text, rule: "every command ends within its time limit" };
     }
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
     try {

@@ -3,7 +3,7 @@ import { linkSync, rmSync } from "node:fs";
 import { segmentNames } from "../../node/replica/log/segment.ts";
 import { dirname, join } from "../platform/paths.ts";
 import { quoted } from "../platform/shell.ts";
-import type { Diagnostic } from "../../node/protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../node/protocol/diagnostic.ts";
 import { exists, type Machine, makeDirectory, syncDirectory, temporaryPath, writeAtomically } from "./atomic_file.ts";
 import { readState } from "./saved_state.ts";
 import { SegmentStore } from "./segment_files.ts";
@@ -16,10 +16,10 @@ export function keptStateTroubles(name: string, { path, machine }: StateFile): D
   const kept = pathIn(keptDirectory(path), path);
   if (!exists(machine, dirname(kept))) return [];
   const command = `paxos recover ${name} --from ${quoted(kept)}`;
-  const text = `node ${name} had keys that the others contradict, so it has kept its former state: if they were ` +
-    `restored from older copies, \`${command}\` goes back to it, and discards what they have chosen since; ` +
-    `afterwards, or if you do not need it, delete ${dirname(kept)}`;
-  return [{ kind: "other", code: "kept_state", about: name, text }];
+  const text = `node ${name} had keys that the others contradict, so it has kept its former state`;
+  const next = `if they were restored from older copies, \`${command}\` goes back to it, ` +
+    `and discards what they have chosen since; afterwards, or if you do not need it, delete ${dirname(kept)}`;
+  return [diagnostic("kept_state", name, text, next)];
 }
 
 /** Copies the state file and its segments. Returns `false`, and does nothing, if an earlier copy exists. */

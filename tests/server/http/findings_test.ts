@@ -1,4 +1,5 @@
 // The list of shortages, and the views that show it.
+import type { ShortageCode } from "../../../src/node/protocol/diagnostic.ts";
 import type { NodeFinding } from "../../../src/server/http/findings.ts";
 import { CapacityMonitor } from "../../../src/server/host/capacity_monitor.ts";
 import { RecentRefusals } from "../../../src/node/service/recent_refusals.ts";
@@ -10,7 +11,12 @@ import { until } from "../../support/until.ts";
 import { startWithTokens, TOKEN_A, TOKEN_B } from "./token_cluster.ts";
 
 const USAGE = { bytes: 0, maxBytes: 1000, quota: 1000, keys: 0, leases: 0, leaseBytes: 0, maxLeaseBytes: 1000 };
-const refusal = (code: string, token?: string) => ({ code, ...(token && { token }), text: code, next: "act" });
+const refusal = (code: string, token?: string) => ({
+  code: code as ShortageCode,
+  ...(token && { token }),
+  text: code,
+  next: "act",
+});
 
 Deno.test("each level of the store becomes a finding at its threshold", () => {
   const codesAt = (usage: object, more: Levels = {}) =>

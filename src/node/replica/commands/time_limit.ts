@@ -150,7 +150,7 @@ export class TimeLimit {
     const count = last !== undefined && nowMs - last.atMs < 2 * SUSPENDED_LIMITS * this.#limitMs ? last.count + 1 : 1;
     setBounded(this.#strikes, name, { count, atMs: nowMs }, MAX_REMEMBERED);
     const consequence = id.startsWith(TIMER_PREFIX) ? "" : `. The same call is refused for ${forMs / 1000} s`;
-    this.node.out.put({ kind: "trouble", text: text + consequence });
+    this.node.out.put({ kind: "trouble", code: "overlong_call", reason: text, text: text + consequence });
     if (count >= STRIKES) this.node.out.put({ kind: "trouble", text: this.#suspension(name) });
   }
 

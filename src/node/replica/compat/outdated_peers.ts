@@ -1,4 +1,4 @@
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
@@ -25,9 +25,11 @@ interface Peer {
 }
 
 /** A node that cannot load a snapshot never learns that the cluster exists, and would join a second bootstrap. */
-export function describeOutdated(name: string): string {
-  return `node ${name} cannot join, because its release is too old for the cluster's protocol version: upgrade node ${name}, ` +
-    "and keep it stopped until then, or it could start a second cluster with a member that has lost its disk";
+export function outdatedRelease(name: string): Diagnostic {
+  const text = `node ${name} cannot join, because its release is too old for the cluster's protocol version`;
+  const next = `upgrade node ${name}, and keep it stopped until then, ` +
+    "or it could start a second cluster with a member that has lost its disk";
+  return diagnostic("outdated_release", name, text, next);
 }
 
 /**
@@ -59,7 +61,7 @@ export class OutdatedPeers {
 
   get troubles(): Diagnostic[] {
     return [...this.#peers].filter(([, peer]) => this.#isReported(peer))
-      .map(([about]) => ({ kind: "other", code: "outdated_release", about, text: describeOutdated(about) }));
+      .map(([about]) => outdatedRelease(about));
   }
 
   /** An accepted upgrade may have been chosen, so this node can propose nothing else. */
@@ -75,7 +77,7 @@ export class OutdatedPeers {
       for (const probe of [CONTROL_PROBE, RELEASE_PROBE]) out.sendWithoutClusterId(from, probe);
     }
     if (!this.#isTooOld(peer)) return;
-    if (!this.#isReported(peer)) out.put({ kind: "trouble", text: describeOutdated(from) });
+    if (!this.#isReported(peer)) out.put({ kind: "trouble", text: outdatedRelease(from).text });
     peer.refusedAtMs = env.now();
   }
 

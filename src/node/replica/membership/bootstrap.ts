@@ -2,7 +2,7 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import { type MemberList, NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
 import type { PeerMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import type { StorageIdentity } from "../storage_id.ts";
@@ -205,15 +205,20 @@ export class Bootstrap {
     const mine = members.names.join(", ");
     return this.#recentForeignPeers.flatMap(([peer, { names, isFounding }]): Diagnostic[] => {
       if (isFounding !== members.isFounding) return [];
-      const isCorrected = isFounding && mine !== this.#configured;
-      const text = isCorrected
-        ? `node ${name} has voted to found a cluster of ${mine} before its file was changed, and node ${peer} one ` +
-          `of ${names}: if no value was ever chosen, delete the state of node ${name}`
-        : isFounding
-        ? `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`
-        : `node ${peer} belongs to another cluster of the same name, with the members ${names}, and node ${name} to one ` +
-          `with the members ${mine}: they were bootstrapped separately, so keep all state files until you know which has your data`;
-      return [{ kind: "other_configuration", ...(!isFounding && { code: "separate_clusters" }), about: peer, text }];
+      if (!isFounding) {
+        const text = `node ${peer} belongs to another cluster of the same name, with the members ${names}, ` +
+          `and node ${name} to one with the members ${mine}`;
+        const next = "they were bootstrapped separately, so keep all state files until you know which has your data";
+        return [diagnostic("separate_clusters", peer, text, next)];
+      }
+      if (mine !== this.#configured) {
+        const text = `node ${name} has voted to found a cluster of ${mine} before its file was changed, ` +
+          `and node ${peer} one of ${names}`;
+        const next = `if no value was ever chosen, delete the state of node ${name}`;
+        return [diagnostic("other_configuration", peer, text, next)];
+      }
+      const text = `node ${peer} is configured to found a cluster of ${names}, and node ${name} a cluster of ${mine}`;
+      return [diagnostic("other_configuration", peer, text)];
     });
   }
 

@@ -1,4 +1,4 @@
-import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
 import { rulesOf } from "../../state/rules.ts";
@@ -155,8 +155,8 @@ export class CopyDetector {
     const { node: { name, env, state: { members } }, own: { address } } = this;
     const duplicate = (about: string, at: string): Diagnostic => {
       const text = `a copy of the state file of node ${about} runs at ${at}, and has no vote while the original ` +
-        `runs at ${members.find(about)?.address}: stop the copy at ${at}`;
-      return { kind: "other", about, text };
+        `runs at ${members.find(about)?.address}`;
+      return diagnostic("duplicate_node", about, text, `stop the copy at ${at}`);
     };
     const copies = [...this.#sightings].flatMap(([peer, { copy }]) =>
       copy !== null && env.now() - copy.atMs < this.#runningMs ? [duplicate(peer, copy.address)] : []
@@ -166,8 +166,9 @@ export class CopyDetector {
     const hasOriginal = this.#originalUntilMs > Math.max(env.now(), (this.#graceUntilMs ?? Infinity) + this.#runningMs);
     if (hasOriginal) return [duplicate(name, address), ...copies];
     const text = `node ${name} has moved from ${this.#otherAddress} to ${address}, and has no vote until a quorum of ` +
-      "the other members records that. If it takes more than seconds, start them, or start this node at its old address";
-    return [{ kind: "waiting", about: name, text }, ...copies];
+      "the other members records that";
+    const next = "if it takes more than seconds, start them, or start this node at its old address";
+    return [diagnostic("waiting", name, text, next), ...copies];
   }
 
   #record(from: string, { memory, awayIn, address = "", start = 0 }: Hello): void {

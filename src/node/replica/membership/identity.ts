@@ -1,4 +1,4 @@
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../protocol/messages.ts";
 import type { ClientAddress } from "../ports.ts";
@@ -156,19 +156,15 @@ export class Identity {
 
   get troubles(): Diagnostic[] {
     const { name, state: { clusterId } } = this.node;
-    const text = `node ${name} has found the cluster with ID ${clusterId}, but no majority of it: start its members. ` +
+    const text = `node ${name} has found the cluster with ID ${clusterId}, but no majority of it`;
+    const next = "start its members. " +
       `If that cluster is obsolete, stop its nodes, and node ${name} turns to a running one in its configuration`;
     return [
       // Without an ID, the members may be running and too old to send heartbeats.
-      ...this.isSearching && clusterId !== undefined ? [{ kind: "waiting", about: name, text } as const] : [],
+      ...this.isSearching && clusterId !== undefined ? [diagnostic("waiting", name, text, next)] : [],
       ...this.succession.troubles,
-      ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer)).map(([about, peer]): Diagnostic => {
-        const text = this.#describe(about, peer);
-        if (this.succession.isReplaced(peer.id)) return { kind: "other", code: "replaced_cluster", about, text };
-        // If a second host has a member's name, nothing is wrong with that member's configuration.
-        const kind = this.heartbeats.of(about) === null ? "other_configuration" : "other";
-        return { kind, code: "separate_clusters", about, text };
-      }),
+      ...[...this.#foreign].filter(([, peer]) => this.#isReported(peer))
+        .map(([about, peer]) => this.#diagnose(about, peer)),
     ];
   }
 
@@ -184,7 +180,7 @@ export class Identity {
     peer.lastMs = nowMs;
     peer.address = hello?.address ?? peer.address;
     if (!wasReported && this.#isReported(peer)) {
-      this.node.out.put({ kind: "trouble", text: this.#describe(from, peer) });
+      this.node.out.put({ kind: "trouble", text: this.#diagnose(from, peer).text });
     }
   }
 
@@ -199,15 +195,20 @@ export class Identity {
       (peer.id !== undefined || peer.lastMs - peer.firstMs > patienceMs);
   }
 
-  #describe(peer: string, { id, address }: ForeignPeer): string {
+  #diagnose(peer: string, { id, address }: ForeignPeer): Diagnostic {
     const { name, state: { clusterId } } = this.node;
     const who = `node ${peer}${address && ` at ${address}`}`;
     if (this.succession.isReplaced(id)) {
-      return `${who} has started with a state file from before the recovery: stop it if it still runs, rename that file, and start it again`;
+      const text = `${who} has started with a state file from before the recovery`;
+      const next = "stop it if it still runs, rename that file, and start it again";
+      return diagnostic("replaced_cluster", peer, text, next);
     }
-    return `${who} has ${id ? `the cluster ID ${id}` : "no cluster ID"}, and node ` +
-      `${name} has ${clusterId}: ${id ? "" : `either node ${peer} runs an older release and needs an upgrade, or `}` +
+    const text = `${who} has ${id ? `the cluster ID ${id}` : "no cluster ID"}, and node ${name} has ${clusterId}`;
+    const next = (id ? "" : `either node ${peer} runs an older release and needs an upgrade, or `) +
       "they were bootstrapped separately or one was recovered. Keep all state files until you know which has your data";
+    const found = diagnostic("separate_clusters", peer, text, next);
+    // If a second host has a member's name, nothing is wrong with that member's configuration.
+    return this.heartbeats.of(peer) === null ? found : { ...found, kind: "other" };
   }
 
   /** Adds a candidate for the cluster ID to an entry, until one is chosen. */

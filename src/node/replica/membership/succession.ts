@@ -1,4 +1,4 @@
-import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Hello, SyncMessage } from "../../protocol/messages.ts";
 import type { Predecessor, Successor } from "../../protocol/successor.ts";
 import { foreignReplySync, helloOf, isSync } from "../../protocol/sync.ts";
@@ -22,7 +22,7 @@ export class Succession {
   /** The clusters that this one replaces. `paxos recover` writes them, and later members learn them from heartbeats. */
   predecessors: readonly Predecessor[] = [];
   /** What was reported about each old node that has more than the recovery had. */
-  readonly #newer = new Map<string, string>();
+  readonly #newer = new Map<string, Diagnostic>();
   #hasEnded = false;
 
   constructor(
@@ -92,7 +92,7 @@ export class Succession {
       const reached = instanceNumber + Number(acceptor.acceptedValue?.updates !== undefined);
       return `node ${name} stops, because its cluster was replaced by a recovery, and node ${from} is in the new one; ` +
         (reached > recoveredAt
-          ? describeLoss(name, reached, recoveredAt)
+          ? newerCopy(name, reached, recoveredAt).text
           : "its state file does not go beyond the recovered instance");
     }
     // Both sides compute the same order: the larger cluster, then the later copy, then the first name.
@@ -107,14 +107,14 @@ export class Succession {
 
   #compare(from: string, reached: number, recoveredAt: number): void {
     if (reached <= recoveredAt || this.#newer.has(from)) return;
-    const text = describeLoss(from, reached, recoveredAt);
-    setBounded(this.#newer, from, text, MAX_NEWER);
-    this.node.out.put({ kind: "trouble", text });
+    const found = newerCopy(from, reached, recoveredAt);
+    setBounded(this.#newer, from, found, MAX_NEWER);
+    this.node.out.put({ kind: "trouble", text: found.text });
   }
 
   /** Reports each old node with newer data until it joins, because it stops too soon for anybody to ask it. */
   get troubles(): Diagnostic[] {
-    return [...this.#newer].map(([about, text]) => ({ kind: "other", code: "newer_copy", about, text }));
+    return [...this.#newer.values()];
   }
 }
 
@@ -127,10 +127,12 @@ function latestShared(own: readonly Predecessor[], other: readonly Predecessor[]
   return Math.max(-1, ...own.filter(([id]) => instanceOf(other, id) !== undefined).map(([, instance]) => instance));
 }
 
-function describeLoss(name: string, reached: number, recoveredAt: number): string {
+function newerCopy(name: string, reached: number, recoveredAt: number): Diagnostic {
   const extent = recoveredAt === 0
     ? "no complete copy of that cluster"
     : `the old cluster up to instance ${recoveredAt}`;
-  return `the recovery may have lost writes, because it had ${extent}, ` +
-    `and the state file of node ${name} goes on to ${reached}: keep that file and its .log directory, or stop all nodes and recover on its host`;
+  const text = `the recovery may have lost writes, because it had ${extent}, ` +
+    `and the state file of node ${name} goes on to ${reached}`;
+  const next = "keep that file and its .log directory, or stop all nodes and recover on its host";
+  return diagnostic("newer_copy", name, text, next);
 }

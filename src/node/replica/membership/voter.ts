@@ -1,4 +1,4 @@
-import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { JoinMessage, SnapshotHeader } from "../../protocol/messages.ts";
 import type { NodeState } from "../node_state.ts";
@@ -244,25 +244,25 @@ export class Voter {
     const { name, state: { members }, peers } = this.node;
     if (this.isMember) {
       const text = `node ${name} has no vote yet and asks the others whether its state file is the newest`;
-      return { kind: "waiting", about: name, text };
+      return diagnostic("waiting", name, text);
     }
     if (this.status === "retired") {
       const text = `node ${name} was ${members.find(name) ? "replaced" : "removed"}, and stops once a majority of ` +
         `${members.names.join(", ")} knows that`;
-      return { kind: "not_a_member", about: name, text };
+      return diagnostic("not_a_member", name, text);
     }
     if (!this.#mayRequestSeat) {
-      const text = `node ${name} is not a member of this cluster: start it with --join to make it one`;
-      return { kind: "not_a_member", about: name, text };
+      const text = `node ${name} is not a member of this cluster`;
+      return diagnostic("not_a_member", name, text, "start it with --join to make it one");
     }
     const silent = peers.filter((peer) => !this.#answeredBy.has(peer));
     const what = members.isFounding && !this.node.options.join ? "found the cluster" : "be admitted";
     const missing = silent.length === 0 ? "" : `; no answer from ${silent.join(", ")}`;
     const text = `node ${name} has no vote yet and waits to ${what}${missing}`;
-    if (!this.waitsForAll || this.node.options.join || !missing) return { kind: "waiting", about: name, text };
+    if (!this.waitsForAll || this.node.options.join || !missing) return diagnostic("waiting", name, text);
     const advice =
       "start every initial member, because waitForAll is set and one may have the data of an earlier cluster";
-    return { kind: "waiting", code: "waits_for_all", about: name, text: `${text}: ${advice}` };
+    return diagnostic("waits_for_all", name, text, advice);
   }
 
   get #seat(): string {

@@ -1,5 +1,5 @@
 import type { Hello, PeerMessage, StateChecksum } from "../../protocol/messages.ts";
-import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { isSync } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
@@ -248,33 +248,33 @@ export class StateChecksums {
 
   /** Why this node has withdrawn, and what to do; `null` unless it is outvoted. */
   get verdict(): string | null {
-    return this.#outvotedAt === undefined ? null : describeOutvoted(this.node.name, this.#outvotedAt, true);
+    return this.#outvotedAt === undefined ? null : outvoted(this.node.name, this.#outvotedAt, true).text;
   }
 
   /** This node's verdict, the lack of a majority, or one diagnostic for each running peer whose state differs. */
   get troubles(): Diagnostic[] {
-    const { node: { name: self, peers }, verdict } = this;
-    const outvoted = (about: string, text: string): Diagnostic[] => [{ kind: "other", code: "outvoted", about, text }];
-    if (verdict !== null) return outvoted(self, verdict);
+    const { name: self, peers } = this.node;
+    if (this.#outvotedAt !== undefined) return [outvoted(self, this.#outvotedAt, true)];
     const divergedAt = this.#divergedAt();
     if (divergedAt !== undefined) {
       const text =
-        `the replicas have diverged, and no majority of the members shares a state after instance ${divergedAt}: ` +
-        `${RECOVERY_ADVICE}. ${MACHINE_ADVICE} first, or they may diverge again`;
-      return [{ kind: "other", code: "diverged", about: null, text }];
+        `the replicas have diverged, and no majority of the members shares a state after instance ${divergedAt}`;
+      const next = `${RECOVERY_ADVICE}. ${MACHINE_ADVICE} first, or they may diverge again`;
+      return [diagnostic("diverged", null, text, next)];
     }
     return peers.flatMap((name): Diagnostic[] => {
       const hello = this.#helloOf(name);
       const difference = this.#differences.get(name);
-      if (hello?.outvotedAt !== undefined) return outvoted(name, describeOutvoted(name, hello.outvotedAt, true));
+      if (hello?.outvotedAt !== undefined) return [outvoted(name, hello.outvotedAt, true)];
       if (hello === null || difference === undefined || this.#awaitsVerdict(difference)) return [];
       const { instanceNumber, isOutvoted } = difference;
       // A node of 0.2 or 0.3 never withdraws by itself.
-      if (isOutvoted) return outvoted(name, describeOutvoted(name, instanceNumber, false));
+      if (isOutvoted) return [outvoted(name, instanceNumber, false)];
       const text = `${[self, name].sort().join(" and ")} have different states after instance ${instanceNumber}, ` +
-        "and it is not known whether a majority shares either: keep all state files, start or reconnect any missing member, " +
+        "and it is not known whether a majority shares either";
+      const next = "keep all state files, start or reconnect any missing member, " +
         `make one write, and look again. If a member is lost for good, keep one node's state with \`paxos recover\`. ${MACHINE_ADVICE}`;
-      return [{ kind: "other", code: "majority_unknown", about: null, text }];
+      return [diagnostic("majority_unknown", null, text, next)];
     });
   }
 
@@ -296,8 +296,9 @@ export class StateChecksums {
   }
 }
 
-function describeOutvoted(name: string, instanceNumber: number, hasWithdrawn: boolean): string {
-  return `node ${name} and a majority of the members have different states after instance ${instanceNumber}` +
-    `${hasWithdrawn ? `, so ${name} no longer votes or serves clients` : ""}: stop node ${name}, move its state file ` +
-    `away, and start it again. ${MACHINE_ADVICE}`;
+function outvoted(name: string, instanceNumber: number, hasWithdrawn: boolean): Diagnostic {
+  const text = `node ${name} and a majority of the members have different states after instance ${instanceNumber}` +
+    (hasWithdrawn ? `, so ${name} no longer votes or serves clients` : "");
+  const next = `stop node ${name}, move its state file away, and start it again. ${MACHINE_ADVICE}`;
+  return diagnostic("outvoted", name, text, next);
 }

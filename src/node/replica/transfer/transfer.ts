@@ -3,7 +3,7 @@ import type { Digest } from "../../state/store/changes.ts";
 import type { MemberList } from "../../state/members.ts";
 import { type Head, MISSING } from "../../state/snapshot.ts";
 import type { Context } from "../context.ts";
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Bootstrap } from "../membership/bootstrap.ts";
 import type { Identity } from "../membership/identity.ts";
 import type { PeerMessage, SnapshotMessage, SyncMessage } from "../../protocol/messages.ts";
@@ -30,9 +30,6 @@ const STALLED_TIMEOUTS = 3;
 /** After this many slices without reducing its lag behind the donor, the node is reported as too slow. */
 const MAX_TRAILING_SLICES = 20;
 const NOT_TRAILING = { least: Infinity, slices: 0 };
-
-/** Part of the warning that a completed transfer has the wrong digest. */
-export const OTHER_KEYS = "has, after the same changes, other keys than";
 
 /** A transfer that is under way. */
 interface Receiving {
@@ -217,8 +214,14 @@ export class Transfer {
   }
 
   #startOver(receiving: Receiving, from: string): void {
-    const text = `node ${this.node.name} ${OTHER_KEYS} node ${from}, and fetches all of them again`;
-    this.node.out.put({ kind: "trouble", text, ...(receiving.stage.contents === null && { isContradicted: true }) });
+    const text = `node ${this.node.name} has, after the same changes, other keys than node ${from}, ` +
+      "and fetches all of them again";
+    this.node.out.put({
+      kind: "trouble",
+      code: "other_keys",
+      text,
+      ...(receiving.stage.contents === null && { isContradicted: true }),
+    });
     receiving.stage = this.createStage(receiving.stage.clusterId, null);
   }
 
@@ -260,12 +263,12 @@ export class Transfer {
     const { node: { name } } = this;
     if (this.#receiving === null) return [];
     const { timeouts, trailing, stage: { restarts } } = this.#receiving;
-    const text = timeouts >= STALLED_TIMEOUTS
-      ? `node ${name} is receiving the store, but no member sends the rest: start the members, and open their TCP ports`
-      : restarts > 0 || trailing.slices >= MAX_TRAILING_SLICES
-      ? `node ${name} receives the store more slowly than it changes: ` +
-        "reduce the writes, or give the node a faster link"
-      : null;
-    return text === null ? [] : [{ kind: "waiting", about: name, text }];
+    if (timeouts >= STALLED_TIMEOUTS) {
+      const text = `node ${name} is receiving the store, but no member sends the rest`;
+      return [diagnostic("waiting", name, text, "start the members, and open their TCP ports")];
+    }
+    if (restarts === 0 && trailing.slices < MAX_TRAILING_SLICES) return [];
+    const text = `node ${name} receives the store more slowly than it changes`;
+    return [diagnostic("waiting", name, text, "reduce the writes, or give the node a faster link")];
   }
 }

@@ -1,4 +1,4 @@
-import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../peers/checksum.ts";
@@ -53,7 +53,7 @@ export class MachineCode {
     if (this.#ownHashes.length === 0) return null;
     const { name, state: { members, runner: { version } } } = this.node;
     if (!members.hasQuorum((member) => this.compare(member, version) === "names")) return null;
-    return describe(name, version, true);
+    return otherCode(name, version, true).text;
   }
 
   get troubles(): Diagnostic[] {
@@ -63,14 +63,15 @@ export class MachineCode {
         const others = peers.filter((peer) => this.compare(peer, version) === difference);
         const isExcluded = difference === "names" && version === runner.version;
         return (members.hasQuorum((member) => others.includes(member)) ? [name] : others)
-          .map((about) => ({ kind: "other", about, text: describe(about, version, isExcluded) } as const));
+          .map((about) => otherCode(about, version, isExcluded));
       })
     );
   }
 }
 
-function describe(name: string, version: number, isExcluded: boolean): string {
+function otherCode(name: string, version: number, isExcluded: boolean): Diagnostic {
   const what = isExcluded ? "is kept out of decisions, because it has other commands or collections" : "has other code";
-  return `node ${name} ${what} than its peers for version ${version} of the state machine: ` +
-    "start all with the same file, and make each change in a new version";
+  const text = `node ${name} ${what} than its peers for version ${version} of the state machine`;
+  const next = "start all with the same file, and make each change in a new version";
+  return diagnostic("other_machine_code", name, text, next);
 }

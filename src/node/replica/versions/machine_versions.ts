@@ -4,11 +4,10 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
 import { headerOf, MACHINE_PREFIX } from "../../state/keyed/program.ts";
-import { REFUSALS } from "../../state/refusals.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import { isRows } from "../../state/values.ts";
-import type { Diagnostic } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Context } from "../context.ts";
 import { MachineCode } from "./machine_code.ts";
 import { ALIKE_VERSION, entryIn, UpgradeSchedule } from "./upgrade.ts";
@@ -21,7 +20,7 @@ import { ALIKE_VERSION, entryIn, UpgradeSchedule } from "./upgrade.ts";
  */
 export class MachineVersions {
   readonly code: MachineCode;
-  #mismatch: string | null = null;
+  #mismatch: Diagnostic | null = null;
   readonly #schedule: UpgradeSchedule;
 
   constructor(readonly node: Context, private readonly heartbeats: Heartbeats) {
@@ -81,10 +80,12 @@ export class MachineVersions {
     const hello = this.heartbeats.of(from);
     const theirs = hello === null ? null : hello.machine ?? USUAL_MACHINE;
     let mismatch = theirs !== null && isOther(identity.name, theirs.name)
-      ? `node ${from} runs ${describe(theirs.name)}, and this node, ${self}, ${describe(identity.name)}: ` +
-        advice(theirs.name)
+      ? this.#otherMachine(
+        `node ${from} runs ${describe(theirs.name)}, and this node, ${self}, ${describe(identity.name)}`,
+        advice(theirs.name),
+      )
       : message.type === "snapshot"
-      ? this.refusalOf(message.snapshot)
+      ? this.#snapshotRefusal(message.snapshot)
       : this.#refusal(identity, { name: identity.name, version: entryIn(message)?.machineVersion ?? this.#current });
     const version = entryIn(message)?.version ?? this.node.state.version;
     // Under this version, `Values` and its subclasses cannot mix. A snapshot is exempt, because it states which of them
@@ -98,6 +99,20 @@ export class MachineVersions {
 
   /** Returns why this node cannot use a state; `null` if it can. */
   refusalOf(snapshot: Snapshot): string | null {
+    return this.#stateRefusal(snapshot)?.text ?? null;
+  }
+
+  /** Leaves the decision to `refusalOf`, which a subclass may override. */
+  #snapshotRefusal(snapshot: Snapshot): Diagnostic | null {
+    const text = this.refusalOf(snapshot);
+    return text === null ? null : { ...this.#stateRefusal(snapshot), ...this.#otherMachine(text) };
+  }
+
+  #otherMachine(description: string, next?: string): Diagnostic {
+    return diagnostic("other_machine", this.node.name, description, next);
+  }
+
+  #stateRefusal(snapshot: Snapshot): Diagnostic | null {
     const { version = 1, runs = { name: USUAL_MACHINE.name, version: 1 }, machine, quota } = snapshot;
     if (!rulesOf(version).namesMachine) return null;
     const { runner } = this.node.state;
@@ -105,18 +120,20 @@ export class MachineVersions {
     if (refusal !== null) return refusal;
     if (runs.name === USUAL_MACHINE.name) {
       if (runner.hasOwnState || isRows(machine)) return null;
-      return "the cluster runs a subclass of Values that saves another format: start all with its --node file";
+      const text = "the cluster runs a subclass of Values that saves another format";
+      return this.#otherMachine(text, "start all with its --node file");
     }
     if (runner.isKeyed(runs.version) ? isRows(machine) : quota === undefined) return null;
-    return `version ${runs.version} of ${describe(runs.name)} has collections only in the cluster or only in this ` +
-      "node's file: start it with the file of the other nodes, and make the change in a new version";
+    const text = `version ${runs.version} of ${describe(runs.name)} has collections only in the cluster ` +
+      "or only in this node's file";
+    return this.#otherMachine(text, "start it with the file of the other nodes, and make the change in a new version");
   }
 
-  #valuesRefusal(peer: string, isCustom = false): string | null {
+  #valuesRefusal(peer: string, isCustom = false): Diagnostic | null {
     if (isCustom === this.node.state.hasCustomValues) return null;
     const [custom, plain] = isCustom ? [`node ${peer}`, "this node"] : ["this node", `node ${peer}`];
-    return `${custom} runs a subclass of Values that overrides more than refusal, and ${plain} does not: ` +
-      "upgrade all nodes, or start them with the same class";
+    const text = `${custom} runs a subclass of Values that overrides more than refusal, and ${plain} does not`;
+    return this.#otherMachine(text, "upgrade all nodes, or start them with the same class");
   }
 
   /** Returns why this node cannot take part, or why the machine refuses all calls. */
@@ -124,27 +141,29 @@ export class MachineVersions {
     const { name, state: { store, runner: { upgradeFailure, program, identity, version } } } = this.node;
     if (upgradeFailure !== null) {
       // Fixing the file on only some nodes, under the same version number, would make replicas diverge.
-      const text =
-        `the state machine of node ${name} ${upgradeFailure}; go back to the old file on all nodes, then bring in a corrected one`;
-      return [{ kind: "other", about: name, text }];
+      const next = "go back to the old file on all nodes, then bring in a corrected one";
+      const text = `the state machine of node ${name} ${upgradeFailure}; ${next}`;
+      return [{ ...diagnostic("upgrade_failed", name, text), next }];
     }
-    if (this.#mismatch !== null && !this.node.hasVote) return [{ kind: "other", about: name, text: this.#mismatch }];
+    if (this.#mismatch !== null && !this.node.hasVote) return [this.#mismatch];
     const header = program && store?.rows.get(MACHINE_PREFIX);
     const isOpen = !header || header[1] === headerOf({ name: identity.name, version });
-    return isOpen
-      ? this.code.troubles
-      : [{ kind: "other", code: "restoring", about: null, text: REFUSALS.restoring().text }];
+    if (isOpen) return this.code.troubles;
+    const text = "a restore of the state machine is unfinished";
+    return [diagnostic("restoring", null, text, "wait for it, or run paxos restore again")];
   }
 
-  #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): string | null {
+  #refusal({ name, oldest, newest }: MachineIdentity, runs: RunningMachine): Diagnostic | null {
     if (isOther(name, runs.name)) {
-      return `the cluster runs ${describe(runs.name)}, and this node ${describe(name)}: ${advice(runs.name)}`;
+      const text = `the cluster runs ${describe(runs.name)}, and this node ${describe(name)}`;
+      return this.#otherMachine(text, advice(runs.name));
     }
     if (runs.version >= oldest && runs.version <= newest) return null;
     const known = oldest === newest ? `${newest}` : `${oldest} to ${newest}`;
     const machine = describe(runs.name);
-    return `the cluster runs version ${runs.version} of ${machine}, and the file of this node has ${known}: ` +
-      `start it with the file of the other nodes${runs.version < oldest ? ", or name that machine as previous" : ""}`;
+    const text = `the cluster runs version ${runs.version} of ${machine}, and the file of this node has ${known}`;
+    const alternative = runs.version < oldest ? ", or name that machine as previous" : "";
+    return this.#otherMachine(text, `start it with the file of the other nodes${alternative}`);
   }
 
   get #current(): number {

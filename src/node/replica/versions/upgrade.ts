@@ -3,7 +3,7 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { Hello, PeerMessage } from "../../protocol/messages.ts";
 import type { VersionReport } from "../../protocol/requests.ts";
 import { NEWEST_VERSION } from "../../state/rules.ts";
-import { type Diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
+import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import { type Context, PARTS } from "../context.ts";
 
 /**
@@ -106,8 +106,8 @@ export class Upgrade {
       return this.node[PARTS].outdatedPeers.troubles;
     }
     const text = `the cluster uses protocol version ${this.#unknown.version}, and node ${name} ` +
-      `supports up to ${this.#newest}: install the program of the other nodes`;
-    return [{ kind: "other", code: "outdated_release", about: name, text }];
+      `supports up to ${this.#newest}`;
+    return [diagnostic("outdated_release", name, text, "install the program of the other nodes")];
   }
 }
 

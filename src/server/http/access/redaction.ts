@@ -1,4 +1,5 @@
 // Leaves out of answers what their caller may not read.
+import { withoutMigrationError } from "../../../node/protocol/legacy_wording.ts";
 import type { StatusResult } from "../../../node/protocol/requests.ts";
 import { jsonBytes } from "../../../node/state/limits.ts";
 import { MAX_LIST_BYTES } from "../../../node/state/store/listing.ts";
@@ -21,10 +22,15 @@ export function shownStatus<T extends StatusResult>(access: Access, status: T): 
  * Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state.
  */
 export function publicStatus<T extends StatusResult>(status: T): T {
-  const troubles = status.troubles.map((trouble) => ({
-    ...trouble,
-    text: trouble.text.replace(/(cannot be upgraded to version \d+: ).*/s, "$1the node's log says why"),
-  }));
+  const { machine } = status;
+  const troubles = status.troubles.map((trouble) => {
+    // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
+    const text = trouble.code === "upgrade_failed" && machine !== undefined
+      ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +
+        "the node's log says why"
+      : withoutMigrationError(trouble.text);
+    return { ...trouble, text };
+  });
   return { ...status, value: null, troubles };
 }
 

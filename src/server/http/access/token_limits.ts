@@ -1,4 +1,5 @@
 // Refuses the writes by which a token would exceed its limits, or take the others' part of the store's reserves.
+import type { ShortageCode } from "../../../node/protocol/diagnostic.ts";
 import type { NamedToken, Token, TokenSource } from "../../../system/security/token.ts";
 import { formatBytes } from "../../../node/state/byte_sizes.ts";
 import { LEASED_RESERVE_BYTES, MAX_KEYS, maxLeaseBytesOf } from "../../../node/state/limits.ts";
@@ -119,7 +120,7 @@ export class TokenLimits {
     };
   }
 
-  #refuse(code: string, token: string, text: string, next: string): never {
+  #refuse(code: ShortageCode, token: string, text: string, next: string): never {
     const storedNow = () => this.#ledger?.accounts.get(token)?.stored ?? zeroAmounts();
     const tokens = this.#tokens;
     const before = { ...storedNow() };
