@@ -22,8 +22,9 @@ export interface DecidingNode {
 /** How many decisions a node remembers. */
 export const MAX_DECISIONS = 1024;
 
-/** The length at which a description is cut, in characters, and the number of updates in a `text`. */
+/** The length at which a description is cut, in characters. */
 const MAX_TEXT = 200;
+/** Maximum number of updates in a `text`. */
 const MAX_UPDATES = 20;
 
 /** The votes behind a decision, and the members of its instance. */

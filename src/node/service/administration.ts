@@ -8,8 +8,9 @@ import type { ChainView } from "./chain_view.ts";
 import { redirection, respond } from "./replies.ts";
 
 const MAX_REQUESTS = 64;
-/** How long members have to show that they are alive: at least this long, and time for several retransmissions. */
+/** How long members have to show that they are alive, unless the request's timeout is too short for that. */
 const MIN_POLL_MS = 1000;
+/** On slow links, they have the time for this many retransmissions instead. */
 const POLL_RESENDS = 4;
 
 interface Task {

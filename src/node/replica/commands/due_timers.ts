@@ -20,11 +20,9 @@ const MAX_LOGGED = 200;
  * they do not duel.
  */
 const TURN_MS = 50;
-/**
- * Retry delays for timers that failed because the store was full: between two timers, and after all of them have been
- * tried.
- */
+/** The pause between the retries of two timers that failed because the store was full. */
 const NEXT_TRY_MS = 100;
+/** The pause before each round of those retries. */
 const NEXT_ROUND_MS = 5000;
 const LOG_INTERVAL_MS = 60_000;
 /** Limits the search for a timer whose command is not suspended. */

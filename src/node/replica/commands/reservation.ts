@@ -15,8 +15,9 @@ export const RESERVATION_CHECK = "reservation check";
  * client gives up.
  */
 const MAX_UNRESERVED_LIMIT_MS = 1000;
-/** A command needs no reservation after this many calls in a row that each took less than this many milliseconds. */
+/** A command needs no reservation after this many quick calls in a row. */
 const QUICK_CALLS = 10;
+/** A call is quick if it takes less than this. */
 const QUICK_MS = 500;
 /**
  * Before this instance, a cluster without a master makes no reservations, so that a newcomer sees one instance per

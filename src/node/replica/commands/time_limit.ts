@@ -14,11 +14,9 @@ import { fnv1a } from "../peers/checksum.ts";
 const MIN_REFUSED_MS = 60_000;
 const MAX_REFUSED_MS = 3_600_000;
 const MAX_REMEMBERED = 1000;
-/**
- * After `STRIKES` calls of one name exceed the limit in quick succession, that name is suspended for `SUSPENDED_LIMITS`
- * times the limit.
- */
+/** A name is suspended after this many of its calls have exceeded the limit in quick succession. */
 const STRIKES = 3;
+/** The length of a suspension, as a multiple of the time limit. */
 const SUSPENDED_LIMITS = 10;
 
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */

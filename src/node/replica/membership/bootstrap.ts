@@ -1,3 +1,26 @@
+// Nodes with different lists of initial members have quorums that need not intersect, so they must not count each
+// other's votes. This part compares the member lists in their snapshots.
+//
+// It serves only until the chain has a cluster ID. From then on `Identity` has checked every message, and all peers
+// pass.
+//
+// A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During
+// bootstrap the lists have no storage IDs yet, and must contain the same names.
+//
+// States of a peer:
+// - Unverified: its latest message that needs verification is held, and its snapshot is requested. `hear` then
+//   classifies it.
+// - Verified: it holds its seat, or its list has matched (`#proofs`). The held message is released. A proof lapses when
+//   the peer's storage ID changes, and one from the bootstrap lapses when that ends.
+// - Foreign: its list did not match (`#foreignPeers`). A later snapshot may clear it.
+// - Rival: it is foreign while both nodes are still bootstrapping. That ends when its heartbeat shows this node's
+//   configuration, or when no snapshot has confirmed it for `DIAGNOSTIC_INTERVALS`.
+//
+// Invariants (M12 in safety.md):
+// - Only the Paxos messages of verified peers count.
+// - A node does not vote in an open seat while it has a rival.
+// - An existing cluster takes precedence over an unfinished bootstrap. A node that has abandoned one sends its
+//   proposals only to peers with a proof.
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { type MemberList, NO_SEAT, OPEN_SEAT } from "../../state/members.ts";
 import type { PeerMessage, SnapshotHeader } from "../../protocol/messages.ts";
@@ -32,12 +55,6 @@ interface Proof {
 
 /**
  * Keeps clusters apart that were bootstrapped under one name with different initial members.
- *
- * It serves only until the chain has a cluster ID. From then on `Identity` has checked every message, and all peers
- * pass.
- *
- * A storage ID belongs to only one cluster, so two member lists that share one describe the same cluster. During
- * bootstrap the lists have no storage IDs yet, and must contain the same names.
  *
  * @internal
  */

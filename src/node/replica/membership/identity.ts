@@ -1,3 +1,19 @@
+// Cluster names and addresses are reused, so a node may hear from an earlier or a separate cluster. Each chain
+// therefore chooses a random ID, which its messages carry. A node with an empty disk takes the ID of the first cluster
+// that it hears from. That one may be obsolete, so the node can change its mind until it is admitted.
+//
+// States:
+// - Without an ID: `Bootstrap` tells clusters apart. The ID arrives in a chosen entry or in a snapshot.
+// - Settled: the node has been admitted, or hears a majority of its cluster.
+// - Alone: it has a cluster, with or without an ID, but is not settled. `#intervalsAlone` counts how long.
+// - Searching: it has been alone for `PATIENCE_INTERVALS`. It probes for another cluster, and `#turnTo` restarts it at
+//   instance 0 with that cluster's snapshot. It is settled again as soon as it hears a majority of its own.
+//
+// Invariants (M13 in safety.md):
+// - No promise or vote with another cluster's ID reaches Paxos.
+// - A storage ID that has been a member never turns to another cluster.
+// - A node that turns takes a new storage ID, unless the new cluster already lists its present one.
+// - `#foreign` serves only reports, and never decides whether a message counts.
 import { type Diagnostic, diagnostic, DIAGNOSTIC_INTERVALS } from "../../protocol/diagnostic.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Hello, PeerMessage, SnapshotHeader, SyncMessage } from "../../protocol/messages.ts";

@@ -1,3 +1,25 @@
+// Paxos assumes that an acceptor never forgets, so the right to vote belongs to a state file, not to a name.
+//
+// Every state file has a random storage ID, spelled `memory` in files and messages. A member's seat in the member list
+// holds the one storage ID that may vote under its name. So a node that loses its disk, and with it its promises,
+// cannot vote until it is readmitted.
+//
+// Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is
+// still open.
+//
+// States (`status`), and the usual ways out of them:
+// - bootstrapping: to voting when it claims its open seat, or to joining when a snapshot shows that the cluster exists.
+// - joining: repeats `join`, with backoff. To voting when the chain admits its storage ID, or it claims a seat that is
+//   still open.
+// - voting: to retired when the member list drops its storage ID, or to recovering when it is outvoted.
+// - recovering: hides the other states while `RollbackDetector`, `CopyDetector` or `StateChecksums` withholds the vote.
+// - retired: waits until a majority knows of its removal.
+// A node whose file turns out to be outdated takes a new storage ID (`renew`), and is joining again.
+//
+// Invariants, with their labels in safety.md:
+// - A node votes only if its seat holds its storage ID, or is open and was claimed (M3, M4).
+// - A reply to another storage ID is ignored. The claim is not saved, so a restarted node asks again.
+// - A storage ID belongs to one cluster, and never asks for a seat once it is retired.
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { JoinMessage, SnapshotHeader } from "../../protocol/messages.ts";
@@ -32,21 +54,17 @@ export type VoterStatus =
 /**
  * Decides whether this node may vote, and requests admission if it may not.
  *
- * Every state file has a random storage ID, spelled `memory` in files and messages. A member's seat in the member list
- * holds the one storage ID that may vote under its name. So a node that loses its disk, and with it its promises,
- * cannot vote until it is readmitted.
- *
- * Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is
- * still open.
- *
  * @internal
  */
 export class Voter {
   /** Whether a majority has confirmed that this initial member's seat is open. */
   isCleared = false;
+  /** The wait before the next `join`. It doubles up to `syncIntervalMs`. */
   #pauseMs: number;
   #beganAtMs = Infinity;
+  /** The peers whose replies to `join` count towards the claim. */
   #answeredBy = new Set<string>();
+  /** The peers whose `join` no longer triggers one in return. */
   #askedBack = new Set<string>();
 
   /** `own` has a new storage ID, which `restore` replaces if a state file exists. */

@@ -1,3 +1,24 @@
+// Replicas that have applied the same instances must have the same state. Each node hashes its state after some
+// instances, and sends the latest checksums in its heartbeats. Only those of one instance can be compared, so busy
+// nodes hash at multiples of a power of two, and quiet ones also wherever they stand.
+//
+// A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then
+// withdraws: its member list and promises may be as wrong as its values, so it must not vote, and its file is evidence,
+// so it must not catch up.
+//
+// States of this node:
+// - Taking part: to withdrawn when it is outvoted.
+// - Withdrawn (`#outvotedAt` is set): it exchanges only heartbeats and polls, also after a restart. It returns only if
+//   so many nodes have withdrawn that no quorum would be left.
+//
+// States of a peer (`#differences`):
+// - Not known to differ: at first, after a matching checksum, and after this node has installed a snapshot.
+// - Differing: the latest common instance has two checksums. The report waits up to `VERDICT_INTERVALS` for a majority.
+// - Outvoted: a majority sides with this node. The peer is reported, but must withdraw by itself.
+//
+// Invariants (M17 in safety.md):
+// - Without a majority for one checksum, nobody withdraws.
+// - A peer's checksums count only if it holds its seat and has not withdrawn.
 import type { Hello, PeerMessage, StateChecksum } from "../../protocol/messages.ts";
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { isSync } from "../../protocol/sync.ts";
@@ -17,6 +38,11 @@ const MAX_KEPT = 64;
 const MAX_SENT = 8;
 /** A node that has applied at most this many instances in a sync interval is quiet, and takes an extra checksum. */
 const QUIET_INSTANCES = 16;
+/**
+ * After this many times `#spacing` instances in one sync interval, the spacing is `CHECKSUM_INSTANCES` for the rest of
+ * it.
+ */
+const BURST_SPACINGS = 2;
 /** How much of the state a quiet node hashes per sync interval on average, in UTF-16 units. */
 const QUIET_UNITS = 250_000;
 /**
@@ -44,10 +70,6 @@ interface Difference {
  * Detects diverged replicas, as caused by a state machine that reads its host's clock or files, or by an undetected
  * copy of a disk.
  *
- * A node is outvoted if a majority of the members has one checksum for an instance, and it has another. It then
- * withdraws: its member list and promises may be as wrong as its values, so it must not vote, and its file is evidence,
- * so it must not catch up.
- *
  * @internal
  */
 export class StateChecksums {
@@ -56,7 +78,9 @@ export class StateChecksums {
   readonly #differences = new Map<string, Difference>();
   #outvotedAt: number | undefined;
   #instanceAtLastInterval = 0;
+  /** What the last extra checksum still owes to the budget of `QUIET_UNITS`. The next one waits for 0. */
   #unitsOverBudget = 0;
+  /** The length of the text that was last hashed. */
   #lastUnits = 0;
   /**
    * The distance between checksums at the recent load. It is a power of two, so nodes with different estimates share
@@ -108,7 +132,7 @@ export class StateChecksums {
     // on a majority.
     const isWanted = this.#differences.size > 0 && this.#isQuiet &&
       [...this.#differences.values()].some((difference) => this.#awaitsVerdict(difference));
-    const isBurst = instanceNumber - this.#instanceAtLastInterval > 2 * this.#spacing;
+    const isBurst = instanceNumber - this.#instanceAtLastInterval > BURST_SPACINGS * this.#spacing;
     if (isWanted || (instanceNumber + 1) % (isBurst ? CHECKSUM_INSTANCES : this.#spacing) === 0) {
       this.#recordChecksum(instanceNumber);
     }

@@ -1,3 +1,24 @@
+// Under a quota, a snapshot is only a head: it has a digest in place of the keys and leases. The receiver fetches those
+// in slices from a peer, the donor, and collects them in a `Stage`. Each request states how far the stage has come, so
+// any member can answer it. The last slice arrives with a new head.
+//
+// This part sees such a head before any other part, and holds it back until it can be installed. Membership assumes
+// that a snapshot takes effect at once: a wiped member that counted the head as an answer would vote in instance 0.
+//
+// States:
+// - Idle (`#receiving` is null): to receiving when a head arrives that the node would install, but for which it lacks
+//   data.
+// - Receiving (`timeouts` is 0): each useful slice triggers the next request.
+// - Retrying: a request has timed out. It is repeated once, and then goes to the members in turn. Another cluster's
+//   head may now displace the transfer. A useful slice leads back to receiving.
+// - Stalled (`STALLED_TIMEOUTS`): as before, but it is reported, and a head that is older than the stage starts it
+//   anew.
+// The transfer ends when the stage completes a head, or is no longer needed. A wrong digest restarts it with an empty
+// stage.
+//
+// Invariants (S12 in safety.md):
+// - The stage takes effect at once, and only if it has reached exactly the head's instance and digest.
+// - There is at most one transfer, and all its slices are from one cluster.
 import { invariant } from "../../../paxos/chain/invariant.ts";
 import type { Digest } from "../../state/store/changes.ts";
 import type { MemberList } from "../../state/members.ts";
@@ -14,9 +35,12 @@ import { isPrematureSnapshot } from "../compat/protocol_v1.ts";
 import type { Upgrade } from "../versions/upgrade.ts";
 import { Stage } from "./stage.ts";
 
-/** The first wait for a slice, in units of `resendMs`, and the limit of its backoff, in units of `syncIntervalMs`. */
+/** The shortest wait for a slice, in units of `resendMs`. */
 const FIRST_WAIT_RESENDS = 4;
+/** The limit of the backoff for a slice, in units of `syncIntervalMs`. */
 const MAX_WAIT_INTERVALS = 2;
+/** The wait for a slice, as a multiple of the time that the previous one took. */
+const WAIT_MARGIN = 3;
 
 /**
  * The slowest expected transfer rate. A slice that takes longer was delayed by losses, which must not prolong the next
@@ -55,9 +79,6 @@ interface Receiving {
 
 /**
  * Fetches the keys and leases that a snapshot leaves out.
- *
- * It sees such a head before any other part, and holds it back until it can be installed. Membership assumes that a
- * snapshot takes effect at once: a wiped member that counted the head as an answer would vote in instance 0.
  *
  * @internal
  */
@@ -230,7 +251,10 @@ export class Transfer {
     const maxMs = Math.max(MAX_WAIT_INTERVALS * settings.syncIntervalMs, sizes.slice / SLOWEST_WEIGHT_PER_MS);
     const tookMs = env.now() - receiving.progressedAtMs;
     // A long wait may have been an outage, so it raises the next one only step by step.
-    receiving.waitMs = Math.max(FIRST_WAIT_RESENDS * resendMs, Math.min(3 * tookMs, 2 * receiving.waitMs, maxMs));
+    receiving.waitMs = Math.max(
+      FIRST_WAIT_RESENDS * resendMs,
+      Math.min(WAIT_MARGIN * tookMs, 2 * receiving.waitMs, maxMs),
+    );
     receiving.progressedAtMs = env.now();
     receiving.timeouts = 0;
     this.#fetch(receiving, from);
