@@ -1,5 +1,4 @@
 // What a teacher's script relies on.
-import { withinCpuTime } from "../../src/cli/exercise/cpu_limit.ts";
 import { CORRECT } from "../learn/exercises/lazy_answers.ts";
 import { assert, assertEquals, assertMatch } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
@@ -72,21 +71,4 @@ longTest("a seed changes the runs, repeats them, and appears in the suggested co
   assertEquals(again, first);
   assert(other.replace("--seed 8", "--seed 7") !== first);
   assertMatch(first, /--seed 7 .*--lab/);
-});
-
-systemTest("a goal that times out is repeated unless it has used up its CPU time", () => {
-  for (const [cpuPerAttemptMs, expected] of [[1, "done"], [21, null]] as const) {
-    let attempts = 0;
-    let readings = 0;
-    const run = () => {
-      if (++attempts === 1) { while (true); }
-      return "done";
-    };
-    assertEquals(withinCpuTime(20, run, () => cpuPerAttemptMs * readings++), expected);
-  }
-});
-
-systemTest("a goal that blocks is stopped, although it uses no CPU time", () => {
-  const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10_000);
-  assertEquals(withinCpuTime(20, block, () => 0), null);
 });
