@@ -103,7 +103,7 @@ function exportedValues(source: string): string[] {
 
 /** Returns the names that a module's examples import from this entry point. */
 function importedFrom(entry: string, source: string): string[] {
-  const text = source.replace(/^ \* ?/gm, "");
+  const text = source.replace(/^ +\* ?/gm, "");
   return [...text.matchAll(/^import \{([^}]*)\} from "([^"]*)";$/gm)]
     .filter(([, , from]) => from === entry)
     .flatMap(([, list]) => list!.split(",").map((name) => name.trim()));

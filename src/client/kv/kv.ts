@@ -28,56 +28,176 @@ const USE_CONDITIONS = `the conditions are ${CONDITIONS.join(", ")}`;
  *
  * `put`, `delete` and `grant` return `not_chosen` for an option that they do not know. An `undefined` option counts as
  * absent, but is refused if it is a condition or the `ttlMs` of a grant. A lease that never expires takes `grant({})`.
+ *
+ * In the examples, `client` is an open {@link PaxosClient}, and its cluster is empty.
  */
 export interface KvClient {
-  /** Writes a key. Without `ttlMs`, `lease` or `keepLease`, it no longer expires. */
+  /**
+   * Writes a key. Without `ttlMs`, `lease` or `keepLease`, it no longer expires.
+   *
+   * ```ts
+   * const claim = (user: string) => client.kv.put("seat/1", user, { ifExists: false, ttlMs: 60_000 });
+   * console.log((await claim("ann")).outcome); // chosen
+   * console.log((await claim("bob")).outcome); // not_chosen
+   * ```
+   *
+   * @throws {TypeError} If `ttlMs` is combined with `lease` or `keepLease`.
+   */
   put(key: string, value: string | Uint8Array, options?: Kv.KvPutOptions): Promise<Kv.KvWriteOutcome>;
-  /** Reads a key. `entry` is `null` if it does not exist. */
+  /**
+   * Reads a key. `entry` is `null` if it does not exist.
+   *
+   * ```ts
+   * await client.kv.put("color", "red");
+   * const found = await client.kv.get("color");
+   * if (found.outcome !== "value") throw new Error(found.reason);
+   * console.log(found.entry?.text); // red
+   * ```
+   */
   get(
     key: string,
     options?: Kv.KvReadOptions,
   ): Promise<Kv.KvReadOutcome<Kv.KvListing & { readonly entry: Kv.KvEntry | null }>>;
   /**
    * Reads the keys that begin with the prefix. Up to 2 MB, or 500 kB with `limit`, that is one linearizable read. More
-   * are read as by `pages`, and then reflect at least the instances before `nodeInstanceNumber`. The default timeout
-   * counts for each page.
+   * are read as by {@link KvClient.pages}, and then reflect at least the instances before `nodeInstanceNumber`. The
+   * default timeout counts for each page.
+   *
+   * ```ts
+   * for (const key of ["app/b", "app/a", "other"]) await client.kv.put(key, "1");
+   * const found = await client.kv.list("app/");
+   * if (found.outcome === "value") console.log(found.entries.map(({ key }) => key)); // [ "app/a", "app/b" ]
+   * ```
    */
   list(prefix?: string, options?: Kv.KvListOptions): Promise<Kv.KvReadOutcome<Kv.KvPage>>;
   /**
    * Reads the keys that begin with the prefix in pages of about 500 kB, each a linearizable read with its own timeout.
    * A key that exists throughout appears exactly once, but two pages may show different sides of a transaction. A
    * failure is yielded last.
+   *
+   * ```ts
+   * for (const key of ["app/b", "app/a", "other"]) await client.kv.put(key, "1");
+   * for await (const page of client.kv.pages("app/", { keysOnly: true })) {
+   *   if (page.outcome !== "value") throw new Error(page.reason);
+   *   console.log(page.entries.length, page.more); // 2 false
+   * }
+   * ```
    */
   pages(prefix?: string, options?: Kv.KvListOptions): AsyncGenerator<Kv.KvReadOutcome<Kv.KvPage>, void, void>;
   /**
    * Deletes a key or a prefix. It also succeeds if there is nothing to delete, unless `ifExists` is set. The empty
    * prefix deletes every key.
+   *
+   * ```ts
+   * await client.kv.put("cache/a", "1");
+   * console.log((await client.kv.delete("cache/", { prefix: true })).outcome); // chosen
+   * console.log((await client.kv.delete("cache/a", { ifExists: true })).outcome); // not_chosen
+   * ```
    */
   delete(key: string, options?: Kv.KvDeleteOptions): Promise<Kv.KvWriteOutcome>;
-  /** Runs the steps in order: all of them or none, at most once. */
+  /**
+   * Runs the steps in order: all of them or none, at most once.
+   *
+   * ```ts
+   * await client.kv.put("todo/1", "sweep");
+   * const moved = await client.kv.txn([
+   *   { op: "delete", key: "todo/1", ifValue: "sweep" },
+   *   { op: "set", key: "done/1", value: "sweep" },
+   * ]);
+   * console.log(moved.outcome); // chosen
+   * ```
+   */
   txn(steps: readonly Kv.KvStep[], options?: CallOptions): Promise<Kv.KvWriteOutcome>;
   /**
    * Yields every transaction above the revision `from`, in order; for 0, first the keys that exist. To resume, pass the
-   * last `revision`. Throws a `WatchGapError` if the history does not reach back that far. Needs protocol version 4,
-   * and a store whose subclass does not override `read`.
+   * last `revision`. Needs protocol version 4, and a store whose subclass does not override `read`.
+   *
+   * ```ts
+   * const listed = await client.kv.list("app/");
+   * if (listed.outcome !== "value") throw new Error(listed.reason);
+   * await client.kv.put("app/color", "red");
+   * for await (const { written } of client.kv.watch("app/", { prefix: true, from: listed.resumeRevision })) {
+   *   console.log(written[0]?.key); // app/color
+   *   break;
+   * }
+   * ```
+   *
+   * @throws {WatchGapError} If the history does not reach back to `from`.
+   * @throws {RangeError} If `from` is not a whole number from 0.
    */
   watch(key: string, options: Kv.KvWatchOptions & { readonly from: number }): AsyncGenerator<Kv.KvUpdate, void, void>;
   /**
    * Yields the current state, and then the state after each transaction. After a gap, or if the loop falls a second
-   * behind, it skips to the latest state. Throws a `WatchRefusedError` if no node allows it, or after `maxOutageMs`.
+   * behind, it skips to the latest state.
+   *
+   * ```ts
+   * await client.kv.put("app/color", "red");
+   * for await (const { entries } of client.kv.watch("app/", { prefix: true })) {
+   *   console.log(entries.map(({ key, text }) => `${key}=${text}`)); // [ "app/color=red" ]
+   *   break;
+   * }
+   * ```
+   *
+   * @throws {WatchRefusedError} If no node allows the watch, or after `maxOutageMs` without a quorum.
    */
   watch(key: string, options?: Kv.KvWatchOptions): AsyncGenerator<Kv.KvChange, void, void>;
-  /** Creates a lease for keys to share. The outcome has its ID as `lease`. */
+  /**
+   * Creates a lease for keys to share. The outcome has its ID as `lease`.
+   *
+   * ```ts
+   * const granted = await client.kv.grant({ ttlMs: 60_000 });
+   * if (granted.outcome !== "chosen") throw new Error(granted.reason);
+   * console.log((await client.kv.put("workers/1", "idle", { lease: granted.lease! })).outcome); // chosen
+   * ```
+   *
+   * The client does not renew it: call {@link KvClient.renew} in time.
+   */
   grant(settings: KeyLeaseOptions, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
-  /** Restarts a lease's lifetime, which counts from before this call. `failure` is `no_lease` if it has ended. */
+  /**
+   * Restarts a lease's lifetime, which counts from before this call. `failure` is `no_lease` if it has ended.
+   *
+   * ```ts
+   * const written = await client.kv.put("workers/1", "idle", { ttlMs: 60_000 });
+   * if (written.outcome !== "chosen") throw new Error(written.reason);
+   * console.log((await client.kv.renew(written.lease!)).outcome); // chosen
+   * ```
+   */
   renew(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
-  /** Ends a lease, which deletes its keys. */
+  /**
+   * Ends a lease, which deletes its keys.
+   *
+   * ```ts
+   * const written = await client.kv.put("workers/1", "idle", { ttlMs: 60_000 });
+   * if (written.outcome !== "chosen") throw new Error(written.reason);
+   * await client.kv.revoke(written.lease!);
+   * const found = await client.kv.get("workers/1");
+   * if (found.outcome === "value") console.log(found.entry); // null
+   * ```
+   */
   revoke(lease: string, options?: CallOptions): Promise<Kv.KvWriteOutcome>;
-  /** Reads all leases, or only the given one. Above 2 MB they are read in pages, or refused with `atomic`. */
+  /**
+   * Reads all leases, or only the given one. Above 2 MB they are read in pages, or refused with `atomic`.
+   *
+   * ```ts
+   * await client.kv.put("workers/1", "idle", { ttlMs: 60_000 });
+   * const found = await client.kv.leases({ details: true });
+   * if (found.outcome === "value") console.log(found.leases[0]?.keys); // [ "workers/1" ]
+   * ```
+   */
   leases(
     options?: Kv.KvLeaseOptions & { readonly lease?: string; readonly atomic?: boolean },
   ): Promise<Kv.KvReadOutcome<Kv.KvLeases>>;
-  /** Reads the leases by ID, as `pages` reads keys. */
+  /**
+   * Reads the leases by ID, as {@link KvClient.pages} reads keys.
+   *
+   * ```ts
+   * await client.kv.grant({ ttlMs: 60_000 });
+   * for await (const page of client.kv.leasePages()) {
+   *   if (page.outcome !== "value") throw new Error(page.reason);
+   *   console.log(page.leases.map(({ ttlMs }) => ttlMs)); // [ 60000 ]
+   * }
+   * ```
+   */
   leasePages(
     options?: Kv.KvLeasePageOptions,
   ): AsyncGenerator<Kv.KvReadOutcome<Kv.KvLeases & { readonly more: boolean }>, void, void>;
