@@ -50,6 +50,9 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "commands": ["tests/cli/commands_page.ts", "The command reference", [
       "--allow-write=src/docs/reference/commands.md",
     ]],
+    "findings": ["tests/cli/findings_page.ts", "The table of findings", [
+      "--allow-write=src/docs/reference/findings.md",
+    ]],
     "pictures": ["tests/pictures/make.ts", "The pictures in the documents"],
     "pin": ["tests/sim/bugs/pin.ts", "New seeds for the planted bugs whose pins no longer hold"],
     "record": ["tests/promises/record.ts", "A recording of a release, for the compatibility tests"],

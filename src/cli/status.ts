@@ -126,6 +126,6 @@ function cells(answer: Answer, isTerminal: boolean): string[] {
 }
 
 /** These findings leave the cluster healthy, so no advice follows at the end. */
-function isAboutSpace({ kind }: Finding): boolean {
+export function isAboutSpace({ kind }: Finding): boolean {
   return kind === "full_store" || kind === "low_capacity" || kind === "shortage";
 }

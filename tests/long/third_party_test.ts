@@ -120,7 +120,10 @@ systemTest("promtool accepts the metrics, and each documented alert fires on its
   const fires = (alert: string, at: string, labels: Readonly<Record<string, string>> | null) => ({
     eval_time: at,
     alertname: alert,
-    exp_alerts: labels === null ? [] : [{ exp_labels: labels }],
+    exp_alerts: labels === null ? [] : [{
+      exp_labels: labels,
+      exp_annotations: labels.code ? { description: `Look up ${labels.code} in src/docs/reference/findings.md` } : {},
+    }],
   });
   const tests = promtool.write(
     "tests.yml",

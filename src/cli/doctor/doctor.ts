@@ -1,3 +1,5 @@
+import { descriptionOf } from "../../node/protocol/diagnostic.ts";
+import { FINDINGS_PAGE } from "./catalog.ts";
 import { PaxosClient } from "../../client/client.ts";
 import { parseAddress, resolveAddress } from "../../system/net/addresses.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
@@ -16,6 +18,7 @@ import { type Command, command, CONFIG, EXIT, QUIET } from "../shared/command.ts
 import { colours, escapeForTerminal } from "../../system/platform/escape.ts";
 import {
   absentMembers,
+  codeOf,
   commandLine,
   findingsOf,
   type Notice,
@@ -83,7 +86,7 @@ export const doctor: Command = command({
       ...mayWrite ? directoryFindings(stateDir) : [],
       ...findingsOf(reports, options, diagnose),
       ...blocked,
-    ].map((finding) => ({ ...finding, next: asTyped(finding.next) }));
+    ];
     const notices = [
       ...blockedHere.filter(({ node }) => !probes.some(({ name }) => name === node)),
       ...noticesOf(reports),
@@ -94,11 +97,13 @@ export const doctor: Command = command({
         // too.
         return isLocked ? [] : leftoversOf(name, statePath(stateDir, configuration.cluster, name), status !== null);
       }),
-    ].map((notice) => ({ ...notice, next: asTyped(notice.next) }));
+    ];
     for (const warning of secretWarnings(secretFile)) terminal.note(escapeForTerminal(asTyped(`warning: ${warning}`)));
     const isHealthy = findings.length === 0;
     if (given.json) {
-      terminal.print(JSON.stringify({ healthy: isHealthy, findings, ...(notices.length > 0 && { notices }) }));
+      const typed = (all: readonly Notice[]) => all.map((one) => ({ ...one, next: asTyped(one.next) }));
+      const more = notices.length > 0 && { notices: typed(notices) };
+      terminal.print(JSON.stringify({ healthy: isHealthy, findings: typed(findings), ...more }));
       return isHealthy ? EXIT.done : EXIT.no;
     }
     const colour = colours(terminal.isInteractive, terminal.env("NO_COLOR"));
@@ -107,9 +112,11 @@ export const doctor: Command = command({
     // Without this warning, a report on the default cluster could be mistaken for one on the user's cluster.
     const missing = missingConfiguration(reports, configuration);
     if (missing !== null) print(missing, colour.red);
-    for (const one of [...findings, ...notices.map((notice) => ({ ...notice, kind: "notice" }))]) {
-      print(`${one.kind.replaceAll("_", " ")}: ${one.text}`, one.kind === "notice" ? undefined : colour.red);
-      print(`  next: ${one.next}`);
+    for (const one of [...findings, ...notices]) {
+      const isNotice = notices.includes(one);
+      const [heading, ...details] = findingLines(one, isNotice);
+      print(heading, isNotice ? undefined : colour.red);
+      for (const line of details) print(line);
     }
     const absent = absentMembers(reports, diagnose);
     const members = membersOf(reports);
@@ -129,6 +136,16 @@ export const doctor: Command = command({
     if (isHealthy && !needsAttention) print("nothing is wrong, as far as can be seen from here", colour.green);
     return isHealthy ? EXIT.done : EXIT.no;
   }));
+
+/** Returns what is wrong, what to do, and where to look it up. */
+export function findingLines(finding: Notice, isNotice: boolean): [heading: string, ...details: string[]] {
+  const label = isNotice ? "notice" : finding.kind === "other" ? codeOf(finding) : finding.kind;
+  return [
+    `${label.replaceAll("_", " ")}: ${descriptionOf(finding)}`,
+    `  next: ${asTyped(finding.next)}`,
+    `  code: ${codeOf(finding)} (see ${FINDINGS_PAGE})`,
+  ];
+}
 
 /** Probes an unresponsive node with other requests, and inspects its local files. */
 async function probeNode(

@@ -1,0 +1,405 @@
+// The rows of the manual's table of findings, in Markdown. They are keyed by the types that the codes have at their
+// origins, so a code without a row does not compile. After a change, run `deno task generate findings`.
+import type { Notice } from "../../client/diagnosis/findings.ts";
+import type { DiagnosticCode, ShortageCode } from "../../node/protocol/diagnostic.ts";
+import type { ServiceCode } from "../../server/http/findings.ts";
+
+/** The generated page, relative to the root of the repository. */
+export const FINDINGS_PAGE = "src/docs/reference/findings.md";
+
+/** A probe that answers 503, a command that exits with code 1, or an alert on the metric `paxos_findings`. */
+type Check = "/readyz" | "/healthz" | "doctor" | "status" | "PaxosTrouble" | "PaxosShortage" | "PaxosCredentials";
+
+interface Row {
+  readonly meaning: string;
+  readonly fails: readonly Check[];
+  readonly next: string;
+}
+
+/** The kinds that only group shortages. Such a finding always has a `code`. */
+type Group = "shortage" | "low_capacity";
+
+export type FindingCode = DiagnosticCode | ShortageCode | ServiceCode | Exclude<Notice["kind"], Group>;
+
+const WARNING: readonly Check[] = ["doctor", "PaxosShortage"];
+const PROBLEM: readonly Check[] = ["doctor", "status", "PaxosTrouble"];
+const UNHEALTHY: readonly Check[] = ["/healthz", ...PROBLEM];
+const NOT_READY: readonly Check[] = ["/readyz", ...UNHEALTHY];
+
+export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
+  agreement_broken: {
+    meaning: "Two nodes have different values at the same instance.",
+    fails: ["doctor", "status"],
+    next: "Unless replicas have diverged, stop all nodes, keep their state files, and report the bug.",
+  },
+  blocked_tcp: {
+    meaning: "A node answers, but [not over TCP](hosts.md#blocked-tcp). It is only a notice if just `doctor`'s host " +
+      "is affected, and still gets the node's status.",
+    fails: ["doctor"],
+    next: "Allow TCP to the node's port.",
+  },
+  call_suspended: {
+    meaning: "A command or query keeps exceeding its [time limit](machines.md#the-time-limit).",
+    fails: WARNING,
+    next: "Check it for an endless loop, or raise `timeLimitMs`.",
+  },
+  cannot_hold_quota: {
+    meaning: "The node saves all keys at every commit, which is too slow for a store with a quota.",
+    fails: UNHEALTHY,
+    next: "Run it as the finding says.",
+  },
+  clock_jump: {
+    meaning: "The wall clock jumped by a second or more within the last ten minutes.",
+    fails: UNHEALTHY,
+    next: "Find out what sets the host's clock.",
+  },
+  credentials: {
+    meaning: "A [token file or certificate](monitoring.md#tokens-and-certificates) is unusable, or a certificate " +
+      "expires soon. `status` and `doctor` also report nodes whose tokens differ.",
+    fails: ["PaxosCredentials"],
+    next: "Correct or renew the file on every node.",
+  },
+  cut_connection: {
+    meaning: "Two running nodes do not reach each other.",
+    fails: ["doctor", "status"],
+    next: "Check the firewalls and routes between them.",
+  },
+  damaged_state: {
+    meaning: "A local node is not running, and its state is damaged.",
+    fails: ["doctor", "status"],
+    next: "[Repair the node](../guides/recovery.md#repair-a-node).",
+  },
+  diverged: {
+    meaning: "No majority of the members shares a state, as when two of two members differ.",
+    fails: NOT_READY,
+    next: "Choose the state to keep, and [recover](../guides/recovery.md#diverged-replicas).",
+  },
+  duplicate_node: {
+    meaning: "A copy of a node's state file runs beside the original. The probes fail on the copy.",
+    fails: NOT_READY,
+    next: "Stop the copy.",
+  },
+  full_disk: {
+    meaning: "The disk of the local state directory is full.",
+    fails: ["doctor"],
+    next: "Free some space.",
+  },
+  full_keys: {
+    meaning: "The store has 90 % of the maximum number of keys.",
+    fails: WARNING,
+    next: "Delete keys, or combine small values.",
+  },
+  full_leases: {
+    meaning: "The table of key leases is 80 % full.",
+    fails: WARNING,
+    next: "Revoke unused leases, or let keys share one.",
+  },
+  full_store: {
+    meaning: "The store has reached 90 % of its quota.",
+    fails: WARNING,
+    next: "Delete keys, or [raise the quota](../guides/operations.md#set-the-quota).",
+  },
+  hangs: {
+    meaning: "A local node's process is running, but does not respond.",
+    fails: ["doctor", "status"],
+    next: "If that lasts, look at its log and its disk, then restart it.",
+  },
+  kept_state: {
+    meaning: "The node had keys that the others contradict, and has [kept its former " +
+      "state](recovery.md#kept-states).",
+    fails: PROBLEM,
+    next: "Recover from that state if you need it, then delete its directory.",
+  },
+  lasting_locks: {
+    meaning: "An absent node has Consul sessions without a TTL, whose locks stay held.",
+    fails: [],
+    next: "End those of dead clients with `paxos lease revoke`.",
+  },
+  lookup_failed: {
+    meaning: "A peer's host name does not resolve.",
+    fails: PROBLEM,
+    next: "Correct the name or its DNS record.",
+  },
+  low_disk: {
+    meaning: "The disk is [too small](../guides/deploy.md#size-a-node) for the quota. It is only a notice while the " +
+      "store is still small.",
+    fails: WARNING,
+    next: "Free disk space, or lower the quota.",
+  },
+  low_heap: {
+    meaning: "The heap limit is [too low](../guides/deploy.md#size-a-node) for the quota. It is only a notice while " +
+      "the store is still small.",
+    fails: WARNING,
+    next: "Raise the heap limit, or lower the quota.",
+  },
+  low_memory: {
+    meaning: "The host has [too little memory](../guides/deploy.md#size-a-node) for the quota. It is only a notice " +
+      "while the store is still small.",
+    fails: WARNING,
+    next: "Add memory, or lower the quota.",
+  },
+  majority_lost: {
+    meaning: "So many members have lost their state that no quorum can form again.",
+    fails: ["/readyz", "/healthz", "doctor", "status"],
+    next: "Start them with their original volumes, or [recover](../guides/recovery.md).",
+  },
+  majority_unknown: {
+    meaning: "Replicas differ, and a member whose state is unknown could complete a majority.",
+    fails: UNHEALTHY,
+    next: "Keep all state files, start the missing members, make one write, and look again.",
+  },
+  newer_copy: {
+    meaning: "A recovery may have lost writes: an old node's state file goes beyond the recovered instance.",
+    fails: PROBLEM,
+    next: "Keep that file and its `.log` directory, or stop all nodes and recover on its host.",
+  },
+  no_quorum: {
+    meaning: "The node reaches no majority of voting members. `status` and `doctor` report the cause instead.",
+    fails: ["/readyz", "/healthz", "doctor", "status"],
+    next: "Start or reconnect the members.",
+  },
+  no_room: {
+    meaning: "No majority of the hosts has [room for the store to grow](hosts.md#when-room-runs-out).",
+    fails: WARNING,
+    next: "Delete keys, or give the named hosts what they lack.",
+  },
+  not_a_member: {
+    meaning: "The node was removed or replaced, or was never a member.",
+    fails: NOT_READY,
+    next: "To make it a member, start it with `--join`.",
+  },
+  not_running: {
+    meaning: "A local node is not running.",
+    fails: ["doctor", "status"],
+    next: "Start it with the command that `doctor` prints.",
+  },
+  one_way_connection: {
+    meaning: "Messages between two nodes arrive in only one direction.",
+    fails: ["doctor", "status"],
+    next: "Check the firewalls and routes between them.",
+  },
+  other: {
+    meaning: "In the metric and in `findings` of `/status`, a problem whose code is in `detail`. Nodes up to 0.6 " +
+      "give no detail.",
+    fails: UNHEALTHY,
+    next: "Look up the `detail`, whose row also says which checks fail, or run `paxos doctor`.",
+  },
+  other_configuration: {
+    meaning: "Nodes or clients disagree on the cluster name, initial members, addresses, mode or lease length.",
+    fails: PROBLEM,
+    next: "Make the configurations agree, and restart the node.",
+  },
+  other_machine: {
+    meaning: "The node cannot join, because it lacks the cluster's state machine or its version.",
+    fails: NOT_READY,
+    next: "Start it with the same `--node` file as the others.",
+  },
+  other_machine_code: {
+    meaning: "Nodes have different code for one version of the state machine. A node with other commands or " +
+      "collections is also kept out of decisions.",
+    fails: UNHEALTHY,
+    next: "Start all with the same file, and make each change in a new version.",
+  },
+  out_of_connections: {
+    meaning: "HTTP clients need more connections than the node [shares out](tokens.md#share-a-node).",
+    fails: WARNING,
+    next: "Look for a leak in the application, or raise the open-file limit.",
+  },
+  out_of_download_bytes: {
+    meaning: "HTTP clients are downloading too many large bodies at once.",
+    fails: WARNING,
+    next: "Look for a slow or frozen client, or spread the clients over more nodes.",
+  },
+  out_of_event_readers: {
+    meaning: "Too many clients are reading `/events`.",
+    fails: WARNING,
+    next: "Look for a leak in the application, or spread the clients over more nodes.",
+  },
+  out_of_histories: {
+    meaning: "HTTP clients are reading too many histories at once.",
+    fails: WARNING,
+    next: "Look for a leak in the application, or spread the clients over more nodes.",
+  },
+  out_of_lists: {
+    meaning: "HTTP clients are reading too many large lists at once.",
+    fails: WARNING,
+    next: "Look for a slow or frozen client, or spread the clients over more nodes.",
+  },
+  out_of_polls: {
+    meaning: "HTTP clients need more long polls than the node [shares out](tokens.md#share-a-node).",
+    fails: WARNING,
+    next: "Look for a leak in the application, or spread the clients over more nodes.",
+  },
+  out_of_queue: {
+    meaning: "Too many updates are waiting: the node is [overloaded](limits.md#overload).",
+    fails: WARNING,
+    next: "Find out who writes so much, or what slows the disks and links.",
+  },
+  out_of_reads: {
+    meaning: "Too many reads are waiting.",
+    fails: WARNING,
+    next: "Find out who reads so much, or spread the clients over more nodes.",
+  },
+  out_of_redacted_event_readers: {
+    meaning: "Too many clients that may not see values are reading `/events`.",
+    fails: WARNING,
+    next: "Look for a leak in the application, or spread the clients over more nodes.",
+  },
+  out_of_requests: {
+    meaning: "HTTP clients need more concurrent requests than the node [shares out](tokens.md#share-a-node).",
+    fails: WARNING,
+    next: "Look for a leak in the application, or spread the clients over more nodes.",
+  },
+  out_of_results: {
+    meaning: "There is no room for the long results of commands.",
+    fails: WARNING,
+    next: "Let commands return less, or reuse clients.",
+  },
+  out_of_sessions: {
+    meaning: "All client sessions are in use.",
+    fails: WARNING,
+    next: "Find the program that opens a client for each write, and let it reuse one.",
+  },
+  out_of_tcp_connections: {
+    meaning: "The node has no open files left for clients' TCP connections.",
+    fails: WARNING,
+    next: "Look for a leak of clients, or raise the open-file limit.",
+  },
+  out_of_upload_bytes: {
+    meaning: "HTTP clients are uploading too many large bodies at once.",
+    fails: WARNING,
+    next: "Look for a slow or frozen client, or spread the clients over more nodes.",
+  },
+  out_of_watchers: {
+    meaning: "The node has too many watchers.",
+    fails: WARNING,
+    next: "Look for a leak in the application, or spread the clients over more nodes.",
+  },
+  out_of_writes: {
+    meaning: "HTTP clients need more concurrent writes than the node [shares out](tokens.md#share-a-node).",
+    fails: WARNING,
+    next: "Find out who writes so much, or what slows the cluster.",
+  },
+  outdated_release: {
+    meaning: "The node cannot join, because its release is too old for the cluster's protocol version.",
+    fails: NOT_READY,
+    next: "Stop it, and [upgrade](compatibility.md#upgrade) it.",
+  },
+  outvoted: {
+    meaning: "The node's state differs from a majority's, so it neither votes nor serves clients.",
+    fails: NOT_READY,
+    next: "[Move its state file away](../guides/recovery.md#diverged-replicas) while it is stopped.",
+  },
+  port_in_use: {
+    meaning: "Another program, or a node with another secret, uses a local node's address.",
+    fails: ["doctor", "status"],
+    next: "Find the program with `ss -lunp`, or correct `secretFile`.",
+  },
+  proposals_exhausted: {
+    meaning: "The node cannot propose, because it has seen the highest possible proposal number.",
+    fails: UNHEALTHY,
+    next: "Find the peer that sent it. No correct node does.",
+  },
+  replaced_cluster: {
+    meaning: "A peer has started with a state file from before a recovery.",
+    fails: PROBLEM,
+    next: "Stop it, rename that file, and start it again.",
+  },
+  restoring: {
+    meaning: "A restore of the state machine is unfinished, so its calls are refused.",
+    fails: PROBLEM,
+    next: "Wait, or run `paxos restore` again.",
+  },
+  separate_clusters: {
+    meaning: "The nodes form several clusters with the same name.",
+    fails: PROBLEM,
+    next: "Keep all state files until you know which cluster has your data, and follow `doctor`.",
+  },
+  slow_disk: {
+    meaning: "A save was [slow](monitoring.md#slow-disks) within the last minute.",
+    fails: UNHEALTHY,
+    next: "Find out what else uses the disk.",
+  },
+  stalled: {
+    meaning: "The node reaches a quorum, but its updates are [not decided](http.md#monitoring).",
+    fails: NOT_READY,
+    next: "Check the members' disks, and that large packets and TCP pass between them.",
+  },
+  stood_still: {
+    meaning: "The process was paused or blocked for two seconds or more within the last minute.",
+    fails: UNHEALTHY,
+    next: "Find out what keeps the host or the application busy. If a state machine's call is named, make it " +
+      "faster.",
+  },
+  stopped: {
+    meaning: "A signal has stopped a local node's process.",
+    fails: ["doctor", "status"],
+    next: "Continue it with `kill -CONT`.",
+  },
+  token_bytes: {
+    meaning: "A token has reached [its limit](../guides/applications.md#limit-an-application) on stored bytes.",
+    fails: WARNING,
+    next: "Delete some of its keys, or raise the limit.",
+  },
+  token_leases: {
+    meaning: "A token has reached [its limit](../guides/applications.md#limit-an-application) on leases.",
+    fails: WARNING,
+    next: "Revoke its leases, or raise the limit.",
+  },
+  token_reserve: {
+    meaning: "A token has used its part of the [reserve for locks](tokens.md#the-reserve-for-locks).",
+    fails: WARNING,
+    next: "Delete keys, or revoke the leases that it has leaked.",
+  },
+  unreachable: {
+    meaning: "A node does not answer.",
+    fails: ["doctor", "status"],
+    next: "Run `paxos doctor` on that node's host.",
+  },
+  unusable_secret: {
+    meaning: "The secret file can no longer be used, so the node keeps its previous secrets.",
+    fails: UNHEALTHY,
+    next: "Correct the file before you restart the node.",
+  },
+  unused_segments: {
+    meaning: "A local directory holds the keys of an earlier state file.",
+    fails: [],
+    next: "Delete it, unless you still want to recover from that file.",
+  },
+  unwritable_directory: {
+    meaning: "The local state directory cannot be written, or a state in it cannot be read.",
+    fails: ["doctor"],
+    next: "Check its owner and permissions.",
+  },
+  upgrade_failed: {
+    meaning: "The state machine's migration to its next version has failed. The node's log says why.",
+    fails: UNHEALTHY,
+    next: "Go back to the old file on all nodes, then bring in a corrected one.",
+  },
+  volatile_state: {
+    meaning: "The state is on tmpfs, ramfs or overlayfs, and will not last. It is reported on Linux, and not under " +
+      "`--dev`.",
+    fails: [],
+    next: "Stop the node, move its state to a persistent disk, and set `stateDir`.",
+  },
+  waiting: {
+    meaning: "The node is starting, has no vote yet, or is receiving the store.",
+    fails: NOT_READY,
+    next: "Start the other members, and wait.",
+  },
+  waits_for_all: {
+    meaning: "The bootstrap waits for a missing member, because `waitForAll` is set.",
+    fails: NOT_READY,
+    next: "Start every initial member.",
+  },
+  write_refused: {
+    meaning: "A write did not fit, although none of the store's limits is near.",
+    fails: [],
+    next: "Delete keys, or raise the quota.",
+  },
+  wrong_secret: {
+    meaning: "A peer or this client has another secret, or none.",
+    fails: PROBLEM,
+    next: "Give all nodes and clients the same secret.",
+  },
+};
