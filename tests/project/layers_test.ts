@@ -5,17 +5,12 @@ import { type Files, layerOf, misordered, PURE, violations, warnings } from "./l
 
 /** Long files that are accepted as they are. Split a new one, or add it here if it has only one job. */
 const ONE_JOB = [
-  ...[
-    "mod.ts",
-    "client/client.ts",
-    "node/flow/flow_control.ts",
-    "node/flow/link.ts",
-    "node/replica/parts.ts",
-    "node/replica/membership/voter.ts",
-    "node/state/chain_state.ts",
-    "node/strategies/stable_leader.ts",
-  ],
-  ...["sim/storms/liveness.ts", "sim/storms/storm.ts", "sim/world/host.ts", "sim/world/world.ts"],
+  "client/jobs/job.ts",
+  "node/state/chain_state.ts",
+  "server/host/server.ts",
+  "sim/storms/liveness.ts",
+  "sim/world/host.ts",
+  "sim/world/world.ts",
 ];
 
 function planted(path: string, source: string): Files {
@@ -205,8 +200,8 @@ Deno.test("the layer check rejects a second any and an oversized core, and warns
     2,
   );
   assertEquals(violations(planted("src/cli/a.ts", "x;\n".repeat(301))), []);
-  assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(300))), []);
-  assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(301))).length, 1);
+  assertEquals(warnings(planted("src/cli/a.ts", "// x\n\nx;\n".repeat(250))), []);
+  assertEquals(warnings(planted("src/cli/a.ts", "x;\n".repeat(251))).length, 1);
   assertEquals(violations(planted("src/paxos/instance/a.ts", "// x\n\nx;\n".repeat(90))), []);
   assertEquals(violations(planted("src/paxos/instance/a.ts", "x;\n".repeat(251))).length, 1);
 });
