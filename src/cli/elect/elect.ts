@@ -192,8 +192,7 @@ function withDataWarning(calls: ValueCalls, own: string, log: Log, warning: Warn
     async get(options) {
       const found = await calls.get(options);
       const value = found.outcome === "value" ? found.value : null;
-      // The refusal has no code of its own, and released nodes send this text.
-      if (!hasWarned && found.outcome === "refused" && found.reason.includes("the value is binary")) {
+      if (!hasWarned && found.outcome === "refused" && found.code === "binary_value") {
         hasWarned = true;
         log("warning: the key holds a binary value, so elect waits until it is deleted: choose another --key", true);
       }

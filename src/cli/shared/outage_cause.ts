@@ -8,7 +8,6 @@ const REQUEST_TIMEOUT_MS = 1000;
 /**
  * Matches a node's refusal of a request for another cluster. It has no error code, but every release uses this wording.
  */
-const OTHER_CLUSTER_REFUSAL = /^node \S+ belongs to cluster /;
 
 /**
  * Returns the cause of an outage, or `null` if none is found. Call it while no quorum answers. A running client adapts
@@ -30,7 +29,7 @@ export async function outageCause(
     nodes.map((node) => client.get({ node, key: "-", local: true, timeoutMs: REQUEST_TIMEOUT_MS })),
   );
   const refusals = reads.flatMap((read) =>
-    read.outcome === "refused" && OTHER_CLUSTER_REFUSAL.test(read.reason) ? [read.reason] : []
+    read.outcome === "refused" && read.code === "other_cluster_name" ? [read.reason] : []
   );
   const nodesWithOtherSecret = nodes.filter((node) => client.objectionOf(node)?.kind === "wrong_secret");
   const authFailure = nodesWithOtherSecret.length > 0 ? client.objectionOf(nodesWithOtherSecret[0]!) : null;

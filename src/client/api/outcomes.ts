@@ -45,6 +45,8 @@ export type ProposeOutcome =
     readonly unsupported?: true;
     /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
     readonly denied?: true;
+    /** @internal */
+    readonly code?: OutcomeCode;
     /** The index of the step that made a transaction fail. */
     readonly failedStep?: number;
     /** Why that step failed. */
@@ -64,6 +66,13 @@ export type ProposeOutcome =
     /** The node that answered; `null` if none did. */
     readonly node: string | null;
   };
+
+/**
+ * The codes of refusals on which the command line and the HTTP routes act.
+ *
+ * @internal
+ */
+export type OutcomeCode = "machine_key" | "binary_value" | "other_cluster_name";
 
 /** The outcome of `update`: that of its last proposal, with the new value if it was chosen. */
 export type UpdateOutcome =
@@ -96,6 +105,8 @@ export type GetOutcome =
     readonly unsupported?: true;
     /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
     readonly denied?: true;
+    /** @internal */
+    readonly code?: OutcomeCode;
   }
   /** No node has answered in time. */
   | {

@@ -1,4 +1,5 @@
 // Reads and sets the limit on the size of the store.
+import { isMalformedRequest } from "../../node/protocol/legacy_wording.ts";
 import { MAX_QUOTA_BYTES, MIN_QUOTA_BYTES } from "../../node/state/limits.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { noAnswer, refusedRead } from "../transport/answers.ts";
@@ -48,6 +49,6 @@ export async function setQuota(router: Router, bytes: number, options: CallOptio
   const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const outcome = await proposeUpdate(router, null, { timeoutMs, ...(node !== undefined && { node }) }, [], bytes);
   // Nodes before 0.4 refuse the request as malformed.
-  const isOld = outcome.outcome === "not_chosen" && /^the datagram\b/.test(outcome.reason);
+  const isOld = outcome.outcome === "not_chosen" && isMalformedRequest(outcome.reason);
   return isOld ? { ...outcome, reason: OLD_NODE, cause: "refused", unsupported: true } : outcome;
 }

@@ -1,4 +1,5 @@
 // Reads key leases, in pages if there are many.
+import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { LeasesRequest, LeasesResult } from "../../node/protocol/requests.ts";
 import { compareKeys } from "../../node/state/store/key_order.ts";
 import { refusedRead } from "../transport/answers.ts";
@@ -76,7 +77,7 @@ export class LeaseLists {
         return { ...found, leases };
       }
       // If `maxKeys` is refused as unknown, a cluster of 0.3 has replaced this one. Fall back to scanning the keys.
-      if (!found.reason.includes(".maxKeys is unknown")) return found;
+      if (unknownFieldIn(found.reason) !== "maxKeys") return found;
     }
     const found = await this.#ask(selection, options);
     return found.outcome === "value" ? await this.#withScannedKeys(found, maxKeys, options) : found;

@@ -1,4 +1,5 @@
 // Reads keys, in pages if there are many.
+import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { ClientResponse, LeasesResult, ListedResult } from "../../node/protocol/requests.ts";
 import { MAX_KEY_UNITS } from "../../node/state/limits.ts";
 import { MAX_LIST_BYTES, seekIn, type Selection, takeRows } from "../../node/state/store/listing.ts";
@@ -139,7 +140,7 @@ export class Lists {
       if (found.outcome === "unknown") return found;
       // Switch between paged and whole reads once: the store has got a quota since the last answer, or a cluster of 0.3
       // has replaced it.
-      if (isPartial && !hasSwitched && (isPaged ? /\.\w+ is unknown/.test(found.reason) : isTooLarge(found))) {
+      if (isPartial && !hasSwitched && (isPaged ? unknownFieldIn(found.reason) !== undefined : isTooLarge(found))) {
         [this.hasQuota, hasSwitched] = [!isPaged, true];
       } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {
         await pause(BUSY_MS);

@@ -1,5 +1,6 @@
 // Keeps a long-running client attached to the live cluster when members move, or when the cluster is recovered or
 // re-created.
+import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
@@ -55,7 +56,7 @@ export class ClusterTracker {
     if (!provesNothing) this.id ??= clusterId;
     if (result === "refused") {
       // Nodes of 0.1 and 0.2 do not know the field `clusterId`, and refuse the request as invalid.
-      const isUnknownKey = clusterId === undefined && response.reason.includes("clusterId");
+      const isUnknownKey = clusterId === undefined && unknownFieldIn(response.reason) === "clusterId";
       if (response.cause !== "other_cluster" && !isUnknownKey) return true;
     } else if (this.id === undefined || clusterId === this.id) return true;
     if (result === "status") return false;

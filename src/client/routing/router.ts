@@ -1,7 +1,7 @@
+import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
 import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
 import { resolveAddress } from "../../system/net/addresses.ts";
 import { lazySocket, openSocket } from "../../system/net/datagram_socket.ts";
-import { OVER_BUDGET } from "../../node/protocol/responses.ts";
 import { MessageSecurity } from "../../system/security/message_security.ts";
 import { randomClientName } from "../../system/security/secret.ts";
 import { SecretFile } from "../../system/security/secret_file.ts";
@@ -162,7 +162,7 @@ export class Router {
     while (true) {
       let isThrottled = false;
       const found = await this.ask(nodes, request, untilMs, (response) => {
-        if (response.result !== "refused" || response.reason !== OVER_BUDGET) return judge(response);
+        if (codeOfResponse(response) !== "over_budget") return judge(response);
         isThrottled = true;
         // Wait only briefly for the other nodes: they may be down, and this one will soon have budget again.
         return { ...judge(response), graceMs: 2 * BUDGET_MS };

@@ -1,10 +1,9 @@
 // Converts node responses and timeouts into client outcomes.
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../node/protocol/requests.ts";
 import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
-import { causeOfResult } from "../../node/protocol/legacy_wording.ts";
-import { ASK_OVER_TCP } from "../../node/wire/large_answers.ts";
+import { codeOfResponse, isKeyTooLong, legacyCauseOf } from "../../node/protocol/legacy_wording.ts";
 import { isDenial } from "./link.ts";
-import type { GetOutcome, ProposeOutcome, RefusalCause } from "../api/outcomes.ts";
+import type { GetOutcome, OutcomeCode, ProposeOutcome, RefusalCause } from "../api/outcomes.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
@@ -16,8 +15,6 @@ const MAX_ANSWER_MARGIN_MS = 100;
  */
 const THROWN_GRACE_MS = 200;
 
-/** Nodes before 0.4 refuse a long key as a malformed request. */
-const LONG_KEY = /^the datagram\S*\.key (must be a text of 0 to 200 |is invalid: .*, and 200 is the limit)/;
 const USE_SHORTER_KEY = "the key has more than 200 UTF-16 code units: use a shorter one, or upgrade all nodes";
 
 export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome> {
@@ -37,7 +34,7 @@ export function judgeProposed(response: ClientResponse): Verdict<ProposeOutcome>
     const refusedBy = instanceNumber !== null && { instanceNumber };
     const step = failedStep !== undefined && failure !== undefined && { failedStep, failure };
     const cause = causeOf(response) ?? "refused";
-    return { kind: "final", value: { outcome, reason, cause, ...refusedBy, ...step, node } };
+    return { kind: "final", value: { outcome, reason, cause, ...refusedBy, ...step, ...detailOf(response), node } };
   }
   return { kind: "inconclusive", value: { outcome: "unknown", reason: text ?? "the node does not know", node } };
 }
@@ -48,35 +45,41 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
  * Converts a refusal to `not_chosen`. An invalid request gets the cause `refused`, because `busy` would invite retries.
  */
 function notChosen(response: ClientResponse): NotChosen {
-  const cause = causeOf(response) ?? (codeOf(response) === undefined ? "busy" : "refused");
+  const cause = causeOf(response) ?? (wireCauseOf(response) === undefined ? "busy" : "refused");
   return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...permanentCause(response) };
 }
 
 function permanentCause(response: ClientResponse): { cause: "refused"; unsupported?: true; denied?: true } | null {
   if (isDenial(response)) return { cause: "refused", denied: true };
-  return codeOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
+  return wireCauseOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
 }
 
-function codeOf(response: ClientResponse): string | undefined {
+function detailOf(response: ClientResponse): { code: OutcomeCode } | null {
+  const code = codeOfResponse(response);
+  return code === "machine_key" || code === "binary_value" || code === "other_cluster_name" ? { code } : null;
+}
+
+function wireCauseOf(response: ClientResponse): string | undefined {
   return "cause" in response ? response.cause : legacyCauseOf(response);
 }
 
 /** Returns a response's error code, ignoring unknown ones from newer nodes. */
 function causeOf(response: ClientResponse): RefusalCause | undefined {
-  const code = codeOf(response);
+  const code = wireCauseOf(response);
   return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
 
 /** Interprets any response other than the result that a read expects. */
 export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcome, { outcome: "refused" }>> {
-  const cause = codeOf(response) === "invalid" ? "refused" : causeOf(response);
+  const cause = wireCauseOf(response) === "invalid" ? "refused" : causeOf(response);
   const value = {
     outcome: "refused",
     reason: reasonOf(response),
     ...(cause && { cause }),
     ...permanentCause(response),
+    ...detailOf(response),
   } as const;
-  const grace = codeOf(response) === "refused" && { graceMs: THROWN_GRACE_MS };
+  const grace = wireCauseOf(response) === "refused" && { graceMs: THROWN_GRACE_MS };
   return { kind: "refusal", value, isClusterWide: value.unsupported === true, ...grace };
 }
 
@@ -114,7 +117,7 @@ export function judgeExplained(response: ClientResponse): Verdict<ExplainedResul
 }
 
 function reasonOf(response: ClientResponse): string {
-  if (response.result === "refused") return LONG_KEY.test(response.reason) ? USE_SHORTER_KEY : response.reason;
+  if (response.result === "refused") return isKeyTooLong(response.reason) ? USE_SHORTER_KEY : response.reason;
   if (response.result !== "redirected") return `node ${response.node} sent an unexpected type of response`;
   return `node ${response.node} redirected to master ${response.master}, which refused the request`;
 }
@@ -153,16 +156,4 @@ export function localAddress(addresses: readonly { readonly hostname: string }[]
   const local = ips.every(isLoopback);
   if (ips.some(isIpv6)) return local ? "::1" : "::";
   return local ? "127.0.0.1" : "0.0.0.0";
-}
-
-/** Infers the error code from the wording of a response, for nodes of 0.1 and 0.2, which send no `cause`. */
-export function legacyCauseOf(response: ClientResponse): string | undefined {
-  if (response.result === "proposed") {
-    return response.text?.startsWith("too many clients are at work ") ? "busy" : causeOfResult(response.text ?? "");
-  }
-  if (response.result !== "refused") return undefined;
-  if (response.reason === ASK_OVER_TCP) return "use_tcp";
-  if (response.reason.startsWith("the state machine cannot read ")) return "refused";
-  if (/^the datagram|^node \S+ (belongs to cluster|cannot be removed:) /.test(response.reason)) return "invalid";
-  return /^the (value|answer) takes \d+ bytes /.test(response.reason) ? "too_large" : undefined;
 }

@@ -1,3 +1,4 @@
+import { legacyCauseOf } from "../../node/protocol/legacy_wording.ts";
 import type { Connection } from "../../system/net/connection.ts";
 import { receiveAll } from "../../system/net/datagram_socket.ts";
 import { platform } from "../../system/platform/platform.ts";
@@ -7,7 +8,6 @@ import { MIN_RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS } from "../../system/securit
 import { decodeDatagram } from "../../node/wire/datagram.ts";
 import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
-import { legacyCauseOf } from "./answers.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Link, Pending } from "./link.ts";
 import { type SocketOptions, Transmitter } from "./transmitter.ts";

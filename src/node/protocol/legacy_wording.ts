@@ -1,5 +1,6 @@
 // Parses the wording of older nodes and of stored results. Earlier releases sent and stored texts without codes,
 // and these functions recover the codes. Never use them for a new message: give that a code.
+import type { ClientResult, ReplyCode } from "./responses.ts";
 import { type Diagnostic, type DiagnosticCode, stoodStillAdvice } from "./diagnostic.ts";
 import { causeOfCode, MISMATCH, type RefusalCode } from "../state/refusals.ts";
 import type { Lack } from "../state/stand_in.ts";
@@ -55,6 +56,62 @@ export function lacksIn(result: string): Lack[] {
 /** Returns the cause of a result that has no code. */
 export function causeOfResult(result: string): string {
   return causeOfCode(codeOfResult(result));
+}
+
+// Responses. Nodes send `cause` from 0.3 on, and `code` from 0.7 on.
+
+const NOT_CHOSEN: Patterns<RefusalCode> = [
+  ["sessions_full", /^too many clients are at work /],
+  ["shortage", /^all values together would take \d+ bytes[^,]* plus this write, /],
+  ...RESULTS,
+];
+const REFUSED_CODES: Patterns<ReplyCode> = [
+  ["over_budget", /^the node is sending too many large answers: /],
+  ["binary_value", /^the state machine cannot read .*: the value is binary: /s],
+  ["other_cluster_name", /^node \S+ belongs to cluster /],
+  ["old_secret", /^node \S+ has a secret, and this message has an old secret/],
+  ["other_secret", /^node \S+ has a secret, and this message has another secret/],
+  ["unauthenticated", /^node \S+ has a secret/],
+];
+const REFUSED_CAUSES: Patterns<string> = [
+  ["use_tcp", /^the answer is too large for a datagram: ask over TCP$/],
+  ["refused", /^the state machine cannot read /],
+  ["invalid", /^the datagram|^node \S+ (belongs to cluster|cannot be removed:) /],
+  ["too_large", /^the (value|answer) takes \d+ bytes /],
+];
+
+/** Returns the `code` of a refusal from a node of any release. */
+export function codeOfResponse(response: ClientResult): ReplyCode | undefined {
+  if ("code" in response) return response.code as ReplyCode;
+  if (response.result === "refused") return firstMatch(REFUSED_CODES, response.reason);
+  const isNotChosen = response.result === "proposed" && response.outcome === "not_chosen";
+  return isNotChosen ? firstMatch(NOT_CHOSEN, response.text ?? "") : undefined;
+}
+
+/** Returns the `cause` that a response of 0.1 or 0.2 lacks. */
+export function legacyCauseOf(response: ClientResult): string | undefined {
+  if (response.result === "proposed") return causeOfCode(codeOfResponse(response));
+  return response.result === "refused" ? firstMatch(REFUSED_CAUSES, response.reason) : undefined;
+}
+
+/** Returns whether a node has refused a request as malformed, which is how an older one refuses a newer feature. */
+export function isMalformedRequest(reason: string): boolean {
+  return /^the datagram\b/.test(reason);
+}
+
+/** Returns the field of a request that an older node does not know. */
+export function unknownFieldIn(reason: string): string | undefined {
+  return /^the datagram\S*\.(\w+) is unknown/.exec(reason)?.[1];
+}
+
+/** Returns whether a node before 0.4 has refused a key of more than 200 UTF-16 code units. */
+export function isKeyTooLong(reason: string): boolean {
+  return /^the datagram\S*\.key (must be a text of 0 to 200 |is invalid: .*, and 200 is the limit)/.test(reason);
+}
+
+/** Tells a node's 403 from a proxy's. The words cannot change, because Consul's clients look for them too. */
+export function isPermissionDenied(body: string): boolean {
+  return body.startsWith("Permission denied");
 }
 
 /** Phrases of the diagnostics that have had a code only since 0.5. */

@@ -1,3 +1,4 @@
+import type { RefusalCode } from "../state/refusals.ts";
 import type { ProposalId } from "../../paxos/instance/proposal_id.ts";
 import type { Decision } from "./decision.ts";
 import type { Predecessor } from "./successor.ts";
@@ -14,11 +15,24 @@ import type {
 } from "./status_reports.ts";
 
 /**
- * The reason for refusing a read that a client should repeat shortly.
+ * The `code` of a response, which tells apart refusals with the same `cause`.
  *
  * @internal
  */
-export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
+export type ReplyCode =
+  | RefusalCode
+  /** The node has sent many large answers, and can send more in a moment. */
+  | "over_budget"
+  /** A plain read has found a binary value. */
+  | "binary_value"
+  /** The request names another cluster. */
+  | "other_cluster_name"
+  /** The request uses a secret that the node has given up. */
+  | "old_secret"
+  /** The request uses a secret that the node does not know. */
+  | "other_secret"
+  /** The node has a secret, and refuses the request's protection for any other reason. */
+  | "unauthenticated";
 
 /** What every answer contains. */
 export interface Result<Name extends string> {
@@ -44,6 +58,8 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly text: string | null;
   /** The error code of `not_chosen`. Nodes of 0.1 and 0.2 omit it, and later releases may add codes. */
   readonly cause?: string;
+  /** Refines `cause`. Nodes before 0.7 omit it, and later releases may add codes. */
+  readonly code?: string;
   /**
    * The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state
    * machines.
@@ -243,6 +259,8 @@ export interface RefusedResult extends Result<"refused"> {
    * `unsupported` means that the operation needs a newer protocol version or the built-in store.
    */
   readonly cause?: string;
+  /** Refines `cause`. Nodes before 0.7 omit it, and later releases may add codes. */
+  readonly code?: string;
 }
 
 /** Names the master, which the client should ask instead. */

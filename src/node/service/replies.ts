@@ -1,7 +1,8 @@
-import { OVER_BUDGET } from "../protocol/responses.ts";
+import type { ReplyCode } from "../protocol/responses.ts";
+import { attributesOf } from "../state/store/row.ts";
 import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../state/limits.ts";
 import { isQuery } from "../state/keyed/program.ts";
-import { describeThrown } from "../state/machine_errors.ts";
+import { describeThrown, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
@@ -35,21 +36,35 @@ export function refuse(
   asker: Asker,
   cause: "busy" | "too_large" | "refused" | "unsupported",
   reason: string,
+  code?: ReplyCode,
 ): void {
-  respond(node, asker, { result: "refused", reason, cause });
+  respond(node, asker, { result: "refused", reason, cause, ...(code && { code }) });
+}
+
+/** Clients of 0.6 and earlier recognize this refusal by its exact wording. */
+export const OVER_BUDGET = "the node is sending too many large answers: try again later, or ask another node";
+
+export function refuseOverBudget(node: ChainView, asker: Asker): void {
+  refuse(node, asker, "busy", OVER_BUDGET, "over_budget");
 }
 
 /** Refuses a read for which the state machine has thrown. */
 export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
-  const why = describeThrown(error);
-  refuse(node, asker, "refused", `the state machine cannot read ${JSON.stringify(key)}: ${why}`);
+  const code = attributesOf(node.state.store?.rows.get(key)).binary ? "binary_value" : refusalOf(error).code;
+  refuse(
+    node,
+    asker,
+    "refused",
+    `the state machine cannot read ${JSON.stringify(key)}: ${describeThrown(error)}`,
+    code,
+  );
 }
 
 /** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
 export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
   const { instanceNumber, state } = node;
   const budget = partsOf(node).budget.current();
-  if (budget.refusedKeys.has(key)) return refuse(node, asker, "busy", OVER_BUDGET);
+  if (budget.refusedKeys.has(key)) return refuseOverBudget(node, asker);
   const maxBytes = state.quota === undefined ? MAX_READ_BYTES : MAX_UPDATE_BYTES;
   if (key === ALL_VALUES && state.stateBytes > maxBytes) {
     const reason = `all values together take ${state.stateBytes} bytes, and one answer holds ${maxBytes}: ` +
@@ -57,7 +72,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     return refuse(node, asker, "too_large", reason);
   }
   const query = state.runner.program !== null && isQuery(key) ? key.split('"', 2)[1]! : null;
-  if (query !== null && !budget.queries.allows(query, node.env.now())) return refuse(node, asker, "busy", OVER_BUDGET);
+  if (query !== null && !budget.queries.allows(query, node.env.now())) return refuseOverBudget(node, asker);
   let value: string | null;
   let decidedBy: number | null;
   try {
@@ -73,7 +88,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
   }
   if (!budget.spend(value?.length ?? 0)) {
     budget.refusedKeys.add(key);
-    return refuse(node, asker, "busy", OVER_BUDGET);
+    return refuseOverBudget(node, asker);
   }
   const bytes = valueBytes(value);
   if (bytes > maxBytes) {

@@ -1,5 +1,4 @@
 // Answers that need the built-in store and protocol version 3.
-import { OVER_BUDGET } from "../protocol/responses.ts";
 import { holdsQuota } from "../replica/peers/heartbeats.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { LeasesRequest, LeasesResult, ListedResult, ListRequest } from "../protocol/requests.ts";
@@ -9,7 +8,7 @@ import type { Store, StoredLease } from "../state/store/store.ts";
 import { storeOf } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
 import type { LeaseExpiry } from "./lease_expiry.ts";
-import { refuse, refuseUnreadable, respond } from "./replies.ts";
+import { refuse, refuseOverBudget, refuseUnreadable, respond } from "./replies.ts";
 import { partsOf } from "./service_parts.ts";
 
 /** A composition without `leaseExpiry` cannot tell the remaining time of leases. */
@@ -62,7 +61,7 @@ export function respondList(
   const answer = ({ items, bytes, next }: Taken<unknown>, result: ListedResult | LeasesResult) => {
     const more = next !== undefined;
     const isCutByBudget = more && readBytes < maxBytes && items.length !== request.limit;
-    if (isCutByBudget || !budget.spend(bytes)) return refuse(node, asker, "busy", OVER_BUDGET);
+    if (isCutByBudget || !budget.spend(bytes)) return refuseOverBudget(node, asker);
     if (more && !isPaged) return refuse(node, asker, "too_large", TOO_LARGE);
     respond(node, asker, isPaged || node.state.quota !== undefined ? { ...result, more } : result);
   };

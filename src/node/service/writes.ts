@@ -179,6 +179,7 @@ export class Writes {
       instanceNumber,
       text: cause === "no_room" ? this.#reportNoRoom(code, text!) : code === "sessions_full" ? SESSIONS_FULL : text,
       cause,
+      code: code ?? "machine",
       ...(code === "step" && update.steps && failedStepOf(text!)),
     };
   }

@@ -143,7 +143,15 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       outcome: oneOf("chosen", "not_chosen", "unknown"),
       instanceNumber: maybeWhole,
       text: maybeText,
-    }, { cause: text(), revision, replaced: flag, deletedCount: whole(), failedStep: whole(), failure: text() }],
+    }, {
+      cause: text(),
+      code: text(),
+      revision,
+      replaced: flag,
+      deletedCount: whole(),
+      failedStep: whole(),
+      failure: text(),
+    }],
     value: [{
       value: maybeText,
       instanceNumber: maybeWhole,
@@ -199,7 +207,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),
     }],
     explained: [{ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }],
-    refused: [{ reason: text() }, { cause: text() }],
+    refused: [{ reason: text() }, { cause: text(), code: text() }],
     redirected: [{ master: name, address: text(300) }],
   },
 );

@@ -14,7 +14,6 @@ import {
 } from "../http/store.ts";
 import { steps as stepsShape } from "../../node/wire/store_shapes.ts";
 import type { Access } from "../http/access/access.ts";
-import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import type { Step } from "../../node/state/store/steps.ts";
 
 const DEFAULT_WAIT_MS = 5 * 60_000;
@@ -102,9 +101,7 @@ export async function commit(access: Access, steps: readonly KvStep[]): Promise<
 export function failureOf(failure: ReadFailure | Exclude<KvWriteOutcome, { outcome: "chosen" }>): RequestError {
   if (failure.outcome === "unknown") return new RequestError(`the outcome is unknown: ${failure.reason}`, 500);
   // No retry can write a machine's key. Clients repeat a 500, and expect the JSON of a transaction with a 409.
-  if (failure.cause === "refused" && failure.reason.includes(MACHINE_PREFIX)) {
-    return new RequestError(failure.reason, 403);
-  }
+  if (failure.code === "machine_key") return new RequestError(failure.reason, 403);
   const status = failure.cause === "too_large" ? 413 : failure.cause === "no_room" ? 507 : 500;
   return new RequestError(failure.reason, failure.unsupported ? 501 : status);
 }

@@ -1,3 +1,4 @@
+import type { RefusedResult } from "../../node/protocol/responses.ts";
 import type { PeerMessage, SyncMessage } from "../../node/protocol/messages.ts";
 import { flowOf, FOREIGN_REPLY_INSTANCE, foreignReplySync } from "../../node/protocol/sync.ts";
 import type { Input } from "../../node/replica/ports.ts";
@@ -13,7 +14,7 @@ import { formatAddress } from "../../system/net/addresses.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import { type Connection, MAX_LINE_BYTES } from "../../system/net/connection.ts";
 import type { NodeLog } from "./log.ts";
-import { authFailureReason } from "../../system/security/auth_failures.ts";
+import { authRefusal } from "../../system/security/auth_failures.ts";
 import { isSigned, PLAIN, type Refused } from "../../system/security/message_security.ts";
 import { isClientName } from "../../system/security/secret.ts";
 import { StaleKeyClients } from "../../system/security/stale_key_clients.ts";
@@ -57,7 +58,7 @@ export class InboundFilter {
     const { security, sender: { cluster } } = this.options;
     // An oversized line cannot be authenticated, so it gets no response.
     if (security !== null) connection.close();
-    else this.#refuse(undefined, `a line has at most ${MAX_LINE_BYTES} bytes`, cluster, null, origin);
+    else this.#refuse(undefined, { reason: `a line has at most ${MAX_LINE_BYTES} bytes` }, cluster, null, origin);
   }
 
   /** Returns the node's inputs from one datagram or line; none if it is dropped. */
@@ -93,8 +94,8 @@ export class InboundFilter {
    */
   #sendAuthFailure(refusal: Refused, connection: Connection): void {
     const { from: node } = this.options.sender;
-    const reason = authFailureReason(node, refusal);
-    const [text = ""] = encodeResponses([{ result: "refused", reason, requestId: "", node }], ANY_CLUSTER);
+    const response = { result: "refused", ...authRefusal(node, refusal), requestId: "", node } as const;
+    const [text = ""] = encodeResponses([response], ANY_CLUSTER);
     connection.send(encodeText(text));
     connection.end();
   }
@@ -112,7 +113,8 @@ export class InboundFilter {
       const reason = `node ${sender.from} belongs to cluster ${JSON.stringify(sender.cluster)}, ` +
         `and the request is for ${JSON.stringify(decoded.cluster)}: check the configuration`;
       if (decoded.kind === "requests") {
-        this.#refuse(decoded.requests[0]?.requestId, reason, decoded.cluster, verifiedName, origin);
+        const why = { reason, code: "other_cluster_name" } as const;
+        this.#refuse(decoded.requests[0]?.requestId, why, decoded.cluster, verifiedName, origin);
       }
       return [];
     }
@@ -138,7 +140,7 @@ export class InboundFilter {
         if (verifiedName !== null && !isClientName(verifiedName)) break;
         if (decoded.requests.length > MAX_REQUESTS) {
           const reason = `a message has at most ${MAX_REQUESTS} requests`;
-          this.#refuse(undefined, reason, sender.cluster, verifiedName, origin);
+          this.#refuse(undefined, { reason }, sender.cluster, verifiedName, origin);
           drops.count("too many requests in one message");
           return [];
         }
@@ -157,7 +159,7 @@ export class InboundFilter {
         return [];
       }
       case "bad":
-        this.#refuse(decoded.requestId, decoded.reason, sender.cluster, verifiedName, origin);
+        this.#refuse(decoded.requestId, { reason: decoded.reason }, sender.cluster, verifiedName, origin);
         drops.count("a malformed datagram");
         return [];
     }
@@ -205,7 +207,7 @@ export class InboundFilter {
 
   #refuse(
     requestId: string | undefined,
-    reason: string,
+    why: Pick<RefusedResult, "reason" | "code">,
     cluster: string,
     verifiedName: string | null,
     origin: Origin,
@@ -214,7 +216,7 @@ export class InboundFilter {
     // Over UDP, a client cannot match a refusal that has no request ID.
     if (requestId === undefined && connection === null) return;
     const { from: node } = this.options.sender;
-    const response = { result: "refused", reason, cause: "invalid", requestId: requestId ?? "", node } as const;
+    const response = { result: "refused", ...why, cause: "invalid", requestId: requestId ?? "", node } as const;
     const [text = ""] = encodeResponses([response], cluster);
     this.transport.toClient(this.transport.clientAt(verifiedName, origin), encodeText(text));
     // A web page can make a browser send HTTP to this port. Closing keeps its body from being parsed as a request.

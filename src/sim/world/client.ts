@@ -1,5 +1,5 @@
+import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
 import type { ClientRequest, ClientResponse, ProposedResult } from "../../node/protocol/requests.ts";
-import { NO_ROOM } from "../../node/state/sessions.ts";
 import type { ClientOperation, OperationOutcome, RecordedOperation } from "../checkers/history.ts";
 
 /** The server-side timeout of a simulated request. */
@@ -139,10 +139,12 @@ export class SimClient {
     return { operation: "propose", requestId: this.#newRequestId(), update, timeoutMs: NODE_TIMEOUT_MS };
   }
 
-  #proposed(operation: ClientOperation, { outcome, instanceNumber, text }: ProposedResult, now: number): void {
+  #proposed(operation: ClientOperation, response: ProposedResult, now: number): void {
+    const { outcome, instanceNumber } = response;
+    const code = codeOfResponse(response);
     // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full table or
     // disk.
-    if (outcome === "unknown" || text?.startsWith(NO_ROOM) || text?.includes(" short of disk space")) {
+    if (outcome === "unknown" || code === "sessions_full" || code === "shortage") {
       this.#session = null;
       return this.#finish({ type: "unknown" }, null);
     }

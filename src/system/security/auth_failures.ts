@@ -1,7 +1,8 @@
 // How a node reports an authentication failure over TCP, and how a client interprets it. The report is itself
 // unauthenticated, so it is only a diagnostic: it never decides an outcome or changes how a client protects its
 // messages.
-import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { codeOfResponse } from "../../node/protocol/legacy_wording.ts";
+import type { ClientResponse, ReplyCode } from "../../node/protocol/requests.ts";
 import { decodeDatagram } from "../../node/wire/datagram.ts";
 import type { Refusal, Refused } from "./message_security.ts";
 
@@ -15,11 +16,14 @@ export interface AuthFailure {
   readonly text: string;
 }
 
-/** Formats the reason, which clients parse. It omits the node's own fingerprint, which would allow offline guessing. */
-export function authFailureReason(node: string, { refused, fingerprint }: Refused): string {
+const CODES: Partial<Record<Refusal, ReplyCode>> = { "an old secret": "old_secret", "another secret": "other_secret" };
+
+/** Clients before 0.7 parse the reason. It omits the node's own fingerprint, which would allow offline guessing. */
+export function authRefusal(node: string, { refused, fingerprint }: Refused): { reason: string; code: ReplyCode } {
   const theirs = fingerprint === null ? refused : `${refused}, ${fingerprint}`;
   const next = refused === "only a signature" ? "encrypt it" : "copy the secret file of the node";
-  return `node ${node} has a secret, and this message has ${theirs}: ${next}`;
+  const reason = `node ${node} has a secret, and this message has ${theirs}: ${next}`;
+  return { reason, code: CODES[refused] ?? "unauthenticated" };
 }
 
 /** Longer lines are regular responses and are not parsed a second time. */
@@ -37,18 +41,15 @@ export function parsePlaintextRefusal(line: Uint8Array): RefusedResponse | null 
 }
 
 /** Interprets a refusal from the address of node `asked`. `own` is the fingerprint of the client's secret, if any. */
-export function parseAuthFailure(
-  { node, reason }: RefusedResponse,
-  asked: string,
-  own: string | null,
-): AuthFailure | null {
+export function parseAuthFailure(response: RefusedResponse, asked: string, own: string | null): AuthFailure | null {
+  const { node } = response;
   if (node !== asked) return { kind: "other_configuration", text: `node ${node} is at the address of node ${asked}` };
   const wrong = (text: string): AuthFailure => ({ kind: "wrong_secret", text: `node ${node} ${text}` });
-  const says = (refusal: Refusal) => reason.includes(`this message has ${refusal}`);
-  if (!reason.startsWith(`node ${node} has a secret`)) {
+  const code = codeOfResponse(response);
+  if (code !== "old_secret" && code !== "other_secret" && code !== "unauthenticated") {
     return own === null ? null : wrong("runs without a secret, and this configuration has one");
   }
   if (own === null) return wrong("has a secret, and this configuration has none");
-  if (says("an old secret")) return wrong(`has given up the secret of this configuration, ${own}`);
-  return says("another secret") ? wrong(`does not have the secret of this configuration, ${own}`) : null;
+  if (code === "old_secret") return wrong(`has given up the secret of this configuration, ${own}`);
+  return code === "other_secret" ? wrong(`does not have the secret of this configuration, ${own}`) : null;
 }

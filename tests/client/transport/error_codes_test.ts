@@ -1,4 +1,4 @@
-import { legacyCauseOf } from "../../../src/client/transport/answers.ts";
+import { legacyCauseOf } from "../../../src/node/protocol/legacy_wording.ts";
 import type { ClientResponse } from "../../../src/node/protocol/requests.ts";
 import type { Command } from "../../../src/node/state/state_machine.ts";
 import { decodeDatagram, encodeResponses } from "../../../src/node/wire/datagram.ts";

@@ -1,4 +1,4 @@
-import { OVER_BUDGET } from "../../../src/node/protocol/responses.ts";
+import { OVER_BUDGET } from "../../../src/node/service/replies.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { VirtualNetwork } from "../virtual.ts";
 

@@ -1,4 +1,5 @@
 // Sends one request to `/rpc`, and says what its answer or failure means.
+import { isPermissionDenied } from "../../../node/protocol/legacy_wording.ts";
 import { HttpConnection, NotHttp } from "../../../system/net/http_connection.ts";
 import { isNamed, osCode } from "../../../system/platform/errors.ts";
 import { platform } from "../../../system/platform/platform.ts";
@@ -91,7 +92,7 @@ function interpret(url: string, token: string | undefined, status: number, body:
     const reason = token ? UNKNOWN_TOKEN : "the token is missing: name it with tokenFile or --token-file";
     return failure("unauthorized", reason);
   }
-  if (status === 403 && line.startsWith("Permission denied")) return { kind: "denied", reason: line };
+  if (status === 403 && isPermissionDenied(line)) return { kind: "denied", reason: line };
   if (status === 403) return failure("misconfigured");
   if (status === 400) return failure("invalid");
   if (status === 413) return failure("too_large", line || "raise the proxy's limit on request bodies to 2 MiB");

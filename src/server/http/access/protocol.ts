@@ -81,8 +81,9 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
     // tag: the session then returns the earlier copy's outcome if there is one, and the failure otherwise.
     const { response } = await forward(access.cluster(), [{ op: "renew", lease: missingLease() }]);
     if (response?.result !== "proposed" || response.outcome !== "not_chosen") return response;
-    const { failedStep: _step, failure: _failure, ...refusal } = response;
-    return STAND_IN.test(response.text ?? "") ? { ...refusal, text: error.reason, cause: "no_room" } : response;
+    const { failedStep: _step, failure, code: _code, ...refusal } = response;
+    const isStandIn = failure === "no_lease" && STAND_IN.test(response.text ?? "");
+    return isStandIn ? { ...refusal, text: error.reason, cause: "no_room" } : response;
   }
 }
 
