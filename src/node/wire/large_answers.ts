@@ -17,3 +17,12 @@ export function shortAnswer(response: ClientResponse): ClientResponse {
   }
   return truncatedV1Status(response) ?? { result: "refused", reason: ASK_OVER_TCP, cause: "use_tcp", requestId, node };
 }
+
+/**
+ * Returns a status without the `next` of its diagnostics, as 0.6 sends it; `null` if that removes nothing. The advice
+ * mostly repeats the text, and must not cost a client without TCP the whole status.
+ */
+export function withoutAdvice(response: ClientResponse): ClientResponse | null {
+  if (response.result !== "status" || response.troubles.every(({ next }) => next === undefined)) return null;
+  return { ...response, troubles: response.troubles.map(({ next: _, ...rest }) => rest) };
+}

@@ -1,7 +1,7 @@
 import type { ClientAddress } from "../../node/replica/ports.ts";
 import type { ClientResponse } from "../../node/protocol/requests.ts";
 import { encodeResponses, MAX_PACKED_UNITS, MAX_REMOTE_UNITS } from "../../node/wire/datagram.ts";
-import { shortAnswer } from "../../node/wire/large_answers.ts";
+import { shortAnswer, withoutAdvice } from "../../node/wire/large_answers.ts";
 import { formatAddress, isLoopback } from "../../system/net/addresses.ts";
 import { encodeText } from "../../system/platform/bytes.ts";
 import type { NodeLog } from "./log.ts";
@@ -73,10 +73,10 @@ export class ResponseBatcher {
   /** Resends an oversized datagram as individual responses. A response that is too large by itself is abbreviated. */
   #resendSmaller(to: ClientAddress, datagram: string): void {
     const { cluster, responses } = JSON.parse(datagram) as { cluster: string; responses: ClientResponse[] };
-    const isSingle = responses.length === 1;
-    const shorter = isSingle ? responses.map(shortAnswer) : responses;
-    for (const text of encodeResponses(shorter, cluster, 0)) {
-      this.transport.toClient(to, encodeText(text), isSingle ? undefined : () => this.#resendSmaller(to, text));
+    const smaller = responses.length > 1 ? responses : responses.flatMap((one) => withoutAdvice(one) ?? []);
+    const isLastTry = smaller.length === 0;
+    for (const text of encodeResponses(isLastTry ? responses.map(shortAnswer) : smaller, cluster, 0)) {
+      this.transport.toClient(to, encodeText(text), isLastTry ? undefined : () => this.#resendSmaller(to, text));
     }
   }
 }
