@@ -118,9 +118,3 @@ export function isDivergence({ code }: Diagnostic): boolean {
 export function isStall({ code }: Diagnostic): boolean {
   return code === "stalled";
 }
-
-/** Returns the advice for `stood_still`. `wasInCall` says whether a call of the state machine has caused it. */
-export function stoodStillAdvice(name: string, wasInCall: boolean, isEmbedded: boolean): string {
-  if (wasInCall) return "make that call faster, or lower the machine's timeLimitMs";
-  return `find out what keeps the ${isEmbedded ? "application or " : ""}host of ${name} busy: uptime`;
-}

@@ -1,7 +1,7 @@
 // Parses the wording of older nodes and of stored results. Earlier releases sent and stored texts without codes,
 // and these functions recover the codes. Never use them for a new message: give that a code.
 import type { ClientResult, ReplyCode } from "./responses.ts";
-import { type Diagnostic, type DiagnosticCode, stoodStillAdvice } from "./diagnostic.ts";
+import type { Diagnostic, DiagnosticCode } from "./diagnostic.ts";
 import { causeOfCode, MISMATCH, type RefusalCode } from "../state/refusals.ts";
 import type { Lack } from "../state/stand_in.ts";
 import type { StepFailure } from "../state/store/steps.ts";
@@ -139,7 +139,8 @@ export function completeDiagnostic(
 
 function adviceIn({ kind, text }: Diagnostic, by: string): string | undefined {
   if (kind === "stood_still") {
-    return stoodStillAdvice(by, text.includes("of the state machine"), text.includes("event loop"));
+    if (text.includes("of the state machine")) return "make that call faster, or lower the machine's timeLimitMs";
+    return `find out what keeps the ${text.includes("event loop") ? "application or " : ""}host of ${by} busy: uptime`;
   }
   return kind === "other" ? /: (.*)/s.exec(text)?.[1] : undefined;
 }

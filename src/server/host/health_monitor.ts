@@ -4,7 +4,6 @@ import {
   diagnostic,
   type DiagnosticCode,
   type DiagnosticKind,
-  stoodStillAdvice,
 } from "../../node/protocol/diagnostic.ts";
 import { type Clocks, SYSTEM_CLOCKS } from "../../system/platform/clock.ts";
 import type { Refused } from "../../system/security/message_security.ts";
@@ -89,7 +88,10 @@ export class HealthMonitor {
     const text = call
       ? `node ${this.name} spent ${seconds(pausedMs)} in ${call} of the state machine`
       : `the process of node ${this.name} was paused for ${seconds(pausedMs)}${suspect}`;
-    this.#record("stood_still", this.name, text, stoodStillAdvice(this.name, Boolean(call), this.isEmbedded));
+    const next = call
+      ? "make that call faster, or lower the machine's timeLimitMs"
+      : `find out what keeps the ${this.isEmbedded ? "application or " : ""}host of ${this.name} busy: uptime`;
+    this.#record("stood_still", this.name, text, next);
   }
 
   saved(saveMs: number, isSlowerThanPeers = false): void {
