@@ -196,7 +196,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   other_machine_code: {
     meaning: "Nodes have different code for one version of the state machine. A node with other commands or " +
-      "collections is also kept out of decisions.",
+      "collections is also kept out of decisions, and so has `no_quorum`.",
     fails: UNHEALTHY,
     next: "Start all with the same file, and make each change in a new version.",
   },
