@@ -166,7 +166,7 @@ export class Chain extends Parts {
   /** Handles a message from a peer or from this node, unless it is for another version or cluster. */
   override receive(from: string, message: PeerMessage): void {
     const reason = reasonToDrop(this, from, message);
-    if (reason !== null) return this.out.drop(`${message.type}: ${reason}`);
+    if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
     if ("proposalId" in message) {
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);

@@ -51,13 +51,18 @@ function screen(node: Parts, from: string, message: PeerMessage): PeerMessage | 
   return message.type === "snapshot" ? node.transfer.complete(from, message) : message;
 }
 
+interface DropReason {
+  readonly text: string;
+  readonly isRoutine?: boolean;
+}
+
 /** Returns why the message must be dropped, or `null` if its versions and its sender's cluster match this node's. */
-export function reasonToDrop(node: Parts, from: string, message: PeerMessage): string | null {
-  if (!node.upgrade.understands(from, message)) return "of a later version";
-  if (!node.machines.understands(from, message)) return "of another state machine";
+export function reasonToDrop(node: Parts, from: string, message: PeerMessage): DropReason | null {
+  if (!node.upgrade.understands(from, message)) return { text: "of a later version" };
+  if (!node.machines.understands(from, message)) return { text: "of another state machine" };
   const isVote = "proposalId" in message || (message.type === "position" && node.state.members.find(from));
   if ((isVote || "decidedId" in message) && !node.bootstrap.admits(from, message)) {
-    return "its sender has not shown yet that it belongs to this cluster";
+    return { text: "its sender has not shown yet that it belongs to this cluster", isRoutine: true };
   }
   return null;
 }

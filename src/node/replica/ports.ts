@@ -191,8 +191,11 @@ export type Effect =
     /** Whether the node is about to replace a store that may be the only right one. */
     readonly isContradicted?: boolean;
   }
-  /** A valid message that was ignored. These are counted by reason. */
-  | { readonly kind: "dropped"; readonly reason: string }
+  /**
+   * A valid message that was ignored. These are counted by reason. A routine drop is normal while nodes start or a
+   * master changes, and its sender retries.
+   */
+  | { readonly kind: "dropped"; readonly reason: string; readonly isRoutine?: boolean }
   /** This node is no longer a member and no longer needed, so its process should end. */
   | {
     readonly kind: "retired";

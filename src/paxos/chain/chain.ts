@@ -160,7 +160,9 @@ export class BaseChain<V = unknown, S = unknown> extends Questions<V> {
   vote(from: string, message: InstanceMessage<V> & { type: "prepare" | "accept" }): void {
     if (message.proposalId.node !== from) return this.out.drop("a proposal under the ID of another node");
     this.paxos.proposer.observe(message.proposalId);
-    if (!this.mayVoteFor(from)) return this.out.drop(`${message.type}: this node may not vote for its sender now`);
+    if (!this.mayVoteFor(from)) {
+      return this.out.drop(`${message.type}: this node may not vote for its sender now`, true);
+    }
     this.out.hasVoted = true;
     const { acceptor, acceptor: { promisedId } } = this.paxos;
     const isNew = compareProposalIds(message.proposalId, promisedId) > 0;

@@ -40,9 +40,9 @@ export class BaseOutbox<Timer extends string = string> {
     this.put({ kind: "cancel_timer", name });
   }
 
-  /** Reports that an incoming message was ignored, and why. */
-  drop(reason: string): void {
-    this.put({ kind: "dropped", reason });
+  /** Reports that an incoming message was ignored, and why. `isRoutine` means that a healthy cluster does that too. */
+  drop(reason: string, isRoutine = false): void {
+    this.put({ kind: "dropped", reason, ...(isRoutine && { isRoutine }) });
   }
 
   /** Adds an effect. */

@@ -169,7 +169,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
   for (const { text } of keptStateTroubles(name, store)) warn(text);
   const timers = new Timers();
-  const drops = new Drops((counts) => log.event({ kind: "dropped", counts }), timers);
+  const drops = new Drops((counts, routine) => log.event({ kind: "dropped", counts, routine }), timers);
   const listed = (peer: string) => [
     node.state.members.find(peer)?.address,
     founders.get(peer),

@@ -126,7 +126,7 @@ export class InboundFilter {
           const mismatch = leaseWindowMs === 0 ? "runs without --master" : `has leases of ${leaseWindowMs} ms`;
           if (this.#isInGracePeriod(decoded)) {
             this.options.monitor.onMismatch(decoded.from, mismatch, true);
-            drops.count("a node in another mode that has not introduced itself yet");
+            drops.count("a node in another mode that has not introduced itself yet", true);
           } else this.#reportMismatch(decoded, mismatch, origin);
           break;
         }

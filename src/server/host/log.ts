@@ -18,8 +18,8 @@ export type NodeEvent =
   | ({ readonly kind: "receiving" } & TransferReport)
   /** Something that the operator should know. News of the cluster has a `change`, such as `ready` or `quorum_lost`. */
   | { readonly kind: "notice"; readonly text: string; readonly change?: string }
-  /** Recently discarded messages, by reason. */
-  | { readonly kind: "dropped"; readonly counts: ReadonlyMap<string, number> }
+  /** Recently discarded messages, by reason. The `routine` reasons occur in a healthy cluster too. */
+  | { readonly kind: "dropped"; readonly counts: ReadonlyMap<string, number>; readonly routine?: ReadonlySet<string> }
   /**
    * A state has been saved. `saveMs` is how long that took, in milliseconds. If the keys and leases take more than 600
    * kB, the snapshot lacks them, and has a `digest` with the number of `keys` and their `bytes` instead.

@@ -201,7 +201,9 @@ export class Transport {
     }
     const [first] = addresses;
     if (large.length === 0 && first !== undefined && !requestsTcp && this.#isReachableByUdp(peer, first)) return;
-    if (first === undefined && all().length === 0) return drops.count("a message to a node whose address is not known");
+    if (first === undefined && all().length === 0) {
+      return drops.count("a message to a node whose address is not known", true);
+    }
     this.#count(bytes);
     sendOverTcp(() => {
       if (first === undefined) book.onLookupFailure(peer, OTHER_FAMILY);

@@ -10,11 +10,6 @@ import type { Message, NodeEvent } from "../host/log.ts";
 /** Printed once, so that nobody takes the log for all of the traffic. */
 export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls; --verbose shows them";
 
-/**
- * Drops that are normal while nodes start or a master changes. The sender retries, and logs a failed lookup by itself.
- */
-const ROUTINE_DROP = /\byet\b|may not vote for its sender now|not known to have the version|address is not known/;
-
 /** The parts of an entry that a master adds to a renewal of its lease. */
 const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
 
@@ -141,7 +136,7 @@ export class IdleFilter {
         if (this.#master === null) this.#rounds.clear();
         return this.#isRenewed ? null : event;
       case "dropped": {
-        const counts = new Map([...event.counts].filter(([reason]) => !ROUTINE_DROP.test(reason)));
+        const counts = new Map([...event.counts].filter(([reason]) => !event.routine?.has(reason)));
         return counts.size === 0 ? null : { ...event, counts };
       }
       default:

@@ -1,3 +1,4 @@
+import { Drops } from "../../../src/server/host/drops.ts";
 import { LogWriter } from "../../../src/server/logs/log_writer.ts";
 import { type LogStyle, nodeLog } from "../../../src/server/logs/node_log.ts";
 import { BURST_LINES, FILE_LINES, PERIOD_LINES } from "../../../src/server/logs/log_budget.ts";
@@ -135,7 +136,12 @@ Deno.test("the text log hides heartbeats, lease renewals and routine drops, and 
     log.received("B", { type: "accept", instanceNumber: 3, proposalId, value: entry });
     log.event({ kind: "lease", change: "renewed", holder: "B", forMs: 2000 });
     log.event({ kind: "chosen", instanceNumber: 3, entry, results: [] });
-    log.event({ kind: "dropped", counts: new Map([["prepare: this node may not vote for its sender now", 1]]) });
+    const drops = new Drops((counts, routine) => log.event({ kind: "dropped", counts, routine }), {
+      set() {},
+      cancel() {},
+    });
+    drops.count("prepare: this node may not vote for its sender now", true);
+    drops.flush();
     const updates = [{ value: "x", session: [0, "s", 1] }] as const;
     log.received("B", { type: "accept", instanceNumber: 4, proposalId, value: { ...entry, updates } });
     return lines.length;

@@ -35,14 +35,14 @@ export class Admission {
     }
     this.heartbeats.expect(from, memory);
     if (!this.upgrade.knows(from, memory, version) || !this.machines.knows(from, memory)) {
-      node.out.drop("join: its sender is not known to have the version of the chain");
+      node.out.drop("join: its sender is not known to have the version of the chain", true);
       return null;
     }
     // A request for any other seat quotes a storage ID, which already proves that the sender knows this cluster.
     if (instead === OPEN_SEAT || instead === NO_SEAT) {
       if (!members.allows({ kind: "admit", name: from, address, memory, instead })) return null;
       if (!this.bootstrap.admits(from, message)) {
-        node.out.drop("join: its sender has not shown yet that it belongs to this cluster");
+        node.out.drop("join: its sender has not shown yet that it belongs to this cluster", true);
         return null;
       }
     }
