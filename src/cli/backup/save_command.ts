@@ -1,7 +1,6 @@
 // What `backup` and `kv export` do.
 import { decodeChunks, fileInput } from "../../client/backup/input.ts";
 import { JsonScanner } from "../../client/backup/json_scanner.ts";
-import { ALLOW_TCP } from "../../system/net/addresses.ts";
 import type { PaxosClient } from "../../client/client.ts";
 import { ConfigurationError, osReason, ReportedError, UsageError } from "../../system/platform/errors.ts";
 import { checksumOf } from "../../client/backup/checksum.ts";
@@ -61,7 +60,7 @@ export async function save(given: SaveOptions, terminal: Terminal): Promise<numb
       : failure.outcome === "refused" && failure.cause === "refused"
       ? "Backups need the built-in key-value store or a state machine with collections. " +
         `To print the state of any other machine: ${asTyped(commandLine("get", { config }))}`
-      : failure.reason.endsWith(ALLOW_TCP)
+      : failure.outcome === "refused" && failure.code === "tcp_blocked"
       ? "Or run this command on the host of a node"
       : local
       ? "Start one of the nodes"

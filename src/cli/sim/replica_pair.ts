@@ -5,7 +5,7 @@ import { describeItems, type MachineView, machineView } from "../../sim/storms/m
 import type { Update } from "../../node/state/entry.ts";
 import { PROGRAM } from "../../node/state/keyed/program.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
-import { REFUSALS } from "../../node/state/refusals.ts";
+import { OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
 import { type Applied, PLACE, type StateMachine } from "../../node/state/state_machine.ts";
 import { APPLIED } from "../../node/state/store/transactions.ts";
@@ -143,8 +143,7 @@ export class ReplicaPair {
     let one = this.#apply(this.#first, call, 1, limitMs);
     const other = one && this.#apply(restarted, call, limitMs === null ? 2 : 1, limitMs);
     if (one === null || other === null) {
-      const [what, why] = REFUSALS.overlong("it", limitMs!).text.split(": ");
-      return { what: what!, why: `A node would refuse it: ${why}` };
+      return { what: `it was stopped after ${limitMs} ms`, why: `A node would refuse it: ${OVERLONG_ADVICE}` };
     }
     const differs = (from: typeof one) => from?.response !== other.response || from.state !== other.state;
     if (limitMs !== null) this.#nondeterministicCalls.clear();

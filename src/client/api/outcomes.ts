@@ -72,7 +72,7 @@ export type ProposeOutcome =
  *
  * @internal
  */
-export type OutcomeCode = "machine_key" | "binary_value" | "other_cluster_name";
+export type OutcomeCode = "machine_key" | "binary_value" | "other_cluster_name" | "tcp_blocked";
 
 /** The outcome of `update`: that of its last proposal, with the new value if it was chosen. */
 export type UpdateOutcome =

@@ -55,6 +55,8 @@ function permanentCause(response: ClientResponse): { cause: "refused"; unsupport
 }
 
 function detailOf(response: ClientResponse): { code: OutcomeCode } | null {
+  // The link passes this cause on only if it could not ask again over TCP.
+  if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
   const code = codeOfResponse(response);
   return code === "machine_key" || code === "binary_value" || code === "other_cluster_name" ? { code } : null;
 }

@@ -11,6 +11,7 @@ import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 import { partsOf } from "./service_parts.ts";
+import { OVERLONG_ADVICE } from "../state/refusals.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -158,7 +159,7 @@ export class Health {
       ...suspended.map((name) => ({
         code: "call_suspended" satisfies ShortageCode,
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
-        next: "check it for an endless loop, or raise the machine's timeLimitMs",
+        next: OVERLONG_ADVICE,
       })),
     ];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };

@@ -33,6 +33,8 @@ const CAUSES = {
   machine_bug: "refused",
 } as const;
 
+export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
+
 export type RefusalCode = keyof typeof CAUSES;
 
 /** Returns the cause that clients get. A proposer with a later release may have sent a code that is unknown here. */
@@ -126,7 +128,7 @@ export const REFUSALS = {
   }),
   overlong: (call: string, limitMs: number) => ({
     code: "overlong",
-    text: `${call} was stopped after ${limitMs} ms: check it for an endless loop, or raise the machine's timeLimitMs`,
+    text: `${call} was stopped after ${limitMs} ms: ${OVERLONG_ADVICE}`,
   }),
   fatal: () => ({
     code: "fatal",

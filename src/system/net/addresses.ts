@@ -95,7 +95,7 @@ async function systemLookup(host: string): Promise<readonly string[]> {
   return addresses.map(({ address }) => address);
 }
 
-export const ALLOW_TCP = "allow TCP to that port in every firewall and port mapping";
+const ALLOW_TCP = "allow TCP to that port in every firewall and port mapping";
 
 /** Formats the reason why a large message cannot travel to or from a node that answers datagrams. */
 export function noTcp(addresses: readonly Deno.NetAddr[]): string {

@@ -229,6 +229,8 @@ scenario("a large read names blocked TCP, even if it was already connecting", as
   site.network.latencyMs = () => 400;
   const found = await client.get({ node: "A", local: true, timeoutMs: 2000 });
   assertStringIncludes(JSON.stringify(found), "accepts no TCP connection");
+  const listed = await client.kv.list("", { node: "A", local: true, timeoutMs: 5000 });
+  assertEquals(listed.outcome === "refused" && listed.code, "tcp_blocked");
 });
 
 const RESULT = "x".repeat(99_998);
