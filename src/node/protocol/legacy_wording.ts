@@ -49,7 +49,7 @@ export function withoutFailedStep(result: string): string {
 
 /** Returns the details of a result with the code `shortage`. */
 export function lacksIn(result: string): Lack[] {
-  const matches = STAND_IN.exec(result)?.[1]!.matchAll(/,(\w+) ([^,]*)/g) ?? [];
+  const matches = STAND_IN.exec(result)?.[1]?.matchAll(/,(\w+) ([^,]*)/g) ?? [];
   return Array.from(matches, ([, resource, name]) => ({ resource: resource!, name: name! }));
 }
 

@@ -30,7 +30,7 @@ const CAUSES = {
   /** The state machine has refused it, by throwing or by returning `applied: false`. */
   machine: "refused",
   /** The state machine has thrown a built-in error such as `TypeError`, or has broken its contract. */
-  machine_bug: "refused",
+  machine_failed: "refused",
 } as const;
 
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
@@ -153,20 +153,20 @@ export const REFUSALS = {
   reservedKey: (key: string) => ({ code: "machine", text: `no value can be called ${quote(key)}` }),
   noTransactions: () => ({ code: "invalid", text: "this state machine has no transactions" }),
   noReason: () => ({ code: "machine", text: "the state machine has refused it" }),
-  noResult: () => ({ code: "machine_bug", text: "the state machine has returned no result" }),
-  machineFailed: (error: string) => ({ code: "machine_bug", text: `the state machine has failed with a ${error}` }),
-  unsavable: (reason: string) => ({ code: "machine_bug", text: `the state cannot be saved: ${reason}` }),
+  noResult: () => ({ code: "machine_failed", text: "the state machine has returned no result" }),
+  machineFailed: (error: string) => ({ code: "machine_failed", text: `the state machine has failed with a ${error}` }),
+  unsavable: (reason: string) => ({ code: "machine_failed", text: `the state cannot be saved: ${reason}` }),
   attributesNotSaved: () => ({
-    code: "machine_bug",
+    code: "machine_failed",
     text: "save() of the subclass of Values drops a key's lease, flags or binary mark: keep each row whole",
   }),
   attributesNotStored: (key: string) => ({
-    code: "machine_bug",
+    code: "machine_failed",
     text: `the subclass of Values does not store the key ${quote(key)} as given, ` +
       "so it cannot have a lease, flags or a binary value",
   }),
   noRevision: (key: string) => ({
-    code: "machine_bug",
+    code: "machine_failed",
     text: `the key ${quote(key)} has no revision: the subclass of Values must override decidedBy`,
   }),
 } satisfies Record<string, (...details: never[]) => Refusal>;

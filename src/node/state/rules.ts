@@ -144,8 +144,11 @@ const VERSION_4: Rules = {
 /** Protocol version 5, from release 0.6. Its state is saved in format 5 too. */
 const VERSION_5: Rules = { ...VERSION_4, carriesOutputs: true };
 
+/** Protocol version 6, from release 0.7. Its state is saved in format 5 too. */
+const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true };
+
 /** The rules in version order. Never change a released version; append a new one. */
-const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5];
+const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6];
 
 /** The highest version that this program knows. */
 export const NEWEST_VERSION: number = VERSIONS.length;

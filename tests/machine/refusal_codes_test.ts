@@ -1,0 +1,142 @@
+// A state machine's errors are its own, even if they read like those of the node.
+import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { type Command, Values } from "../../src/mod.ts";
+import { codeOfResponse } from "../../src/node/protocol/legacy_wording.ts";
+import type { ProposedResult } from "../../src/node/protocol/requests.ts";
+import { OVER_BUDGET } from "../../src/node/service/replies.ts";
+import { REFUSALS, STEP_FAILURES } from "../../src/node/state/refusals.ts";
+import { resultFor } from "../../src/node/state/stand_in.ts";
+import { ASK_OVER_TCP } from "../../src/node/wire/large_answers.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { systemTest } from "../permissions.ts";
+import { HttpCluster } from "../server/http/service.ts";
+import { MachineCluster, NAMES } from "./machine_cluster.ts";
+
+const { step, ...others } = REFUSALS;
+const MESSAGES: string[] = [
+  ...Object.values(others).map((refusal) => Reflect.apply(refusal, null, ["2", "1"]).text),
+  ...Object.values(STEP_FAILURES).map((failure) => step(0, Reflect.apply(failure, null, ["k", "2", "1"])).text),
+  resultFor([{ name: "A", resource: "disk" }]),
+  OVER_BUDGET,
+  ASK_OVER_TCP,
+  "too many clients are at work (the limit is 1)",
+  "the value is binary: read it with paxos kv get",
+  "the datagram.requests[0].clusterId is unknown",
+  'node A belongs to cluster "other"',
+  "Permission denied: the token is missing",
+];
+
+function fail(_state: unknown, text: string): never {
+  throw Object.assign(new Error(text), { code: "sessions_full" });
+}
+
+const textOf = ({ value }: Command): string => JSON.parse(value!)[1];
+const calls = { name: "echo", commands: { fail }, queries: { failing: fail } };
+const Keyed = defineMachine({ ...calls, collections: { items: collection<string, number>() } });
+
+class ThrowingClass {
+  apply = (command: Command) => fail(null, textOf(command));
+  read = () => null;
+  save = () => 0;
+  restore() {}
+}
+
+class ThrowingValues extends Values {
+  override apply(command: Command) {
+    return fail(null, textOf(command));
+  }
+}
+
+const MACHINES = {
+  "a keyed machine": Keyed,
+  "a keyed machine on every node": defineMachine({ ...Keyed.definition, everyNode: true }),
+  "a machine with initial": defineMachine({ ...calls, initial: {} }),
+  "a class": ThrowingClass,
+  "a subclass of Values": ThrowingValues,
+};
+
+/** Sends a command in the session with this number. The same number makes it a retry. */
+function send(cluster: MachineCluster, node: string, session: number, text: string): ProposedResult {
+  const update = { value: JSON.stringify(["fail", text]), session: [0, `s${session}`, 1] } as const;
+  const answers = cluster.request(node, {
+    operation: "propose",
+    requestId: `+${node}${session}`,
+    update,
+    timeoutMs: 5000,
+  });
+  cluster.runUntil(() => answers.length > 0);
+  return answers[0] as ProposedResult;
+}
+
+for (const [kind, Machine] of Object.entries(MACHINES)) {
+  Deno.test(`${kind} that throws the node's messages is refused with them, also on a retry after a restart`, () => {
+    const cluster = new MachineCluster(Machine);
+    for (const node of ["A", "B"]) {
+      for (const [session, message] of MESSAGES.entries()) {
+        const answer = send(cluster, node, session, message);
+        assertEquals([answer.cause, codeOfResponse(answer), answer.text], ["refused", "machine", message]);
+      }
+      cluster.restart(NAMES);
+    }
+  });
+}
+
+Deno.test("a class that returns the node's messages is refused with them, except for failed conditions", () => {
+  const cluster = new MachineCluster(
+    class extends Values {
+      protected override refusal = textOf;
+    },
+  );
+  const conditions = [others.binaryValue("2"), others.otherValue("2", "1"), others.otherInstance(2, 1)];
+  for (const message of MESSAGES) {
+    const expected = conditions.some(({ text }) => text === message) ? "condition" : "refused";
+    const value = JSON.stringify(["fail", message]);
+    for (const update of [{ value }, { value: null, steps: [{ op: "set", key: "k", value }] } as const]) {
+      const { cause, text, failure } = cluster.write(update);
+      assertEquals([cause, text, failure], [expected, message, undefined]);
+    }
+  }
+});
+
+Deno.test("a failed condition on the key of a stand-in is no shortage", () => {
+  const steps = [{ op: "check", key: "\0short,disk A", ifExists: true }] as const;
+  assertEquals(new MachineCluster(Values).write({ value: null, steps }).cause, "condition");
+});
+
+Deno.test("sessions keep codes only from protocol version 6, and an older result keeps its cause", () => {
+  const cluster = new MachineCluster(Values, {}, { newestVersion: 5 });
+  const update = { value: "a", expect: "b" };
+  const sessions = () => cluster.node("A").state.save().sessions;
+  cluster.write(update);
+  cluster.restart(NAMES);
+  cluster.write(update);
+  assertEquals(sessions().map((session) => session.slice(6)), [[], ["mismatch"]]);
+  for (const [openedAt, id] of sessions()) {
+    const retry = { ...update, session: [openedAt, id, 1] } as const;
+    const answers = cluster.request("A", {
+      operation: "propose",
+      requestId: `+retry-${id}`,
+      update: retry,
+      timeoutMs: 1000,
+    });
+    cluster.run(100);
+    assertEquals((answers[0] as ProposedResult).cause, "condition");
+  }
+});
+
+systemTest(
+  "over HTTP, a command or query that throws the node's messages gets 409, and causes no finding",
+  async () => {
+    await using http = await HttpCluster.start({ createMachine: () => new Keyed() });
+    for (const message of MESSAGES) {
+      const body = JSON.stringify(message);
+      const [status, , text] = await http.ask("POST", "/commands/fail", { body });
+      assertEquals([status, JSON.parse(text).reason], [409, message]);
+      const [queryStatus, , answer] = await http.ask("GET", `/queries/failing?argument=${encodeURIComponent(body)}`);
+      assertEquals(queryStatus, 409, answer);
+      assertStringIncludes(JSON.parse(answer).reason, message);
+    }
+    const [, , metrics] = await http.ask("GET", "/metrics");
+    assertEquals(metrics.match(/^paxos_findings.*(out_of_|write_refused).* [1-9]/gm), null);
+  },
+);
