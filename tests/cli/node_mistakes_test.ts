@@ -156,8 +156,10 @@ systemTest("serve logs a state machine's uncaught errors as trouble, and goes on
 });
 
 systemTest("serve logs only the first of a state machine's many uncaught errors", async () => {
-  await withServer(straying("setInterval(() => Promise.reject(new Error(`${Math.random()}`)), 1)"), async (server) => {
-    await server.line(/^alive$/);
+  const code =
+    'let n = 0; setInterval(() => ++n % 50 === 0 ? console.log("many") : Promise.reject(new Error(`${n}`)), 10)';
+  await withServer(straying(code), async (server) => {
+    await server.line(/^many$/);
     assertEquals(await server.kill("SIGTERM"), 0, server.tail);
     assertEquals(server.tail.match(/trouble: .*m\.ts:2/g)?.length, 10, server.tail);
   }, ["--quiet"]);
