@@ -141,8 +141,9 @@ async function readPrefix<View>(
 /** `advice` says how to ask for less. */
 export function readFailureResponse(failure: ReadFailure, advice?: string): HttpResponse {
   if (failure.outcome === "unknown") return json(504, failure);
-  if (failure.cause === "too_large" && advice) return json(413, { ...failure, reason: `${failure.reason}, ${advice}` });
-  return failure.unsupported ? json(501, failure) : json(503, failure, TRY_AGAIN);
+  const { code: _internal, ...body } = failure;
+  if (failure.cause === "too_large" && advice) return json(413, { ...body, reason: `${failure.reason}, ${advice}` });
+  return failure.unsupported ? json(501, body) : json(503, body, TRY_AGAIN);
 }
 
 /** HTTP status codes for writes that were not chosen. */
