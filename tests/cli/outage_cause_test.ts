@@ -30,7 +30,7 @@ async function causeIn({ foreign = "", objects = false, edit = {}, confirming = 
     nodes: ["A", "B", "C"],
     get: ({ node = "" }: GetOptions) =>
       foreign.includes(node)
-        ? { outcome: "refused", reason: `node ${node} belongs to cluster "y"` }
+        ? { outcome: "refused", code: "other_cluster_name", reason: `node ${node} belongs to cluster "y"` }
         : { outcome: "unknown" },
     objectionOf: () => objects ? OBJECTION : null,
   };

@@ -13,7 +13,7 @@ const ALLOWED = [
   /^src\/(cli|client(?!\/(backup|diagnosis|jobs)\/)|system\/(config|net|platform|security)|node\/wire)\//,
   // Constants and small functions that clients share with nodes.
   /^src\/node\/replica\/ports\.ts$/,
-  /^src\/node\/protocol\/(instance_numbers|requests|responses)\.ts$/,
+  /^src\/node\/protocol\/(instance_numbers|legacy_wording|requests)\.ts$/,
   /^src\/node\/state\/(entry|in_flight_map|json|limits|refusals|sizes)\.ts$/,
   /^src\/node\/state\/store\/(digest|key_order|listing|row|steps)\.ts$/,
   /^src\/server\/http\/\w*json\.ts$/,
