@@ -1,5 +1,6 @@
 // Generates the manual's table of findings: `deno task generate findings`.
-import { FINDINGS, FINDINGS_PAGE } from "../../src/cli/doctor/catalog.ts";
+import { FINDINGS_PAGE } from "../../src/cli/doctor/doctor.ts";
+import { FINDINGS } from "./findings_catalog.ts";
 
 const INTRODUCTION = `# Findings
 

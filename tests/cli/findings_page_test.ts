@@ -1,7 +1,7 @@
 // Compares the table of findings with what the probes, the commands and the documented alerts make of each finding.
-import { type FindingCode, FINDINGS, FINDINGS_PAGE } from "../../src/cli/doctor/catalog.ts";
+import { type FindingCode, FINDINGS } from "./findings_catalog.ts";
 import { diagnoseUnresponsive, type NodeProbe } from "../../src/cli/doctor/diagnosis.ts";
-import { findingLines } from "../../src/cli/doctor/doctor.ts";
+import { findingLines, FINDINGS_PAGE } from "../../src/cli/doctor/doctor.ts";
 import { isAboutSpace } from "../../src/cli/status.ts";
 import { codeOf, findingsOf, noticesOf } from "../../src/client/diagnosis/findings.ts";
 import type { NodeReport } from "../../src/client/diagnosis/reports.ts";

@@ -1,5 +1,4 @@
 import { descriptionOf } from "../../node/protocol/diagnostic.ts";
-import { FINDINGS_PAGE } from "./catalog.ts";
 import { PaxosClient } from "../../client/client.ts";
 import { parseAddress, resolveAddress } from "../../system/net/addresses.ts";
 import type { ClusterConfiguration } from "../../system/config/configuration.ts";
@@ -31,6 +30,9 @@ import { asTyped } from "../shared/self.ts";
 import { diagnoseUnresponsive, directoryFindings, type NodeProbe } from "./diagnosis.ts";
 import { adviceOf, missingConfiguration, summaryOf } from "../../client/diagnosis/summary.ts";
 import { secretWarnings } from "../../system/security/secret.ts";
+
+/** The page that explains every code, relative to the root of the repository. */
+export const FINDINGS_PAGE = "src/docs/reference/findings.md";
 
 /** The timeout of follow-up requests to an unresponsive node. */
 const RETRY_MS = 300;

@@ -1,11 +1,9 @@
 // The rows of the manual's table of findings, in Markdown. They are keyed by the types that the codes have at their
-// origins, so a code without a row does not compile. After a change, run `deno task generate findings`.
-import type { Notice } from "../../client/diagnosis/findings.ts";
-import type { DiagnosticCode, ShortageCode } from "../../node/protocol/diagnostic.ts";
-import type { ServiceCode } from "../../server/http/findings.ts";
-
-/** The generated page, relative to the root of the repository. */
-export const FINDINGS_PAGE = "src/docs/reference/findings.md";
+// origins, so a code without a row fails the type check of the tests. After a change, run
+// `deno task generate findings`.
+import type { Notice } from "../../src/client/diagnosis/findings.ts";
+import type { DiagnosticCode, ShortageCode } from "../../src/node/protocol/diagnostic.ts";
+import type { ServiceCode } from "../../src/server/http/findings.ts";
 
 /** A probe that answers 503, a command that exits with code 1, or an alert on the metric `paxos_findings`. */
 type Check = "/readyz" | "/healthz" | "doctor" | "status" | "PaxosTrouble" | "PaxosShortage" | "PaxosCredentials";
