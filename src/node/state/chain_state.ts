@@ -350,7 +350,8 @@ export class ChainState {
   #restoreHead(head: Head, store: Store): void {
     const missing = head[MISSING];
     if (missing === undefined) throw new Error("the snapshot has only a digest of its keys, and cannot be restored");
-    if (missing instanceof Contents) store.contents = missing;
+    // `instanceof` would fail across copies of the library.
+    if ("rows" in missing) store.contents = missing;
     else {
       for (const record of missing.filter(([instanceNumber]) => instanceNumber > store.history.latest)) {
         store.contents.replay(record[1]);

@@ -43,8 +43,11 @@ export interface Snapshot extends SessionsState {
   readonly digest?: Digest;
 }
 
-/** A symbol survives when a strategy copies the snapshot, and never reaches JSON. */
-export const MISSING: unique symbol = Symbol("missing");
+/**
+ * A symbol survives when a strategy copies the snapshot, and never reaches JSON. It is registered, because the host
+ * loads the keys for a node whose class may come from another copy of the library.
+ */
+export const MISSING: unique symbol = Symbol.for("paxos.missing") as never;
 
 /**
  * A head can be restored once it has what its digest stands for: all keys and leases, or the changes that this node
