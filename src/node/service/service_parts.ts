@@ -31,7 +31,10 @@ export function addServiceParts(
   });
 }
 
-/** Returns `node[PARTS]`. The public type `ChainView` cannot declare it, because a bare `Chain` must fit that type. */
-export function partsOf(node: ChainView): ServiceParts {
-  return (node as ChainView & { readonly [PARTS]: ServiceParts })[PARTS];
+/**
+ * Returns the node's `PARTS`. The public type `ChainView` cannot declare them, and a program may pass its own view, so
+ * they are reached through a part that holds the node itself.
+ */
+export function partsOf(view: ChainView): ServiceParts {
+  return view.transfer.node[PARTS] as ServiceParts;
 }

@@ -43,6 +43,11 @@ const WIRED_PARTS = Object.keys(WIRED_CLASSES) as (keyof typeof WIRED_CLASSES)[]
 function fromNodeAlone<Class>(Part: Class, field: string): Class {
   return class extends (Part as new (...given: unknown[]) => Fields) {
     constructor(node: Fields, ...collaborators: unknown[]) {
+      // A program may pass its own view of the node, which has only the public members.
+      if (collaborators.length === 0 && !(PARTS in node)) {
+        const original = node[field] as { readonly node: Context } | undefined;
+        if (original?.node) Reflect.set(node, PARTS, original.node[PARTS]);
+      }
       super(node, ...collaborators);
       if (collaborators.length > 0) return;
       for (const [key, value] of Object.entries(node[field]!)) this[key] ??= value;
@@ -70,7 +75,10 @@ export function connectReplacements(context: Context, built: readonly unknown[])
     const replacement = node[formerName] === original ? node[name] : node[formerName];
     if (replacement === original) continue;
     node[name] = node[formerName] = replacement;
-    const holders = (wiredPartsOf(context) as Fields[]).flatMap((part) => [part, part.admission, part.retirement]);
+    const holders = (wiredPartsOf(context) as Fields[]).flatMap((
+      part,
+    ) => [part, part.admission, part.retirement, part.succession]);
+    holders.push(node.firstQuota, node.transfer);
     // The internal parts keep the original `time`, because a replacement may have no more than `addTo`.
     if (name !== "time") holders.push(...Object.values(context[PARTS]));
     for (const holder of holders as (Fields | null | undefined)[]) {
