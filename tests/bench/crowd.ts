@@ -1,7 +1,7 @@
 // Thousands of independent clients connect, write simultaneously, and then write once per second:
 //
 //   deno task bench crowd [--clients 1500,5000] [--ways datagrams,connections,http,library] [--writes 5] [--runs 1]
-//   [--keys N]
+//     [--keys N]
 //                         [--timeout SECONDS] [--starved] [--plain] [--systems paxos,etcd,bare,fair] [--etcd PATH]
 //
 // With `--starved` each node runs for 10 ms in every 100. Counts are sums over the runs, and the other figures are

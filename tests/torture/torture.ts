@@ -4,7 +4,7 @@
  * over HTTP), the native HTTP API and Consul's:
  *
  *   deno task fault torture [--seconds N] [--seed N] [--nodes N] [--master] [--preload MB] [--rate MBITS]
- *   [--value-bytes N]
+ *     [--value-bytes N]
  *                           [--secret] [--node-js]
  *
  * Each round uses two new keys. When its faults end, every client must read and write, and a final update must reach

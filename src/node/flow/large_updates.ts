@@ -8,7 +8,7 @@
 // - queued: it waits until few enough updates are ahead of it (`MAX_AHEAD`). If the window grows meanwhile so that it
 //   is no longer large, it is released, and travels in its accept.
 // - sending: it is streamed to the peers that lack it, until a majority has it and the wait for the others is over.
-// - ready: it may be proposed. A peer's message that names it makes it ready from any phase (see `expand`).
+// - ready: it may be proposed. A peer's abridged message that names it makes it ready from any phase (see `expand`).
 //
 // An update is needed while it is in this node's queue, its vote or its accept. Once it is not, its streams are
 // cancelled, it returns to kept unless it is ready, and it may be evicted.

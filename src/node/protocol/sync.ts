@@ -13,8 +13,7 @@ import type { Successor } from "./successor.ts";
 /**
  * The field that marks each kind. A message in which none has a value is a `position`.
  *
- * No release sends two marks in one message. If that happens, the first one counts: they are listed in the order in
- * which the layers of a node take their messages.
+ * No release sends two marks in one message. If that happens, the first one counts.
  */
 const MARKS = {
   flow: "flow",
@@ -62,21 +61,20 @@ export type ForwardedChange = Pick<SyncMessage, "removal" | "skipTo">;
 
 const MARKED_KINDS = Object.keys(MARKS) as readonly MarkedKind[];
 
+function kindOf(sync: SyncMessage): SyncKind {
+  for (const kind of MARKED_KINDS) if (sync[MARKS[kind]]) return kind;
+  return "position";
+}
+
 /** Returns the kind of a `sync`, with the message itself. */
 export function classifySync(sync: SyncMessage): ClassifiedSync {
-  const kind = MARKED_KINDS.find((kind) => sync[MARKS[kind]]) ?? "position";
-  return { kind, sync } as ClassifiedSync;
+  return { kind: kindOf(sync), sync } as ClassifiedSync;
 }
 
 /** Returns whether a message is a `sync` of this kind. */
 export function isSync<Kind extends MarkedKind>(message: PeerMessage, kind: Kind): message is Sync<Kind> {
   // Every message passes several of these tests, so the usual answer must not need a search.
-  return message.type === "sync" && message[MARKS[kind]] !== undefined && classifySync(message).kind === kind;
-}
-
-/** Returns whether a message asks for a slice. Its sender has then begun a transfer, made progress, or timed out. */
-export function isFetch(message: PeerMessage): boolean {
-  return isSync(message, "fetch");
+  return message.type === "sync" && message[MARKS[kind]] !== undefined && kindOf(message) === kind;
 }
 
 /** Returns the fields of flow control, if it is such a message. */
@@ -126,7 +124,7 @@ export function overlongSync(instanceNumber: number, overlong: Overlong): Sync<"
   return { type: "sync", instanceNumber, decidedId: null, overlong };
 }
 
-/** Asks a donor for the next slice of its store. */
+/** Asks a donor for the next slice of its store. The sender has begun a transfer, made progress, or timed out. */
 export function fetchSync(instanceNumber: number, fetch: Fetch): Sync<"fetch"> {
   return { type: "sync", instanceNumber, fetch };
 }

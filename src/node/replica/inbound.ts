@@ -16,8 +16,8 @@ interface PollHooks {
 }
 
 /**
- * Filters a message from the network. No part or strategy sees it earlier. Returns the message for `Chain.receive`;
- * `null` if it was dropped or fully handled.
+ * Filters a message from the network. Only an override of `step`, such as that of `Thrifty`, sees it earlier. Returns
+ * the message for `Chain.receive`; `null` if it was dropped or fully handled.
  */
 export function admit(node: Parts, from: string, received: PeerMessage): PeerMessage | null {
   const { outdatedPeers, v1Peers } = node[PARTS];

@@ -9,7 +9,8 @@
 // - Normal: it takes `MAX_PROPOSALS` updates.
 // - Overloaded: `OVERLOAD_TIMEOUTS` updates have expired in a long queue. It takes `SHORT_QUEUE` until it has been
 //   empty.
-// Updates are in order of arrival. If one entry cannot hold them all, small ones with earlier deadlines go first.
+// Updates are in order of arrival. If one entry cannot hold them all, the small ones are sorted by deadline among
+// themselves, and the large ones keep their places.
 //
 // Invariants:
 // - A session has at most one update here, and a forwarded one never replaces that of a waiting client.

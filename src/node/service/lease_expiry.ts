@@ -15,8 +15,8 @@
 // - Timing: `review` follows the history, and restarts the countdown of each lease that has changed.
 // - Scanning (`#scan`), besides timing: the history has a gap, or the lease clock has run ahead of this node. All
 //   leases are visited, `MAX_PER_STEP` at a time.
-// - Outage: nothing was decided for `maxGapMs`. Service time stands still, and no expiry is proposed. The next decision
-//   grants the grace, and timing goes on.
+// - Outage, only under a protocol version with the lease clock: nothing was decided for `maxGapMs`. Service time stands
+//   still, and no expiry is proposed. The next decision grants the grace, and timing goes on.
 //
 // Invariants (C6 and C7 in safety.md):
 // - A countdown may end late, but never early.

@@ -13,10 +13,12 @@
 // - Proposing to following: a peer's prepare or accept has the highest ID so far, or is for a later instance. That sets
 //   `#leader`, but `forwardsTo` decides each time whether forwarding is worth it.
 // - Following to waiting: the node forwards something, or would otherwise start phase 1.
-// - Waiting to following: one of its updates is chosen, or an instance is decided while it has nothing pending.
+// - Waiting to following: one of its updates is chosen, an instance is decided while it has nothing pending, or the
+//   timer expires while no decision is needed.
 // - Waiting to proposing: the timer expires while a decision is still needed. Without load, the node then forwards
 //   nothing until one of its updates is chosen, or it has none left.
-// - Following or waiting to proposing: the node sends an accept of its own.
+// - Following or waiting to proposing: the node sends an accept of its own, or `forwardsTo` stops naming the peer for
+//   another reason. The timer may then still run.
 //
 // Invariants:
 //
@@ -62,7 +64,7 @@ const RESEND_INSTANCES = 4;
  * timeouts.
  */
 const TAKEOVER_RESENDS = 8;
-/** The longest wait for a forwarded update, in the same unit. */
+/** The longest wait for a forwarded update, in the same unit, besides the time for `OWN_SAVES`. */
 const FORWARD_RESENDS = 5;
 /** The wait for a takeover is randomly longer by up to this fraction, so that the followers do not start together. */
 const TAKEOVER_JITTER = 1 / 4;

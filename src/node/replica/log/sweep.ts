@@ -10,7 +10,8 @@
 // - Needed: it is durable (`written`), and may have the only copy of a key.
 // - Covered: later pages have gone once around the keys. It remains only for the history, and up to a size limit.
 // - Dropped: `save` has left it out of the log, and has returned its name for deletion.
-// While a save waits for the tail to shrink, segments go without pages, which are made up for later.
+// While a save waits for the tail to shrink, segments go without pages, which are made up for later. That does not hold
+// in the first sweep, or once too many pages are deferred.
 //
 // Invariants:
 // - Once the first sweep is complete, replaying the segments and then the tail yields the store. No save happens

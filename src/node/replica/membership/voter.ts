@@ -4,8 +4,8 @@
 // holds the one storage ID that may vote under its name. So a node that loses its disk, and with it its promises,
 // cannot vote until it is readmitted.
 //
-// Initial members start with open seats. Each claims its own once a majority, itself included, has reported that it is
-// still open.
+// Initial members start with open seats. Each claims its own once all have reported that it is still open. After
+// `foundingMs`, a majority is enough, unless `waitForAll` is set.
 //
 // States (`status`), and the usual ways out of them:
 // - bootstrapping: to voting when it claims its open seat, or to joining when a snapshot shows that the cluster exists.

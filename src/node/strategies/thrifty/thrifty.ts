@@ -5,7 +5,8 @@
 //
 // - In the quorum: it is sent everything at once. A peer enters `#quorum` with a vote or an answer that was still
 //   needed, and displaces the peer whose last such answer is oldest.
-// - Spare: its polls may be held, and also its accepts if its latest vote had `mayLag`.
+// - Spare: its polls may be held, and also its accepts if its latest message, apart from answers to polls, was a vote
+//   with `mayLag`.
 //
 // A peer's held messages are released when one for it cannot be held, as at a limit, when the load ends, or when the
 // timer expires. That timer has three states (`#timed`):
@@ -53,7 +54,7 @@ const MAX_BYTES = 64_000;
 /** The accepts and polls that one peer has not been sent yet, oldest first. */
 class HeldRequests {
   sends: Send[] = [];
-  /** Whether the peer's latest vote has allowed accepts to be held. */
+  /** Whether the peer's latest message, apart from answers to polls, was a vote that allows accepts to be held. */
   mayLag = false;
   #bytes = 0;
   #releasedAtMs = -Infinity;
