@@ -7,7 +7,8 @@ import { OVER_BUDGET } from "../../src/node/service/replies.ts";
 import { REFUSALS, STEP_FAILURES } from "../../src/node/state/refusals.ts";
 import { resultFor } from "../../src/node/state/stand_in.ts";
 import { ASK_OVER_TCP } from "../../src/node/wire/large_answers.ts";
-import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { Replica } from "../node/state/replica.ts";
 import { systemTest } from "../permissions.ts";
 import { HttpCluster } from "../server/http/service.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
@@ -110,7 +111,9 @@ Deno.test("sessions keep codes only from protocol version 6, and an older result
   cluster.write(update);
   cluster.restart(NAMES);
   cluster.write(update);
-  assertEquals(sessions().map((session) => session.slice(6)), [[], ["mismatch"]]);
+  assertEquals(cluster.node("A").state.save().refusalCodes, [[sessions()[1]![1], "mismatch"]]);
+  // Older releases drop a snapshot with a longer session, and then never learn that they are outdated.
+  assertEquals(sessions().map(({ length }) => length), [6, 6]);
   for (const [openedAt, id] of sessions()) {
     const retry = { ...update, session: [openedAt, id, 1] } as const;
     const answers = cluster.request("A", {
@@ -122,6 +125,16 @@ Deno.test("sessions keep codes only from protocol version 6, and an older result
     cluster.run(100);
     assertEquals((answers[0] as ProposedResult).cause, "condition");
   }
+});
+
+Deno.test("a code is dropped with its session's result, or with the session", () => {
+  const { state } = new Replica();
+  const refused = (id: string) => ({ value: "a", expect: "b", session: [0, id, 1] } as const);
+  state.apply({ updates: Array.from({ length: 600 }, (_, at) => refused(`s${at}`)) }, 1);
+  state.apply({ idleUpTo: 1, updates: [{ value: "a", session: [0, "s599", 2] }] }, 2);
+  const { sessions, refusalCodes } = state.save();
+  assert(sessions.length < 600);
+  assertEquals(refusalCodes!.map(([id]) => id), sessions.slice(0, -1).map(([, id]) => id));
 });
 
 systemTest(

@@ -297,13 +297,11 @@ export class ChainState {
   head(): Snapshot {
     const { contents } = this;
     if (contents === null) return this.save();
-    if (this.#head !== null) return this.#head;
-    const head = this.#snapshotOf(this.#contentOf(NO_ROWS, true));
-    head.digest = contents.digest;
-    return this.#head = head;
+    return this.#head ??= this.#snapshotOf(this.#contentOf(NO_ROWS, true), contents.digest);
   }
 
-  #snapshotOf({ sessions, watermark, machine, closedUpTo, store }: SessionsState): Draft<Snapshot> {
+  #snapshotOf(content: SessionsState, digest?: Snapshot["digest"]): Snapshot {
+    const { sessions, watermark, machine, closedUpTo, store, refusalCodes } = content;
     const runs = this.runner.running(this.rules);
     const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
     // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
@@ -319,6 +317,9 @@ export class ChainState {
     const leaseClock = this.leaseClock.save();
     if (leaseClock !== undefined) saved.leaseClock = leaseClock;
     if (this.#quota !== undefined) saved.quota = this.#quota;
+    if (digest !== undefined) saved.digest = digest;
+    // This key comes and goes often, and a save rewrites the whole snapshot if a key appears anywhere but at its end.
+    if (refusalCodes !== undefined) saved.refusalCodes = refusalCodes;
     return saved;
   }
 
@@ -373,11 +374,12 @@ export class ChainState {
   }
 
   #contentOf(machine: unknown, isHead: boolean): SessionsState {
-    const { sessions, watermark, closedUpTo } = this.sessions.saveTable();
+    const { sessions, watermark, closedUpTo, refusalCodes } = this.sessions.saveTable();
     const content: Draft<SessionsState> = { sessions, watermark, machine };
     const store = this.#storeRunner?.store.save(isHead);
     if (closedUpTo !== undefined) content.closedUpTo = closedUpTo;
     if (store !== undefined) content.store = store;
+    if (refusalCodes !== undefined) content.refusalCodes = refusalCodes;
     return content;
   }
 

@@ -1,6 +1,6 @@
 // Why an update was not applied. A refusal has its code from where it arises, and only the code decides what happens
-// next, because a state machine can throw any text. Codes and texts are replicated in the sessions, so neither may
-// change within a protocol version.
+// next, because a state machine can throw any text. Sessions keep codes and texts, and older releases parse the
+// texts, so neither may change.
 import type { Output } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
 import type { StepFailure } from "./store/steps.ts";

@@ -13,8 +13,6 @@ export type SessionState = readonly [
   instanceNumber: number,
   applied: boolean,
   result?: string | number,
-  /** The code of a refusal, from protocol version 6 on. */
-  code?: string,
 ];
 
 /** The sessions and the state machine, as plain data. */
@@ -25,6 +23,13 @@ export interface SessionsState {
   readonly watermark: number;
   /** New sessions opened at or before this instance are refused. Absent if the table has never been full. */
   readonly closedUpTo?: number;
+  /**
+   * The codes of the results that are refusals, from protocol version 6 on. Absent if there are none. They are not part
+   * of `sessions`, because an older node must still parse a snapshot to learn that its version is too old.
+   *
+   * @internal
+   */
+  readonly refusalCodes?: readonly (readonly [id: string, code: string])[];
   /** The state of the state machine. */
   readonly machine: unknown;
   /**
@@ -40,7 +45,7 @@ export interface SessionsState {
  *
  * @internal
  */
-export type SessionTable = Pick<SessionsState, "sessions" | "watermark" | "closedUpTo">;
+export type SessionTable = Pick<SessionsState, "sessions" | "watermark" | "closedUpTo" | "refusalCodes">;
 
 /** The result of an update. */
 export interface UpdateResult extends Applied {

@@ -1,5 +1,6 @@
 import { invariant } from "../../paxos/chain/invariant.ts";
 import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
+import type { Draft } from "./draft.ts";
 import type { Update } from "./entry.ts";
 import { keptResult, LONG_RESULT } from "./keyed/long_results.ts";
 import { RENEWAL_RESERVE } from "./limits.ts";
@@ -24,6 +25,8 @@ export class Sessions extends DeprecatedSessionMembers {
    */
   #list: SessionState[] | null = null;
   #sessionBytes = 0;
+  /** By session ID. They do not count towards the table's size, so they never decide whether an update is applied. */
+  #refusalCodes = new Map<string, readonly [id: string, code: string]>();
   readonly #maxSessions: number | undefined;
   #watermark = -1;
   #closedUpTo = -1;
@@ -87,13 +90,14 @@ export class Sessions extends DeprecatedSessionMembers {
     }
     if (openedAt < known[0] || sequence < known[2]) return expired(update, instanceNumber);
     if (sequence > known[2]) return null;
-    const [, , , appliedAt, applied, result, code] = known;
+    const [, , , appliedAt, applied, result] = known;
     const cached = { update, instanceNumber: appliedAt, applied, expired: false, isNew: false };
     if (typeof result === "number") return { ...cached, revision: revisionAt(appliedAt, result) };
     if (applied && result === LONG_RESULT && this.state.runner.program !== null) {
       const kept = keptResult(this.state.store!, id);
       return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
     }
+    const code = this.#refusalCodes.get(id)?.[1];
     return result === undefined ? cached : { ...cached, result, ...(code !== undefined && { code }) };
   }
 
@@ -136,9 +140,7 @@ export class Sessions extends DeprecatedSessionMembers {
       this.#remember([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    const { rules } = this.state;
-    const session = [openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, rules)] as const;
-    this.#remember(code !== undefined && rules.keepsRefusalCodes ? [...session, code] : session);
+    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)], code);
     const outcome = { applied, result, update, instanceNumber, expired: false, isNew: true };
     if (!applied && code !== undefined) return { ...outcome, code };
     // The session has room for a subclass's result or for the position, so a retry gets no revision.
@@ -163,7 +165,10 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   /** Stores a session. A fixed-size table then evicts the least recently used ones. */
-  #remember(session: SessionState): void {
+  #remember(session: SessionState, code?: string): void {
+    const id = session[1];
+    if (code !== undefined && this.state.rules.keepsRefusalCodes) this.#refusalCodes.set(id, [id, code]);
+    else this.#refusalCodes.delete(id);
     this.#put(session);
     while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
   }
@@ -177,6 +182,7 @@ export class Sessions extends DeprecatedSessionMembers {
     invariant(known?.state === state, "a session is evicted by its latest update");
     this.#sessionBytes -= known.bytes;
     this.#sessions.delete(state[1]);
+    this.#refusalCodes.delete(state[1]);
     invariant((this.#sessions.size === 0) === (this.#sessionBytes === 0), "the sessions' size matches their number");
     this.#list = null;
     this.#watermark = this.raise(this.#watermark, state);
@@ -209,8 +215,10 @@ export class Sessions extends DeprecatedSessionMembers {
    * @internal
    */
   saveTable(): SessionTable {
-    const table = { sessions: this.#states().slice(), watermark: this.#watermark };
-    return this.#closedUpTo < 0 ? table : { ...table, closedUpTo: this.#closedUpTo };
+    const table: Draft<SessionTable> = { sessions: this.#states().slice(), watermark: this.#watermark };
+    if (this.#closedUpTo >= 0) table.closedUpTo = this.#closedUpTo;
+    if (this.#refusalCodes.size > 0) table.refusalCodes = [...this.#refusalCodes.values()];
+    return table;
   }
 
   /**
@@ -218,12 +226,13 @@ export class Sessions extends DeprecatedSessionMembers {
    *
    * @internal
    */
-  restoreTable({ sessions, watermark, closedUpTo = -1 }: SessionTable): void {
+  restoreTable({ sessions, watermark, closedUpTo = -1, refusalCodes = [] }: SessionTable): void {
     this.#sessions.clear();
     this.#list = this.#oldestUse = null;
     this.#sessionBytes = 0;
     this.#watermark = watermark;
     this.#closedUpTo = closedUpTo;
+    this.#refusalCodes = new Map(refusalCodes.map((pair) => [pair[0], pair]));
     for (const session of sessions) this.#put(session);
   }
 }

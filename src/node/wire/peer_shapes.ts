@@ -97,13 +97,14 @@ const position = whole();
 const resultOrPosition: Shape = (json) => typeof json === "number" ? position(json) : result(json);
 const snapshot = recordOf<Snapshot>("keep", {
   members: replicatedRecord({ members: listOf(member("keep"), 64), removed: listOf(member("keep"), 64) }),
-  sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition, refusalCode], 5)),
+  sessions: listOf(tuple([whole(), text(16), whole(), whole(), flag, resultOrPosition], 5)),
   watermark: whole(-1),
   machine: anything,
 }, {
   version: whole(1),
   now: whole(),
   closedUpTo: whole(),
+  refusalCodes: listOf(tuple([text(16), refusalCode])),
   changedIn: whole(),
   leaseWindowMs: whole(1),
   store: storeState,
