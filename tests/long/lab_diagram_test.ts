@@ -10,8 +10,8 @@ import { STORY } from "../learn/lab/story.ts";
 
 Deno.test.afterAll(closeBrowser);
 
-const PHONE = [390, 664];
-const LAPTOP = [1280, 800];
+const PHONE = [390, 664] as const;
+const LAPTOP = [1280, 800] as const;
 
 /** Returns how many pixels of the diagram's height are on the screen and above the buttons. */
 function diagramPixels(page: Page): Promise<number> {

@@ -21,6 +21,7 @@ for (const field of ["reads", "health", "heartbeats", "polls", "upgrade"] as con
       }
     }
     const cluster = new VirtualCluster({ nodeClass: Mine, founded: false });
+    for (const name of "ABC") cluster.start(name);
     cluster.run(5000);
     const answers = [cluster.get("B"), cluster.request("A", { operation: "status", requestId: "+s", reach: true })];
     cluster.run(1000);
