@@ -4,6 +4,7 @@ import { programName } from "../../src/cli/shared/self.ts";
 import { openSocket } from "../../src/system/net/datagram_socket.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { newSecret } from "../../src/system/security/secret.ts";
+import { encodeSlots } from "../../src/system/storage/state_slots.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest, systemTest } from "../permissions.ts";
 import { Cluster } from "../support/cluster.ts";
@@ -62,6 +63,8 @@ longTest("doctor passes a healthy cluster, and diagnoses a stopped, dead or dama
     "damaged_state",
     `move the file away, and the others readmit it: ${start(cluster, "C")}`,
   ]);
+  Deno.writeFileSync(cluster.stateFile("C"), encodeSlots('{"format":99}'));
+  assertEquals((await findings(cluster))[0]?.next, "keep the file, and install that release");
   Deno.removeSync(cluster.stateFile("C"));
   const [gone] = await findings(cluster);
   assertMatch(

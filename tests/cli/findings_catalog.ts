@@ -63,9 +63,9 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Check the firewalls and routes between them.",
   },
   damaged_state: {
-    meaning: "A local node is not running, and its state is damaged.",
+    meaning: "A local node is not running, and its state is damaged, or is from a later release.",
     fails: ["doctor", "status"],
-    next: "[Repair the node](../guides/recovery.md#repair-a-node).",
+    next: "[Repair the node](../guides/recovery.md#repair-a-node). If the state is from a later release, install that.",
   },
   diverged: {
     meaning: "No majority of the members shares a state, as when two of two members differ.",
@@ -279,7 +279,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Find out who writes so much, or what slows the cluster.",
   },
   outdated_release: {
-    meaning: "The node cannot join, because its release is too old for the cluster's protocol version.",
+    meaning: "The node's release is too old for the cluster's protocol version. `/readyz` still passes if its old " +
+      "state file lists it as a voter.",
     fails: NOT_READY,
     next: "Stop it, and [upgrade](compatibility.md#upgrade) it.",
   },

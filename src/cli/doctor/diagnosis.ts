@@ -125,6 +125,8 @@ function diagnoseState(probe: NodeProbe, evidence: Evidence): Explanation {
       const what = probe.isInSegment ? `the state file ${name}.json, not the segment,` : "the file";
       return ["damaged_state", `${file} is damaged: ${why}`, `move ${what} away, and the others readmit it: ${start}`];
     }
+    case "newer":
+      return ["damaged_state", `${file} is from a later release: ${why}`, "keep the file, and install that release"];
     case "foreign":
       return [
         "other_configuration",

@@ -42,7 +42,8 @@ export const doctor: Command = command({
   summary: "diagnose a cluster and suggest fixes",
   options: {
     json:
-      'print one JSON object: {"healthy", "findings": [{"kind", "node", "text", "next"}]}, and "notices" if there are any',
+      'print one JSON object: {"healthy", "findings": [{"kind", "node", "text", "next"}]}, and "notices" if there are any; ' +
+      'a finding may also have a "code"',
     ...QUIET,
     ...STATUS_TIMEOUT,
     ...CONFIG,

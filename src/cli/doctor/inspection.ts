@@ -25,7 +25,7 @@ export interface Inspection {
   readonly isLocked: boolean;
   /** The lock holder, if the operating system reports it. */
   readonly process: { readonly pid: number; readonly isStopped: boolean } | null;
-  readonly state: "usable" | "none" | "damaged" | "foreign" | "unreadable";
+  readonly state: "usable" | "none" | "damaged" | "foreign" | "newer" | "unreadable";
   readonly why: string | null;
   /** Whether the damage is in a segment, while the state file is intact. */
   readonly isInSegment?: boolean;
@@ -142,6 +142,6 @@ function readState(
     if (error instanceof Deno.errors.NotFound) return unusable("none", null);
     if (!(error instanceof StateDamage)) return unusable("unreadable", osReason(error));
     if (isDecoded) return { ...unusable("damaged", error.message), isInSegment: true };
-    return unusable(error.kind === "foreign" ? "foreign" : "damaged", error.message);
+    return unusable(error.kind, error.message);
   }
 }

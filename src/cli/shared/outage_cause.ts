@@ -5,9 +5,6 @@ import { type ClusterConfiguration, fileOf, loadConfiguration } from "../../syst
 import { ignoreErrors } from "../../system/platform/errors.ts";
 
 const REQUEST_TIMEOUT_MS = 1000;
-/**
- * Matches a node's refusal of a request for another cluster. It has no error code, but every release uses this wording.
- */
 
 /**
  * Returns the cause of an outage, or `null` if none is found. Call it while no quorum answers. A running client adapts

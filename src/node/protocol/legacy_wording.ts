@@ -142,7 +142,8 @@ function adviceIn({ kind, text }: Diagnostic, by: string): string | undefined {
     if (text.includes("of the state machine")) return "make that call faster, or lower the machine's timeLimitMs";
     return `find out what keeps the ${text.includes("event loop") ? "application or " : ""}host of ${by} busy: uptime`;
   }
-  return kind === "other" ? /: (.*)/s.exec(text)?.[1] : undefined;
+  // What follows the colon of a failed migration is its error.
+  return kind === "other" && withoutMigrationError(text) === text ? /: (.*)/s.exec(text)?.[1] : undefined;
 }
 
 /** Removes a migration's error from a diagnostic of 0.6 or earlier, which lacks the code `upgrade_failed`. */
