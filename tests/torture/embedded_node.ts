@@ -8,8 +8,8 @@ import { type NodeEvent, runNode } from "@paxos/paxos/server";
  * Starts the node, and exits when it ends. Nothing handles uncaught errors, so that a test notices those of the node.
  */
 export async function serve(onEvent: (event: NodeEvent) => void = () => {}): ReturnType<typeof runNode> {
-  const text = { type: "string" };
-  const flag = { type: "boolean" };
+  const text = { type: "string" } as const;
+  const flag = { type: "boolean" } as const;
   const { positionals: [, name], values } = parseArgs({
     allowPositionals: true,
     options: { config: text, node: text, master: flag, join: flag, quiet: flag },
