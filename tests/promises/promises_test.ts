@@ -95,16 +95,17 @@ systemTest(
  * member.
  */
 const AT_VERSION_1 = ["8854041", "ed101d4", "cc7f528", "e2bfcbf", "0.4.0"];
-const REPLAYS = [
-  ...AT_VERSION_1.map((release) => ({ release, hasOldMember: true })),
+const REPLAYS: { release: string; hasOldMember: boolean; version?: number }[] = [
+  ...AT_VERSION_1.map((release) => ({ release, hasOldMember: true, version: 1 })),
   ...releasesWith("commands.json").map((release) => ({ release, hasOldMember: false })),
+  { release: "0.6.0", hasOldMember: false, version: 5 },
 ];
 
-for (const { release, hasOldMember } of REPLAYS) {
+for (const { release, hasOldMember, version } of REPLAYS) {
   const test = isNewest(release) || release === RELEASES["0.1"] ? longTest : repeatedTest;
   test(
     `commands, datagrams and HTTP requests of ${release} get compatible responses ${
-      hasOldMember ? "at protocol version 1" : "from a new cluster"
+      version ? `at protocol version ${version}` : "from a new cluster"
     }`,
     async () => {
       await using servers = new Servers("recorded");
@@ -112,7 +113,8 @@ for (const { release, hasOldMember } of REPLAYS) {
       const credentials = () => ({ tokens: null, certificateExpiresMs: null, warnings: [] });
       const a = await servers.start("A", { ...QUICK, credentials });
       for (const name of hasOldMember ? "BC" : "C") {
-        await servers.start(name, { ...QUICK, ...(name === "B" && { nodeClass: limitedTo(1) }) });
+        const isLimited = version !== undefined && name === (hasOldMember ? "B" : "C");
+        await servers.start(name, { ...QUICK, ...(isLimited && { nodeClass: limitedTo(version) }) });
         await servers.until(
           `${name} is admitted`,
           () => ["A", name].every((one) => a.node.state.members.find(one)!.memory),
@@ -148,7 +150,10 @@ for (const { release, hasOldMember } of REPLAYS) {
           // Only the proposer knows the promises, and A has proposed the latest instance.
           .replace(/(?<="explain","instanceNumber":)3\b/, String(a.node.instanceNumber - 1))
           .replace(/(?<="clusterId":")\w+/, a.node.state.clusterId ?? "");
-        const difference = jsonDifference(JSON.parse(answer), JSON.parse(await askPastGaps(probe, here)), true);
+        const today = JSON.parse(await askPastGaps(probe, here));
+        // An older node reads only the version of such a snapshot, and accepts unknown keys in it.
+        if (today.message?.snapshot?.version >= 6) delete today.message.snapshot.refusalCodes;
+        const difference = jsonDifference(JSON.parse(answer), today, true);
         if (difference !== null) wrong.push(`${sent}: ${difference}`);
       };
       const isPeer = ({ sent }: Datagram) => sent.includes('"from":"B"');
