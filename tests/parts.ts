@@ -9,6 +9,10 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/standard_models_test.ts",
     "tests/sim/model_checker/gallery_test.ts",
     "tests/operator/operator_test.ts",
+    "tests/sim/storms/search_test.ts",
+    "tests/machine/examples_test.ts",
+    "tests/node/replica/entry_size_test.ts",
+    "tests/node/strategies/distance_test.ts",
   ],
   "faults": [
     "tests/long/documents_test.ts",
@@ -19,6 +23,10 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/rotation_test.ts",
     "tests/server/consul/leaks_test.ts",
     "tests/server/consul/orphans_test.ts",
+    "tests/network/network_test.ts",
+    "tests/client/transport/slow_link_test.ts",
+    "tests/cli/large_backup_test.ts",
+    "tests/long/torture_test.ts",
   ],
   "third-party": [
     "tests/server/consul/vault_test.ts",
@@ -43,6 +51,8 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/ui_test.ts",
     "tests/learn/lab/old_links_test.ts",
     "tests/learn/exercises/goals_test.ts",
+    "tests/cli/exercise_test.ts",
+    "tests/pictures/pictures_test.ts",
   ],
 };
 
