@@ -12,7 +12,7 @@ import { shrink } from "../../src/sim/shrink/shrink.ts";
 import { runStorm, Storm, type Subject } from "../../src/sim/storms/storm.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
 import { longTest } from "../permissions.ts";
-import { isSync } from "../../src/node/protocol/sync.ts";
+import { isFetch } from "../../src/node/protocol/sync.ts";
 
 type MachineClass = new () => StateMachine;
 
@@ -188,7 +188,7 @@ longTest("a storm refills a node in few slices, however many items the machine h
   for (let seed = 0; cursors.size === 0 && seed < 50; seed++) {
     const storm: Storm = new Storm({ seed, forks: [] }, { ...subjectOf(Large), restless: true }, () => {
       for (const { content } of storm.world.inFlight.values()) {
-        if (content.kind !== "peer" || !isSync(content.message, "fetch")) continue;
+        if (content.kind !== "peer" || !isFetch(content.message)) continue;
         for (const cursor of JSON.stringify(content).match(/k_machine\/items[^"]*/) ?? []) cursors.add(cursor);
       }
     });

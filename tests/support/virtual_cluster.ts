@@ -17,7 +17,7 @@ import {
 import { NEWEST_VERSION } from "../../src/node/state/rules.ts";
 import type { ReplicatedValue } from "../../src/node/service/replicated_value.ts";
 import type { ClientRequest, ClientResponse } from "../../src/node/protocol/requests.ts";
-import { isSync } from "../../src/node/protocol/sync.ts";
+import { isFetch } from "../../src/node/protocol/sync.ts";
 import { PlainNode } from "../../src/mod.ts";
 import { bootstrappedStates } from "../../src/sim/world/bootstrap.ts";
 import { SimSegments } from "../../src/sim/world/segments.ts";
@@ -157,7 +157,7 @@ export class VirtualCluster {
     const outside: Outside = {
       send: (to, message) => {
         this.#whenIdle(name, () => this.#transmit(name, to, message));
-        if (isSync(message, "fetch")) changeLog?.advance();
+        if (isFetch(message)) changeLog?.advance();
       },
       respond: (_to, response) => this.#whenIdle(name, () => this.#respond(response)),
       setTimer: (timer, delayMs, fire) => {

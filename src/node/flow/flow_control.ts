@@ -27,7 +27,7 @@ import { type Links, SMALL_BYTES } from "../replica/links.ts";
 import { randomId } from "../replica/storage_id.ts";
 import type { Ack, Chunk, Flow, StreamKind } from "../protocol/chunks.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
-import { flowSync, helloOf, isSync } from "../protocol/sync.ts";
+import { flowSync, helloOf, isFetch, isSync } from "../protocol/sync.ts";
 import type { Update } from "../state/entry.ts";
 import { MAX_DATAGRAM_BYTES, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
 import { peerMessage, update as updateShape } from "../wire/peer_shapes.ts";
@@ -150,7 +150,7 @@ export class FlowControl implements Links {
 
   send(to: string, given: PeerMessage): void {
     const message = reportsFlowControl(given)
-      ? { ...given, has: isSync(given, "fetch") ? this.#large.undecidedIds : [] }
+      ? { ...given, has: isFetch(given) ? this.#large.undecidedIds : [] }
       : given;
     const link = this.#links.get(to);
     if (link === undefined) return this.host.send(to, message);
@@ -228,7 +228,7 @@ export class FlowControl implements Links {
     else {
       const link = this.#links.get(from) ?? this.#connect(from)!;
       if (hello !== undefined) link.peerProgram = hello.program;
-      if (isSync(message, "fetch")) link.peerHas = message.has;
+      if (isFetch(message)) link.peerHas = message.has;
       // Add a millisecond, because the timestamps are rounded.
       else if (hello?.echoMs !== undefined) link.heardHeartbeat(nowMs - hello.echoMs + 1);
     }

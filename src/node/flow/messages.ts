@@ -1,7 +1,7 @@
 // What flow control needs to know about the messages of a node.
 import type { StreamKind } from "../protocol/chunks.ts";
 import type { PeerMessage, Slice } from "../protocol/messages.ts";
-import { helloOf, isSync, type Sync } from "../protocol/sync.ts";
+import { helloOf, isFetch, isSync, type Sync } from "../protocol/sync.ts";
 
 /** Returns a message's kind of stream, and a key that it shares with the messages that repeat it. */
 export function classify(message: PeerMessage): readonly [kind: StreamKind, key: string] {
@@ -28,5 +28,5 @@ function keyOfSlice({ page, since }: Slice, answers: string | null): string {
 export function reportsFlowControl(message: PeerMessage): message is Sync<"heartbeat"> | Sync<"fetch"> {
   const hello = helloOf(message);
   // A joining node has no initial members, and gets no echo until it is admitted.
-  return hello === undefined ? isSync(message, "fetch") : hello.echoMs !== undefined || hello.founders === undefined;
+  return hello === undefined ? isFetch(message) : hello.echoMs !== undefined || hello.founders === undefined;
 }

@@ -77,6 +77,11 @@ export function isSync<Kind extends MarkedKind>(message: PeerMessage, kind: Kind
   return message.type === "sync" && message[MARKS[kind]] !== undefined && kindOf(message) === kind;
 }
 
+/** Returns whether a message asks for a slice. Its sender has then begun a transfer, made progress, or timed out. */
+export function isFetch(message: PeerMessage): boolean {
+  return isSync(message, "fetch");
+}
+
 /** Returns the fields of flow control, if it is such a message. */
 export function flowOf(message: PeerMessage): Flow | undefined {
   return isSync(message, "flow") ? message.flow : undefined;
@@ -124,7 +129,7 @@ export function overlongSync(instanceNumber: number, overlong: Overlong): Sync<"
   return { type: "sync", instanceNumber, decidedId: null, overlong };
 }
 
-/** Asks a donor for the next slice of its store. The sender has begun a transfer, made progress, or timed out. */
+/** Asks a donor for the next slice of its store. */
 export function fetchSync(instanceNumber: number, fetch: Fetch): Sync<"fetch"> {
   return { type: "sync", instanceNumber, fetch };
 }

@@ -29,7 +29,7 @@ import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { statePath, StateStore } from "../../system/storage/state_store.ts";
 import { TimerMarker } from "../../system/storage/timer_marker.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import { helloOf, isSync } from "../../node/protocol/sync.ts";
+import { helloOf, isFetch, isSync } from "../../node/protocol/sync.ts";
 import { VERSION } from "../../version.ts";
 import { Timers } from "../../system/platform/timers.ts";
 import { StateSaver } from "./state_saver.ts";
@@ -189,7 +189,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     node.heartbeats.mixesWith(peer) ||
     // A node's heartbeats count only once it has the cluster ID, so let through the messages by which it gets that ID.
     (message.clusterId !== node.state.clusterId &&
-      (message.type === "join" || message.type === "snapshot" || isSync(message, "fetch") || isSync(message, "piece") ||
+      (message.type === "join" || message.type === "snapshot" || isFetch(message) || isSync(message, "piece") ||
         isSync(message, "flow"))) ||
     // Heartbeats always pass: they are how two nodes learn whether their modes are compatible. So does the news of a
     // recovery.

@@ -2,7 +2,7 @@ import { FollowingNode } from "../../mod.ts";
 import { type Clocks, envOf } from "../../node/replica/clock.ts";
 import { EffectLoop } from "../../node/replica/effect_loop.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
-import { isSync } from "../../node/protocol/sync.ts";
+import { isFetch } from "../../node/protocol/sync.ts";
 import { ChangeLog } from "../../node/replica/log/change_log.ts";
 import {
   checkInvariants,
@@ -129,7 +129,7 @@ export class Host {
       if (this.#held !== null) return void this.#held.push([to, message]);
       const written = writtenBy(this.program, message);
       if (understands(this.program, written)) outside.send(to, written);
-      if (isSync(message, "fetch")) this.#changeLog?.advance();
+      if (isFetch(message)) this.#changeLog?.advance();
     };
     this.outside = { ...outside, send };
     this.random = new Random(options.seed, 7);
