@@ -240,6 +240,21 @@ export const ACCEPTED: Readonly<Record<string, readonly Difference[]>> = {
   ],
   "0.6": [
     {
+      file: "tests/cli/outage_cause_test.ts",
+      test: "an outage is final if a majority has another cluster name, or a node has the newly configured one",
+      reason: "its stub of the client lacks the refusal's code; today's suite has the same test",
+    },
+    {
+      file: "tests/cli/run_test.ts",
+      test: "commands.md matches the output of `deno task generate commands`",
+      reason: "the help of doctor mentions the code of a finding",
+    },
+    {
+      file: "tests/project/protocol_test.ts",
+      test: "a real node answers every datagram of the example conversation as shown",
+      reason: "its scripted peers claim protocol version 6, so the node upgrades; today's suite has the same test",
+    },
+    {
       file: "tests/cli/separate_clusters_test.ts",
       test: "recover keeps the directory's owner, and doctor then blames the nodes with old files [long]",
       reason: "a further line shows the finding's code; today's suite has the same test",
