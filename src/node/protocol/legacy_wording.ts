@@ -53,11 +53,6 @@ export function lacksIn(result: string): Lack[] {
   return Array.from(matches, ([, resource, name]) => ({ resource: resource!, name: name! }));
 }
 
-/** Returns the cause of a result that has no code. */
-export function causeOfResult(result: string): string {
-  return causeOfCode(codeOfResult(result));
-}
-
 // Responses. Nodes send `cause` from 0.3 on, and `code` from 0.7 on.
 
 const NOT_CHOSEN: Patterns<RefusalCode> = [

@@ -7,7 +7,7 @@ import { leaseHash } from "../../../src/node/state/store/digest.ts";
 import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { DEFAULT_QUOTA_BYTES, jsonBytes, MAX_CHANGE_BYTES } from "../../../src/node/state/limits.ts";
 import { Members } from "../../../src/node/state/members.ts";
-import { causeOfResult } from "../../../src/node/protocol/legacy_wording.ts";
+import { causeOfCode } from "../../../src/node/state/refusals.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { Row, Step } from "../../../src/node/state/store/steps.ts";
 import { assert, assertEquals, assertThrows } from "../../assert.ts";
@@ -32,8 +32,8 @@ class Replica {
 
   /** Returns the cause if the transaction is refused. */
   txn(steps: readonly Step[]) {
-    const { applied, result } = this.apply([{ value: null, steps }])[0]!;
-    return applied ? "applied" : causeOfResult(result!);
+    const { applied, code } = this.apply([{ value: null, steps }])[0]!;
+    return applied ? "applied" : causeOfCode(code);
   }
 }
 

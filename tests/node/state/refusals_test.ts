@@ -1,9 +1,4 @@
-import {
-  causeOfResult,
-  codeOfResult,
-  failedStepOf,
-  withoutFailedStep,
-} from "../../../src/node/protocol/legacy_wording.ts";
+import { codeOfResult, failedStepOf, withoutFailedStep } from "../../../src/node/protocol/legacy_wording.ts";
 import { causeOfCode, REFUSALS, STEP_FAILURES } from "../../../src/node/state/refusals.ts";
 import { truncatedResult } from "../../../src/node/state/results.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/node/state/rules.ts";
@@ -104,7 +99,7 @@ Deno.test("every failed step keeps its wording, and parses to its index and code
     for (const [kind, [details, failure, released]] of Object.entries(stepExamples(x))) {
       const failed = Reflect.apply(STEP_FAILURES[kind as StepKind], null, details);
       const result = REFUSALS.step(12, failed).text;
-      assertEquals([causeOfResult(result), failedStepOf(result)], ["condition", { failedStep: 12, failure }]);
+      assertEquals([codeOfResult(result), failedStepOf(result)], ["step", { failedStep: 12, failure }]);
       assertEquals(withoutFailedStep(result), x === "x" ? released : failed[1]);
     }
   }
@@ -124,5 +119,5 @@ Deno.test("a refusal about an absent value is a failed condition", () => {
     "the value is binary, not none",
     "there is no value, not instance 0",
   ]);
-  for (const text of texts) assertEquals(causeOfResult(text), "condition");
+  for (const text of texts) assertEquals(codeOfResult(text), "mismatch");
 });

@@ -4,7 +4,8 @@ import type { Entry, Update } from "../../../src/node/state/entry.ts";
 import { Members } from "../../../src/node/state/members.ts";
 import { storeOf, Values } from "../../../src/node/state/values.ts";
 import { ChainState } from "../../../src/node/state/chain_state.ts";
-import { causeOfResult, failedStepOf } from "../../../src/node/protocol/legacy_wording.ts";
+import { causeOfCode } from "../../../src/node/state/refusals.ts";
+import { failedStepOf } from "../../../src/node/protocol/legacy_wording.ts";
 import { NEWEST_VERSION } from "../../../src/node/state/rules.ts";
 import type { SetStep, Step } from "../../../src/node/state/store/steps.ts";
 
@@ -31,8 +32,8 @@ export class Replica {
 
   /** Returns `ok`, the failure of a step, or the cause. */
   run(...steps: Step[]): string {
-    const { applied, result = "" } = this.apply([{ value: null, steps }])[0]!;
-    return applied ? "ok" : failedStepOf(result)?.failure ?? causeOfResult(result);
+    const { applied, code, result = "" } = this.apply([{ value: null, steps }])[0]!;
+    return applied ? "ok" : failedStepOf(result)?.failure ?? causeOfCode(code);
   }
 
   expire(id: string): void {
