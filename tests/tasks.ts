@@ -12,6 +12,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "http": ["tests/bench/http.ts", "PUT and GET over HTTP, beside Consul or another commit"],
     "capacity": ["tests/bench/capacity.ts", "A million keys beside etcd: memory, writes, pauses, restarts and disk"],
     "commands": ["tests/bench/commands.ts", "A state machine's transfers, beside etcd and plain puts (needs root)"],
+    "backlog": ["tests/bench/backlog.ts", "Commands and leases after a restart with overdue timers, beside a release"],
     "runtimes": ["tests/bench/runtimes.ts", "A state machine's transfers on embedded nodes, under Node.js and Deno"],
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],
     "crowd": ["tests/bench/crowd.ts", "Thousands of clients"],

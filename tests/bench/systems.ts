@@ -3,7 +3,7 @@ import { resourceUsage } from "../../src/cli/bench/processes.ts";
 import { freePorts } from "../../src/cli/shared/local_cluster.ts";
 import { join } from "../../src/system/platform/paths.ts";
 import { succeeds } from "../permissions.ts";
-import { Cluster } from "../support/cluster.ts";
+import { Cluster, type ClusterOptions } from "../support/cluster.ts";
 import type { Program } from "../support/paxos_process.ts";
 
 export interface PaxosSystem extends AsyncDisposable {
@@ -14,7 +14,7 @@ export interface PaxosSystem extends AsyncDisposable {
   readonly token: string | undefined;
 }
 
-export interface PaxosOptions {
+export interface PaxosOptions extends Pick<ClusterOptions, "printed"> {
   readonly serveArgs: readonly string[];
   /** Number of 200-byte values to preload, in addition to the key being written. */
   readonly keys?: number;
@@ -47,6 +47,7 @@ export async function startPaxos(options: PaxosOptions): Promise<PaxosSystem> {
     names,
     secret,
     ...options.program === undefined ? {} : { program: options.program },
+    ...options.printed && { printed: options.printed },
     serveArgs: (name) => [...serveArgs, ...machine ? ["--node", machine] : [], ...http ? httpArgs(name) : []],
   });
   const stop = () => cluster[Symbol.asyncDispose]();
