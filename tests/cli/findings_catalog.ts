@@ -3,6 +3,7 @@
 // `deno task generate findings`.
 import type { Notice } from "../../src/client/diagnosis/findings.ts";
 import type { DiagnosticCode, ShortageCode } from "../../src/node/protocol/diagnostic.ts";
+import type { TimeAheadCode } from "../../src/node/protocol/time_ahead.ts";
 import type { ServiceCode } from "../../src/server/http/findings.ts";
 
 /** A probe that answers 503, a command that exits with code 1, or an alert on the metric `paxos_findings`. */
@@ -17,7 +18,7 @@ interface Row {
 /** The kinds that only group shortages. Such a finding always has a `code`. */
 type Group = "shortage" | "low_capacity";
 
-export type FindingCode = DiagnosticCode | ShortageCode | ServiceCode | Exclude<Notice["kind"], Group>;
+export type FindingCode = DiagnosticCode | ShortageCode | ServiceCode | TimeAheadCode | Exclude<Notice["kind"], Group>;
 
 const WARNING: readonly Check[] = ["doctor", "PaxosShortage"];
 const PROBLEM: readonly Check[] = ["doctor", "status", "PaxosTrouble"];
@@ -334,6 +335,12 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "A signal has stopped a local node's process.",
     fails: ["doctor", "status"],
     next: "Continue it with `kill -CONT`.",
+  },
+  time_ahead: {
+    meaning: "The [cluster time](machines.md#wrong-clocks) is more than five seconds ahead of a majority's clocks, " +
+      "so timers for a fixed date run early.",
+    fails: [],
+    next: "Check the clocks. If they are right, wait as long as the notice says.",
   },
   token_bytes: {
     meaning: "A token has reached [its limit](../guides/applications.md#limit-an-application) on stored bytes.",

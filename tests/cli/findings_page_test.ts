@@ -121,6 +121,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   stalled: about("A"),
   stood_still: about("A"),
   stopped: down({ isLocked: true, process: { pid: 1, isStopped: true } }),
+  time_ahead: having({ timeAheadMs: 60_000 }),
   unreachable: down({ port: "elsewhere" }),
   unusable_secret: about("A"),
   unused_segments: null,

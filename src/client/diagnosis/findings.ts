@@ -1,6 +1,7 @@
 // Derives cluster problems from the nodes' status reports, for `status` and `doctor`.
 import type { AuthFailure } from "../client.ts";
 import { type Diagnostic, type DiagnosticKind, isStall } from "../../node/protocol/diagnostic.ts";
+import { timeNotices } from "./cluster_time.ts";
 import { COMPARE_CLUSTERS, splitOf } from "./clusters.ts";
 import { credentialNotices } from "./credentials.ts";
 import { diagnosticsOf, outdatedNames } from "./diagnostics.ts";
@@ -52,9 +53,10 @@ export function codeOf({ kind, code }: Finding | Notice): string {
   return code ?? kind;
 }
 
-/** Returns the nodes that could not hold a full store, but have room for now, and the warnings about credentials. */
+/** Returns the notices that follow from the nodes' reports. */
 export function noticesOf(reports: readonly NodeReport[]): Notice[] {
-  return [...credentialNotices(answersOf(reports)), ...shortageFindingsOf(answersOf(reports), "notice") as Notice[]];
+  const answers = answersOf(reports);
+  return [...credentialNotices(answers), ...timeNotices(answers), ...shortageFindingsOf(answers, "notice") as Notice[]];
 }
 
 /** Options of the current command that suggested commands must repeat. */

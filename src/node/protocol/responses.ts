@@ -200,6 +200,12 @@ export interface StatusResult extends Result<"status"> {
    * version 4.
    */
   readonly noQuota?: string;
+  /**
+   * Present while the cluster time is ahead of the members' clocks: by how much. Releases up to 0.6 do not report it.
+   *
+   * @internal
+   */
+  readonly timeAheadMs?: number;
   /** The limits of the host that the node can find out. Absent without a quota. */
   readonly capacity?: readonly CapacityReport[];
   /** The type of the file system that holds the node's state, if that does not outlast a reboot or a container. */

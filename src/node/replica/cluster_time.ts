@@ -1,14 +1,13 @@
+import { AHEAD_RATE, timeAheadNotice } from "../protocol/time_ahead.ts";
 import type { Entry } from "../state/entry.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Context } from "./context.ts";
 
-/**
- * The rate at which a cluster time that is ahead of the clocks advances. They catch up with it, even if one drifts by
- * 2.5 %.
- */
-const AHEAD_RATE = 0.95;
-/** A warning is logged once the cluster time is this far ahead of the clocks. */
-const LARGE_LEAD_MS = 60_000;
+/** A smaller lead is not reported, because a delayed heartbeat makes its sender's clock seem behind. */
+const MIN_AHEAD_MS = 5000;
+
+/** @internal */
+export const AHEAD_MS: unique symbol = Symbol("ahead ms");
 
 /**
  * Adds the cluster timestamp to proposed entries, for state machines that use it. Taking the median of the members'
@@ -54,13 +53,29 @@ export class ClusterTime {
     const { env, out, state: { now } } = this.node;
     // Restarting the extrapolation at every timestamp would lose the time that each decision takes.
     if (now > this.#extrapolated || now < this.#anchor.now) this.#anchor = { now, atMs: env.now() };
-    const leadMs = this.#extrapolated - (this.#median() ?? NaN);
-    if (leadMs > LARGE_LEAD_MS && !this.#isAhead) {
-      const text = `the cluster time is ${Math.round(leadMs / 1000)} s ahead of the members' clocks, ` +
-        "and runs slightly slower until they catch up: check the clocks";
-      out.put({ kind: "trouble", text });
+    const leadMs = this.#leadMs();
+    if (leadMs === null) return;
+    if (leadMs > MIN_AHEAD_MS && !this.#isAhead) {
+      const { text, next } = timeAheadNotice(leadMs);
+      out.put({ kind: "trouble", text: `${text}: ${next}` });
     }
-    if (!Number.isNaN(leadMs)) this.#isAhead = leadMs > (this.#isAhead ? 0 : LARGE_LEAD_MS);
+    this.#isAhead = leadMs > (this.#isAhead ? 0 : MIN_AHEAD_MS);
+  }
+
+  /** How far the cluster time is ahead of the clocks, if that is worth a notice. */
+  get [AHEAD_MS](): number | undefined {
+    const leadMs = this.#leadMs() ?? 0;
+    return leadMs > MIN_AHEAD_MS ? Math.round(leadMs) : undefined;
+  }
+
+  /**
+   * Returns the lead over all clocks of some quorum, and over this node's own. The median would not do: it may be the
+   * one slow clock while a member is down, or come from heartbeats that have waited while this node was paused.
+   */
+  #leadMs(): number | null {
+    const { env, state: { members, now } } = this.node;
+    const time = now === 0 ? undefined : this.#clocks()[members.quorumSize - 1];
+    return time === undefined ? null : this.#extrapolated - Math.max(time, env.wallNow?.() ?? time);
   }
 
   get #extrapolated(): number {
@@ -73,12 +88,18 @@ export class ClusterTime {
     return median === null ? null : Math.max(median, this.#extrapolated);
   }
 
-  #median(): number | null {
+  /** Returns the members' clocks that are known, earliest first. */
+  #clocks(): number[] {
     const { name: self, env, state: { members } } = this.node;
-    const times = members.names
+    return members.names
       .map((name) => name === self ? env.wallNow?.() ?? null : this.heartbeats.timeOf(name))
       .filter((time) => time !== null)
       .sort((a, b) => a - b);
+  }
+
+  #median(): number | null {
+    const { members } = this.node.state;
+    const times = this.#clocks();
     // Take the lower median, so that a clock far in the future is ignored even if only two are known.
     return times.length < members.quorumSize ? null : Math.round(times[Math.floor((times.length - 1) / 2)]!);
   }

@@ -1,3 +1,4 @@
+import { AHEAD_MS } from "../replica/cluster_time.ts";
 import type { TimerName } from "../replica/outbox.ts";
 import { excerptOf, MAX_DATAGRAM_BYTES, maxLeaseBytesOf } from "../state/limits.ts";
 import { STATUS_POLLS } from "../protocol/positions.ts";
@@ -117,6 +118,7 @@ export class Health {
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
     const noQuota = whyNoQuota(node);
+    const timeAheadMs = node.time?.[AHEAD_MS];
     partsOf(this.node).progress.review(poll);
     return {
       result: "status",
@@ -140,6 +142,7 @@ export class Health {
       ...node.machines.report,
       ...this.size,
       ...(noQuota !== null && { noQuota }),
+      ...(timeAheadMs !== undefined && { timeAheadMs }),
     };
   }
 

@@ -192,6 +192,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       outvoted: flag,
       usage,
       noQuota: text(),
+      timeAheadMs: typed("number"),
       capacity,
       volatileFileSystem: text(),
       predecessors,

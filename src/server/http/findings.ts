@@ -1,6 +1,7 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
 import type { Diagnostic, DiagnosticCode, ShortageReport } from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
+import { timeAheadNotice } from "../../node/protocol/time_ahead.ts";
 import { shortageFindings } from "./node_view.ts";
 
 export interface NodeFinding extends ShortageReport {
@@ -47,6 +48,7 @@ export function nodeFindings(name: string, status: StatusResult): NodeFinding[] 
     ...silent.map((peer) => problem("unreachable", `node ${peer.name} does not answer node ${name}`)),
     ...status.troubles.map(problemOf),
     ...shortageFindings(name, status).map(({ source: _, ...finding }) => finding),
+    ...status.timeAheadMs ? [{ ...timeAheadNotice(status.timeAheadMs), level: "notice" as const }] : [],
     ...(status.credentials?.warnings ?? []).map((one): NodeFinding => ({
       code: "credentials" satisfies ServiceCode,
       level: "notice",
