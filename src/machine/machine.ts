@@ -114,7 +114,7 @@ export function defineMachine<
   S extends keyed.Schema,
   Calls extends Commands<keyed.Collections<S>, [timers: keyed.Timers]>,
   Asks extends Queries<keyed.ReadonlyCollections<S>>,
->(definition: keyed.KeyedDefinition<S, Calls, Asks>): keyed.KeyedMachineClass<S, Calls, Asks>;
+>(definition: keyed.KeyedDefinition<S, Calls, Asks, NoInfer<Calls>>): keyed.KeyedMachineClass<S, Calls, Asks>;
 /** Wraps a custom `StateMachine` class with a name and versions. */
 export function defineMachine(definition: ClassDefinition): new () => StateMachine;
 export function defineMachine(
@@ -131,6 +131,9 @@ export function defineMachine(
   }
   if (definition.previous && "initial" in definition && "collections" in definition) {
     throw new Error(`${definition.name} has both initial and collections: do not spread a definition with initial`);
+  }
+  if ("initial" in definition && "recurring" in definition) {
+    throw new Error(`${definition.name} cannot have recurring commands with initial: timers need collections`);
   }
   const functions = withOwnUpgrade(definition);
   return class extends Versions {
@@ -167,14 +170,17 @@ export function defineMachine(
  * Sets the `now` of a machine without a cluster, in Unix milliseconds. Its clock starts at 0, and moves only when it is
  * set.
  *
- * The timers that are due then run, with this `now`. If some fail, they are removed, and the first error is thrown
- * after the last timer. {@link Timers} has an example.
+ * The timers and recurring commands that are due then run once, with this `now`. If some fail, the first error is
+ * thrown after the last timer. {@link Timers} has an example.
  */
 export function setTime(machine: StateMachine, now: number): void {
   if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
   if (!(PLACE in machine)) throw new Error("this has no clock: pass an instance of a class from defineMachine");
+  const dueAt = (time: number) => (machine as Partial<Versions>)[DUE]?.(time) ?? [];
+  // Recurrences begin before the clock moves, as they would in a cluster that has been running.
+  for (const upkeep of dueAt(-Infinity)) machine.apply(upkeep, (machine[PLACE] as CommandPlace).instanceNumber);
   machine[PLACE] = { ...machine[PLACE] as CommandPlace, now };
-  const failures = ((machine as Partial<Versions>)[DUE]?.(now) ?? []).flatMap((timer) => {
+  const failures = dueAt(now).flatMap((timer) => {
     const { instanceNumber } = machine[PLACE] as CommandPlace;
     machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
     const { applied, result } = machine.apply(timer, instanceNumber);

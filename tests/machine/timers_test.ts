@@ -166,7 +166,7 @@ Deno.test("timers that throw, loop or have lost their command in an upgrade are 
   cluster.restart(NAMES);
   cluster.run(6000);
   assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 0]);
-  const log = cluster.logged("has failed, and was removed").join("\n");
+  const log = cluster.logged("has failed").join("\n");
   for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/, /"grow".*is no command/]) {
     assertMatch(log, reason);
   }
@@ -221,7 +221,7 @@ Deno.test("a timer gets its own try although a client's identical command was ov
   cluster.command("ring", "a");
   cluster.command("set", [10, "sweep"]);
   cluster.run(1000);
-  assertEquals([timersOf(cluster), cluster.logged("was removed")], [0, []]);
+  assertEquals([timersOf(cluster), cluster.logged("has failed")], [0, []]);
 });
 
 Deno.test("a backlog of endless timers leaves the nodes and other timers most of the time", () => {

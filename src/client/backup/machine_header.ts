@@ -3,10 +3,17 @@ import { headerOf, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
 import type { Backup, Item, Items } from "./item.ts";
+import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
+import { DROPPED_KEY, FAILED_PREFIX } from "../../node/state/keyed/timer_rows.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
 export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
   return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
+}
+
+/** Returns whether nodes write this key by themselves, so that a machine may have it before any client has called. */
+export function isBookkeeping(key: string): boolean {
+  return isRecurrenceKey(key) || key.startsWith(FAILED_PREFIX) || key === DROPPED_KEY;
 }
 
 /** Returns the machine that a header names; `null` for any other item. */

@@ -9,8 +9,9 @@ import { headerOf, MACHINE_PREFIX as key } from "../../node/state/keyed/program.
 import { valueBytes } from "../../node/state/sizes.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import type { Item, Items } from "./item.ts";
-import { headerProblem, machineOf } from "./machine_header.ts";
+import { headerProblem, isBookkeeping, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError } from "./store_contents.ts";
+import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
 
 const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
   `use paxos restore with --overwrite --delete. With --prefix ${key}, that leaves other keys alone`;
@@ -53,8 +54,16 @@ export class MachineRestore implements AsyncDisposable {
     this.beforeClosing?.();
     const sent = await this.#send([], this.#closedHeader(this.isPartial ? "restoring" : "comparing"));
     this.isClosed = sent.outcome !== "not_chosen";
-    if (sent.outcome === "chosen") return added && await this.#refuseMerge(added);
-    throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
+    if (sent.outcome !== "chosen") {
+      throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
+    }
+    // Beside the source's recurrences, the stored ones would cause a second run. Nodes schedule what is missing once
+    // the machine is open.
+    for (const recurrence of added ? await this.#refuseMerge(added) : []) {
+      const deleted = await this.#send([{ op: "delete", key: recurrence }], this.#stored!);
+      if (deleted.outcome === "chosen") continue;
+      throw new ReadError({ outcome: "unknown", reason: deleted.reason });
+    }
   }
 
   async txn(steps: readonly KvStep[]): Promise<KvWriteOutcome> {
@@ -76,17 +85,23 @@ export class MachineRestore implements AsyncDisposable {
 
   /**
    * Throws unless the machine's stored items are absent, equal to these, or the part of them that an unfinished restore
-   * has written.
+   * has written. Returns the stored keys of recurrences that differ from the source, each timer before the row that
+   * names it.
    */
-  async #refuseMerge(source: Items): Promise<void> {
+  async #refuseMerge(source: Items): Promise<string[]> {
+    const recurrences: string[] = [];
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
+      if (isRecurrenceKey(old.key) && old.value !== item?.value) recurrences.unshift(old.key);
+      if (isBookkeeping(old.key)) continue;
       if (old.key !== key && old.value !== item?.value) throw refusal;
       stored++;
     }
-    const missing = Iterator.from(source.items()).filter((item) => item.key.startsWith(key)).drop(stored);
+    const missing = Iterator.from(source.items()).filter((item) => item.key.startsWith(key) && !isBookkeeping(item.key))
+      .drop(stored);
     if (stored > 1 && !this.isPartial && missing.some(() => true)) throw refusal;
+    return recurrences;
   }
 
   /**

@@ -13,7 +13,7 @@ import {
 } from "../../node/state/limits.ts";
 import { hasOnlyElectionFlags, isFinishedJob, isHeld, namesHolder } from "./holders.ts";
 import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./item.ts";
-import { firstOfMachine } from "./machine_header.ts";
+import { firstOfMachine, isBookkeeping } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
 import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { Spool } from "./spool.ts";
@@ -143,7 +143,8 @@ export async function planWrites(
   for (const item of source.items()) {
     onProgress?.("comparing", done++, source.count);
     const old = await lookup.find(item.key);
-    const action = item.key === header?.key ? "same" : actionFor(item, old, overwrite);
+    const mayReplace = overwrite || (header !== undefined && isBookkeeping(item.key));
+    const action = item.key === header?.key ? "same" : actionFor(item, old, mayReplace);
     plan.add([action, item, old?.revision]);
     if (!WRITES.includes(action)) continue;
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));

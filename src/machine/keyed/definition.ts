@@ -1,4 +1,4 @@
-import type { Commands, Edition, Machine, Moment, Queries, RunPolicy } from "../definition.ts";
+import type { Arguments, Commands, Edition, Machine, Moment, Queries, RunPolicy } from "../definition.ts";
 
 /** Text, a whole number, or a list of them. Numbers sort by value, text by code point, and lists part by part. */
 export type Key = string | number | readonly (string | number)[];
@@ -117,13 +117,23 @@ export type ReadonlyCollections<S extends Schema> = {
 };
 
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
-export interface KeyedDefinition<S extends Schema, Calls, Asks> extends Omit<Edition, "upgrade">, RunPolicy {
+export interface KeyedDefinition<S extends Schema, Calls, Asks, Recurring = Record<string, () => void>>
+  extends Omit<Edition, "upgrade">, RunPolicy {
   /** The collections, each declared with `collection`. They start empty. */
   readonly collections: S;
   /** The functions that change the collections. One that throws changes nothing. */
   readonly commands: Calls;
   /** The functions that read the collections. */
   readonly queries?: Asks;
+  /**
+   * The commands that the cluster runs periodically, without an argument. Each is due whenever `now` reaches a multiple
+   * of `everyMs`, so `{ report: { everyMs: 86_400_000 } }` runs `report` at midnight UTC.
+   */
+  readonly recurring?: {
+    readonly [Name in keyof Recurring as [] extends Arguments<Recurring[Name]> ? Name : never]?: {
+      readonly everyMs: number;
+    } | undefined;
+  };
   /**
    * Runs once, like a command, when this version takes effect. `old` is the state of a previous version with `initial`.
    */

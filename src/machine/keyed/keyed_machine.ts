@@ -21,6 +21,8 @@ import { timersArgument } from "../timers_argument.ts";
 import { StoredCollection } from "./collection.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
 import { timersOf } from "./timers.ts";
+import { periodsOf } from "./recurring.ts";
+import { recurrenceUpdate } from "../../node/state/keyed/built_ins.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
@@ -43,6 +45,8 @@ function createProgram(definition: KeyedFunctions): Program {
   };
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
   return {
+    recurring: periodsOf(definition.commands, definition.recurring),
+    hasCommand: (name) => Object.hasOwn(definition.commands, name),
     command: (keys, command, place) =>
       handlers.command(open(keys), command, place, timersOf(keys, definition.commands, place)),
     query: (keys, key, place) => handlers.query(open(keys), key, place),
@@ -93,8 +97,11 @@ export class KeyedMachine implements PlacedMachine {
     );
   }
 
+  /** If the recurrences are yet to be scheduled, the update for that comes first, whatever the time. */
   dueTimers(now: number): Update[] {
-    const due: Update[] = [];
+    const { readAtNode, recurring } = this[PROGRAM];
+    const upkeep = readAtNode ? null : recurrenceUpdate(this.#store.rows, recurring);
+    const due: Update[] = upkeep === null ? [] : [upkeep];
     for (const [at, update] of timersIn(this.#store.rows)) {
       if (at > now) break;
       due.push(update);

@@ -26,6 +26,8 @@ export interface Hello {
   readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
   /** The runtime that has printed that code. Absent for Deno. */
   readonly runtime?: string;
+  /** A hash of the recurring commands that its active version declares. Absent if there are none. */
+  readonly recurring?: number;
   /** Set if that is a subclass of `Values` without transactions. */
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */

@@ -234,6 +234,7 @@ export class Chain extends Parts {
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
     this[PARTS].execution.applied(entry, this.#results);
+    this[PARTS].upkeep.applied(this.#results);
     this[PARTS].dueTimers.applied(this.#results);
     return { results: this.#results, next };
   }

@@ -8,6 +8,7 @@ import { EntrySize } from "./entry_size.ts";
 import type { PartClasses } from "./part_classes.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Room } from "./room/room.ts";
+import { Upkeep } from "./commands/upkeep.ts";
 
 /**
  * The parts in `node[PARTS]`. Their names are not public, so they can change, and cannot clash with those of a
@@ -22,6 +23,8 @@ export interface InternalParts extends SharedParts {
   readonly room: Room;
   /** Interrupts the state machine's code when it runs for too long. */
   readonly timeLimit: TimeLimit;
+  /** Keeps the state machine's recurrences and failed timers in order. */
+  readonly upkeep: Upkeep;
   /** Proposes the state machine's timers. */
   readonly dueTimers: DueTimers;
   /** Runs the commands of this node's entries. */
@@ -36,7 +39,8 @@ export function buildInternalParts(
 ): InternalParts {
   const room = new classes.Room(node, heartbeats);
   const timeLimit = new TimeLimit(node);
-  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit);
+  const upkeep = new Upkeep(node, heartbeats);
+  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep);
   return {
     links: null,
     v1Peers: new classes.V1Peers(node, heartbeats),
@@ -44,6 +48,7 @@ export function buildInternalParts(
     entrySize: new EntrySize(node, heartbeats),
     room,
     timeLimit,
+    upkeep,
     dueTimers,
     execution: new classes.Execution(node, room, dueTimers, timeLimit),
   };

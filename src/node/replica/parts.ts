@@ -134,6 +134,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this.copies.tell(to),
       ...this[PARTS].room.tell(to),
       ...this.machines.code.tell(),
+      ...this[PARTS].upkeep.tell(),
       ...this.identity.succession.tell(),
     }),
     hear: (from, hello) => {

@@ -29,6 +29,7 @@ import { refusalForRoom } from "./capacity.ts";
 import { noteLack } from "./recent_refusals.ts";
 import { WRITE_REFUSED } from "./shortages.ts";
 import { partsOf } from "./service_parts.ts";
+import { builtInOf } from "../state/keyed/built_ins.ts";
 
 const EXPIRED = "its session is no longer known, so nobody can tell whether it was applied before";
 const SESSIONS_FULL =
@@ -92,6 +93,11 @@ export class Writes {
     // Members of 0.3 would discard the whole entry.
     if (!node.state.rules.keepsRevisions && steps?.some((step) => "keepRevision" in step)) {
       return refuse(node, asker, "unsupported", "keepRevision needs protocol version 4: omit it, or see paxos status");
+    }
+    const { rules, runner } = node.state;
+    if (!rules.hasBuiltIns && runner.program !== null && isCommand(update) && builtInOf("commands", update.value)) {
+      const text = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";
+      return refuseUntilReceived(node, asker) ? undefined : refuse(node, asker, "unsupported", text);
     }
     const deadlineMs = node.env.now() + timeoutMs;
     if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {

@@ -74,6 +74,12 @@ export interface Rules {
    * @internal
    */
   readonly keepsRefusalCodes?: boolean;
+  /**
+   * Whether a keyed machine has built-in commands and recurrences, and keeps its failed timers.
+   *
+   * @internal
+   */
+  readonly hasBuiltIns?: boolean;
 }
 
 /** Protocol version 1, from release 0.1. It also holds until a new cluster has chosen its first entry. */
@@ -145,7 +151,7 @@ const VERSION_4: Rules = {
 const VERSION_5: Rules = { ...VERSION_4, carriesOutputs: true };
 
 /** Protocol version 6, from release 0.7. Its state is saved in format 5 too. */
-const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true };
+const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true, hasBuiltIns: true };
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6];

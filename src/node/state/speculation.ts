@@ -2,7 +2,7 @@
 import type { ChainState } from "./chain_state.ts";
 import type { Output, Update } from "./entry.ts";
 import { Workspace } from "./keyed/workspace.ts";
-import { READS_PER_CHANGE, runCommand, runUpgrade, withinLimit } from "./keyed/outputs.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade, withinLimit, writesToEnd } from "./keyed/outputs.ts";
 import type { Program } from "./keyed/program.ts";
 import { utf8Bytes } from "./limits.ts";
 import { describeThrown, refusalOf } from "./machine_errors.ts";
@@ -12,6 +12,7 @@ import { Contents } from "./store/contents.ts";
 import { patchBetween } from "./text_patch.ts";
 import { fromJson } from "./json.ts";
 import { Overlay } from "./keyed/overlay.ts";
+import { hasEnded } from "./keyed/timer_rows.ts";
 
 /**
  * Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used
@@ -40,8 +41,10 @@ class KeyedSpeculation implements Speculation {
 
   run(update: Update, place: CommandPlace): Output | null {
     const { timer } = update;
-    if (timer !== undefined && this.#rows.get(timer) === undefined) return null;
+    if (timer !== undefined && hasEnded(this.#rows, timer)) return null;
     const keys = new Workspace(this.#rows, true);
+    const { rules } = this.state;
+    keys.hasBuiltIns = rules.hasBuiltIns ?? false;
     let output: Output;
     try {
       output = withinLimit(runCommand(this.program, keys, update, place));
@@ -49,7 +52,7 @@ class KeyedSpeculation implements Speculation {
       output = refusedOutput(this.state.runner.refusalFor(error));
     }
     this.weight += keys.weight / READS_PER_CHANGE;
-    this.#rows.add(output.writes ?? (timer === undefined ? [] : [[timer, null]]));
+    this.#rows.add(output.writes ?? (timer === undefined ? [] : writesToEnd(this.#rows, timer, place.now, rules)));
     return output;
   }
 }

@@ -149,6 +149,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
   holdsQuota: flag,
   code: listOf(tuple([whole(1), whole(), whole(), whole()])),
   runtime: text(16),
+  recurring: whole(),
   room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
   progress,
   recalls: openRecord({ memory: name, progress: orNull(progress) }),

@@ -9,6 +9,7 @@ import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { HOLDS } from "../pending_updates.ts";
 import type { TimeLimit } from "./time_limit.ts";
+import type { Upkeep } from "./upkeep.ts";
 
 export const TIMER_DUE = "machine timer";
 
@@ -54,11 +55,14 @@ export class DueTimers {
     private readonly heartbeats: Heartbeats,
     private readonly time: ClusterTime,
     private readonly timeLimit: TimeLimit,
+    private readonly upkeep: Upkeep,
   ) {}
 
   *#timers(): Iterable<readonly [at: number, Update]> {
     const { env, state, state: { runner, rules, store } } = this.node;
     if (runner.program === null || !rules.carriesOutputs || store === null || state[DEFERS_COMMANDS]) return;
+    const upkeep = this.upkeep.next();
+    if (upkeep !== null) yield [state.now, upkeep];
     let skipped = 0;
     for (const timer of timersIn(store.rows, env.now() < this.#retry.atMs ? this.#blockedUpTo : this.#retry.after)) {
       if (!this.timeLimit.isSuspended("command", timer[1].value!)) yield timer;
@@ -122,10 +126,7 @@ export class DueTimers {
     for (const { update: { timer: key, value }, applied, result } of results) {
       if (key === undefined || applied || result === undefined) continue;
       const timer = `the timer ${describeText(value ?? "", MAX_LOGGED)}`;
-      if (store?.rows.get(key) === undefined) {
-        out.put({ kind: "trouble", text: `${timer} has failed, and was removed: ${result}` });
-        continue;
-      }
+      if (store?.rows.get(key) === undefined) continue;
       const isRetry = key <= (this.#blockedUpTo ?? "");
       if (!isRetry) this.#blockedUpTo = key;
       if (isRetry) this.#retry = { atMs: env.now() + NEXT_TRY_MS, after: key };

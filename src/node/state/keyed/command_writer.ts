@@ -17,8 +17,11 @@ import type { Store } from "../store/store.ts";
 import type { StoreLimits, StoreSize } from "../store/writer.ts";
 import { isLong, keepResult } from "./long_results.ts";
 import { Workspace } from "./workspace.ts";
-import { READS_PER_CHANGE, runCommand, runUpgrade } from "./outputs.ts";
+import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs.ts";
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
+import { builtInOf } from "./built_ins.ts";
+import { countDropped, failedRow } from "./failed_timers.ts";
+import { hasEnded, UPKEEP_TIMER } from "./timer_rows.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
@@ -30,7 +33,7 @@ const MAX_RESULT_SHARE = 0.75;
 export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
-  #origin: "client" | "restore" | "command" | "upgrade" = "client";
+  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" = "client";
   #resultGrowth = 0;
   /**
    * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
@@ -60,7 +63,8 @@ export class CommandWriter extends DirectWriter {
     // Reading the header now is cheap, because the table caches the search that `isRestoring` has just made.
     const header = this.row(MACHINE_PREFIX)?.[1];
     const { timer } = update;
-    if (timer !== undefined && this.row(timer) === undefined) return { applied: false };
+    if (timer !== undefined && hasEnded(this.store.rows, timer)) return { applied: false };
+    if (timer === UPKEEP_TIMER) this.#origin = "upkeep";
     const { writes = [], result, refusal, code } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     const outcome = refusal === undefined
@@ -68,8 +72,24 @@ export class CommandWriter extends DirectWriter {
       : { applied: false, result: refusal, ...(code && { code }) };
     if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
     const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
-    if (timer !== undefined && !lacksRoom) this.#commit([[timer, null]], header, place, revision);
+    if (timer !== undefined && timer !== UPKEEP_TIMER && !lacksRoom) {
+      this.#failTimer(timer, outcome.result ?? "", place, revision);
+    }
     return outcome;
+  }
+
+  /** Ends a timer, and records as much of its failure as the store takes: a row, or else a count. */
+  #failTimer(timer: string, error: string, place: CommandPlace, revision: number): void {
+    const { limits: { rules }, store: { rows } } = this;
+    const ending = writesToEnd(rows, timer, place.now, rules);
+    const endWith = (...record: Write[]): boolean =>
+      this.#commit([...ending, ...record], this.row(MACHINE_PREFIX)?.[1], place, revision).applied;
+    if (rules.hasBuiltIns) {
+      if (endWith(failedRow(rows.get(timer)!, place.now, error))) return;
+      this.#origin = "upkeep";
+      if (endWith(countDropped(this.#workspace(), 1))) return;
+    }
+    endWith();
   }
 
   #run(update: Update, place: CommandPlace): Output {
@@ -88,6 +108,7 @@ export class CommandWriter extends DirectWriter {
   #workspace(): Workspace {
     const keys = new Workspace(this.store.rows, true);
     keys.lacksTimers = !this.limits.rules.carriesOutputs;
+    keys.hasBuiltIns = this.limits.rules.hasBuiltIns ?? false;
     return keys;
   }
 
@@ -108,7 +129,7 @@ export class CommandWriter extends DirectWriter {
     const keys = new Workspace(this.store.rows, false);
     try {
       if (this.isRestoring) throw new RefusalError(REFUSALS.restoring());
-      return this.program.query(keys, key, place);
+      return builtInOf("queries", key)?.(keys, place.now, this.program) ?? this.program.query(keys, key, place);
     } finally {
       this.store.queryWeight = keys.weight;
     }
@@ -146,10 +167,10 @@ export class CommandWriter extends DirectWriter {
 
   /**
    * Freeing space often takes a step that grows an item, such as claiming a job. An upgrade may bring the command that
-   * frees it.
+   * frees it, and so may a recurrence. Upkeep adds only one counter, and two rows for each recurrence.
    */
   reserveBytes(before: StoreSize): number {
-    if (this.#origin === "upgrade") return Infinity;
+    if (this.#origin === "upgrade" || this.#origin === "upkeep") return Infinity;
     return this.#origin === "command" && this.store.rows.size <= before.keys ? COMMAND_RESERVE_BYTES : 0;
   }
 

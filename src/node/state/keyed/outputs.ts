@@ -6,17 +6,36 @@ import type { Program } from "./program.ts";
 import { valueBytes } from "../sizes.ts";
 import type { CommandPlace } from "../state_machine.ts";
 import { POSITIONS } from "../store/steps.ts";
-import type { Workspace } from "./workspace.ts";
+import { type Rows, Workspace } from "./workspace.ts";
+import { builtInOf } from "./built_ins.ts";
+import { endTimer } from "./recurrences.ts";
+import { UPKEEP_TIMER } from "./timer_rows.ts";
+import type { Rules } from "../rules.ts";
 
 /** Reading is this much cheaper than a change, when it comes to filling an instance. */
 export const READS_PER_CHANGE = 10;
 
 /** Runs a command, or a timer, which deletes itself and has no client for a result. Throws what the command throws. */
 export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
-  if (update.timer !== undefined) keys.set(update.timer, null);
-  const result = program.command(keys, update, place);
+  const { timer, value } = update;
+  if (timer !== undefined) {
+    if (keys.hasBuiltIns) endTimer(keys, timer, place.now);
+    else keys.set(timer, null);
+  }
+  // The program refuses a command with a condition, which a built-in one would ignore.
+  const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined;
+  const builtIn = mayBeBuiltIn ? builtInOf(timer === UPKEEP_TIMER ? "upkeep" : "commands", value) : null;
+  const result = builtIn === null ? program.command(keys, update, place) : builtIn(keys, place.now, program);
   const { writes } = keys;
-  return result === undefined || update.timer !== undefined ? { writes } : { writes, result };
+  return result === undefined || timer !== undefined ? { writes } : { writes, result };
+}
+
+/** Returns the writes that end a timer whose command has failed, apart from the record of the failure. */
+export function writesToEnd(rows: Rows, timer: string, now: number, { hasBuiltIns }: Rules): Write[] {
+  if (!hasBuiltIns) return [[timer, null]];
+  const keys = new Workspace(rows, true);
+  endTimer(keys, timer, now);
+  return keys.writes;
 }
 
 /** Runs `upgrade` as the only change of an instance. */

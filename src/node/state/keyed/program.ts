@@ -36,10 +36,17 @@ export interface Keys {
 /** The property that has a machine's `Program` while a keyed version is active. */
 export const PROGRAM: unique symbol = Symbol.for("paxos.program") as never;
 
+/** The recurring commands of a machine. */
+export type Periods = readonly (readonly [name: string, everyMs: number])[];
+
 /** One version of a keyed machine. Results are JSON. */
 export interface Program {
   /** Reads from the node that runs the machine, if one does. */
   readAtNode?: (key: string) => string | null;
+  /** Absent if the machine has a copy of the library from before 0.7. */
+  readonly recurring?: Periods;
+  /** Absent in the same case. */
+  hasCommand?(name: string): boolean;
   command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;
   query(keys: Keys, key: string, place: CommandPlace): string | null;
   /** `old` is the state of a previous version that was not keyed. */

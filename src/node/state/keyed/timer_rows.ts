@@ -1,19 +1,48 @@
 // A timer is an item of a keyed machine, so logs, transfers and backups carry it. Its value is the command, and its ID
 // starts with its time.
 import type { Update } from "../entry.ts";
-import { MACHINE_PREFIX } from "./program.ts";
+import { type Item, MACHINE_PREFIX } from "./program.ts";
 import type { Rows } from "./workspace.ts";
 
 /** This prefix cannot collide with a collection, whose name starts with a letter. */
 export const TIMER_PREFIX = `${MACHINE_PREFIX}.timers/`;
 
+export const FAILED_PREFIX = `${MACHINE_PREFIX}.timers_failed/`;
+/** Holds the number of failed timers that were dropped for lack of room. */
+export const DROPPED_KEY = `${MACHINE_PREFIX}.dropped_timers`;
+export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
+/** The `timer` of a built-in command that a node proposes by itself. It has no row. */
+export const UPKEEP_TIMER = `${MACHINE_PREFIX}.upkeep`;
+
 export const TIME_DIGITS = 15;
+
+/** The characters in a page of timers. At three bytes each, and escaped, they still fit in one transaction. */
+const PAGE_LENGTH = 200_000;
+
+export function timeOf(id: string): number {
+  return Number(id.slice(0, TIME_DIGITS)) || 0;
+}
+
+/** Returns whether the `timer` of an update has run, or was cancelled. */
+export function hasEnded(rows: Rows, timer: string): boolean {
+  return timer !== UPKEEP_TIMER && rows.get(timer) === undefined;
+}
+
+/** Yields as many rows as one built-in call handles. */
+export function* pageOf<Row extends Item>(rows: Iterable<Row>): Generator<Row, void> {
+  let length = 0;
+  for (const row of rows) {
+    yield row;
+    length += row[0].length + row[1].length;
+    if (length >= PAGE_LENGTH) return;
+  }
+}
 
 /** Yields the timers after a key, earliest first, each as the update that runs it. */
 export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<readonly [at: number, Update], void> {
   for (const [key, value] of rows.from(`${after}\0`)) {
     if (!key.startsWith(TIMER_PREFIX)) return;
-    const at = Number(key.slice(TIMER_PREFIX.length).slice(0, TIME_DIGITS)) || 0;
+    const at = timeOf(key.slice(TIMER_PREFIX.length));
     yield [at, { value, session: [0, "", 0], timer: key }];
   }
 }

@@ -21,6 +21,8 @@ export class Workspace implements Keys {
   /** The weight of what the call has read and written. */
   weight = 0;
   lacksTimers = false;
+  /** See `Rules`. */
+  hasBuiltIns = false;
   readonly #written = new Map<string, string | null>();
   /** The written items that exist. Only scans need them in order. */
   #sorted: SortedMap<Item> | undefined;

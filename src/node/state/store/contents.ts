@@ -19,6 +19,7 @@ import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
+import { FAILED_PREFIX } from "../keyed/timer_rows.ts";
 
 /**
  * The keys and leases of the built-in store, with their indexes and recent changes.
@@ -39,6 +40,8 @@ export class Contents {
   #endedLeases = 0;
   /** @internal The length of the longest value that this copy has held. */
   longestValue = 0;
+  /** @internal The number and size of the rows under `FAILED_PREFIX`. */
+  readonly failedTimers: { count: number; bytes: number } = { count: 0, bytes: 0 };
   /**
    * Called for each key and lease that is added or removed, with its size, which is negative for a removal.
    *
@@ -89,6 +92,10 @@ export class Contents {
     const bytes = rowBytes(row);
     this.observer?.(row, sign * bytes);
     this.longestValue = Math.max(this.longestValue, row[1].length);
+    if (key.startsWith(FAILED_PREFIX)) {
+      this.failedTimers.count += sign;
+      this.failedTimers.bytes += sign * bytes;
+    }
     const id = attributesOf(row).lease;
     if (id === undefined) return bytes;
     this.keysByLease[sign > 0 ? "add" : "remove"](id, key);
@@ -128,13 +135,14 @@ export class Contents {
 
   /**
    * Fills an empty store with the changes that `read` passes on. It is faster than `replay`, because it measures only
-   * the rows with a lease. `bytes` is the size that was saved with the digest, so it is right if the sum is.
+   * failed timers and the rows with a lease. `bytes` is the size that was saved with the digest, so it is right if the
+   * sum is.
    */
   load(bytes: number, read: (replay: (changes: readonly Change[]) => void) => void): void {
     const { rows } = this;
     // The size also limits the history.
     rows.finishWrites(bytes);
-    const everLeased = new Set<string>();
+    const toMeasure = new Set<string>();
     read((changes) => {
       for (const change of changes) {
         if (!isKeyChange(change)) this.replay([change]);
@@ -142,11 +150,11 @@ export class Contents {
         else {
           rows.write(change[0], change);
           this.longestValue = Math.max(this.longestValue, change[1].length);
-          if (attributesOf(change).lease !== undefined) everLeased.add(change[0]);
+          if (attributesOf(change).lease !== undefined || change[0].startsWith(FAILED_PREFIX)) toMeasure.add(change[0]);
         }
       }
     });
-    for (const row of everLeased.values().map((key) => rows.get(key))) if (row !== undefined) this.#accountRow(row, 1);
+    for (const row of toMeasure.values().map((key) => rows.get(key))) if (row !== undefined) this.#accountRow(row, 1);
     rows.finishWrites(bytes - this.#delayedBytes);
   }
 

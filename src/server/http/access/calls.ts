@@ -4,8 +4,15 @@ import { MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
 import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
 import { tryParse } from "../../../node/state/json.ts";
 import type { NodeView } from "../node_view.ts";
+import { BUILT_INS } from "../../../node/state/keyed/built_ins.ts";
 
 type Kind = "commands" | "queries";
+
+/**
+ * The built-in calls need the right to this prefix of the rows that they show and change. The right to all of the
+ * machine's own calls is not enough.
+ */
+const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
 
 /** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
 export function takesCalls({ state: { runner, machine } }: NodeView): boolean {
@@ -17,6 +24,7 @@ export function takesCalls({ state: { runner, machine } }: NodeView): boolean {
  * needs the right to all.
  */
 export function keyOfCall(kind: Kind, name: unknown): string {
+  if (BUILT_INS[kind].has(name)) return ALL_TIMERS;
   const isName = typeof name === "string" && name.length < MAX_KEY_UNITS;
   return `${MACHINE_PREFIX}${kind}/${isName ? `${name.replace(/[%/]/g, encodeURIComponent)}/` : ""}`;
 }
@@ -28,5 +36,10 @@ export function keyOfCall(kind: Kind, name: unknown): string {
 export function keysOfCalls(kind: Kind, text: string): string[] {
   const json: unknown = /^[\p{ID_Continue}$.-]+$/u.test(text) ? [text] : tryParse(text);
   const calls: unknown[] = Array.isArray(json) && Array.isArray(json[0]) ? json : [json];
-  return [...new Set(calls.map((call) => keyOfCall(kind, Array.isArray(call) ? call[0] : null)))];
+  const names = calls.flatMap((call): unknown[] => {
+    const [name, argument] = Array.isArray(call) ? call : [];
+    // A retry under another name calls that command.
+    return name === ".timers.retry" && argument?.as !== undefined ? [name, argument.as] : [name];
+  });
+  return [...new Set(names.map((name) => keyOfCall(kind, name)))];
 }

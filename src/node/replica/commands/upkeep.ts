@@ -1,0 +1,68 @@
+import type { Hello } from "../../protocol/messages.ts";
+import type { Update } from "../../state/entry.ts";
+import { describeText } from "../../state/entry_text.ts";
+import { recurrenceUpdate, upkeepUpdate } from "../../state/keyed/built_ins.ts";
+import { excessFailures } from "../../state/keyed/failed_timers.ts";
+import { UPKEEP_TIMER } from "../../state/keyed/timer_rows.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import type { Context } from "../context.ts";
+import { fnv1a } from "../peers/checksum.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+
+/** The pause after a refusal, so that a lasting one does not fill the chain. */
+const RETRY_MS = 5000;
+/** Comparing the recurrences after every entry would slow down commands. */
+const COMPARE_INTERVAL_MS = 100;
+/** How much of a timer's command is logged, in characters. */
+const MAX_LOGGED = 200;
+
+/**
+ * Decides which built-in command a keyed machine's rows need next. `DueTimers` proposes it before the other timers.
+ *
+ * @internal
+ */
+export class Upkeep {
+  #retryAtMs = -Infinity;
+  #compareAtMs = -Infinity;
+
+  constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
+
+  tell(): Pick<Hello, "recurring"> {
+    const periods = this.node.state.runner.program?.recurring ?? [];
+    return periods.length === 0 ? {} : { recurring: fnv1a(JSON.stringify(periods)) };
+  }
+
+  /** Call this only while a keyed machine runs on the store. */
+  next(): Update | null {
+    const { env, state: { quota, rules, runner, store } } = this.node;
+    if (!rules.hasBuiltIns || env.now() < this.#retryAtMs) return null;
+    if (env.now() >= this.#compareAtMs) {
+      const update = recurrenceUpdate(store!.rows, runner.program!.recurring);
+      if (update !== null && this.#isDeclaredByQuorum) return update;
+      this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
+    }
+    const excess = excessFailures(store!.contents, quota ?? rules.maxStateBytes);
+    return excess === 0 ? null : upkeepUpdate(".timers.drop", excess);
+  }
+
+  /** Without this condition, nodes with different files would keep undoing each other's recurrences. */
+  get #isDeclaredByQuorum(): boolean {
+    const { recurring } = this.tell();
+    return this.node.state.members.hasQuorum((name) => {
+      const hello = this.heartbeats.of(name);
+      return name === this.node.name || (hello !== null && hello.recurring === recurring);
+    });
+  }
+
+  /** Logs the timers of an entry that have failed. One that lacks room still has its row. */
+  applied(results: readonly UpdateResult[]): void {
+    const { env, out, state: { rules, store } } = this.node;
+    for (const { update: { timer, value }, applied, result } of results) {
+      if (timer === undefined || applied || result === undefined || store?.rows.get(timer) !== undefined) continue;
+      if (timer === UPKEEP_TIMER) this.#retryAtMs = env.now() + RETRY_MS;
+      const call = describeText(value ?? "", MAX_LOGGED);
+      const fate = rules.hasBuiltIns ? "" : ", and was removed";
+      out.put({ kind: "trouble", text: `the timer ${call} has failed${fate}: ${result}` });
+    }
+  }
+}

@@ -1,0 +1,40 @@
+// The calls that every keyed machine has besides its own. They run in a workspace, as its own do. With `everyNode`,
+// each replica runs the commands, so their effects may change only with the protocol version.
+import type { Update } from "../entry.ts";
+import { tryParse } from "../json.ts";
+import { dropFailures } from "./failed_timers.ts";
+import type { Keys, Periods, Program } from "./program.ts";
+import { setRecurrences } from "./recurrences.ts";
+import { cancelTimers, listTimers, retryTimers } from "./timer_calls.ts";
+import { UPKEEP_TIMER } from "./timer_rows.ts";
+import { type Rows, Workspace } from "./workspace.ts";
+
+type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => unknown;
+
+/** Clients call `queries` and `commands`. Only nodes can propose `upkeep`, because it travels as a timer. */
+export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", ReadonlyMap<unknown, BuiltIn>>> = {
+  queries: new Map([[".timers", listTimers]]),
+  commands: new Map<string, BuiltIn>([[".timers.cancel", cancelTimers], [".timers.retry", retryTimers]]),
+  upkeep: new Map<string, BuiltIn>([[".timers.drop", dropFailures], [".recurring", setRecurrences]]),
+};
+
+/** Returns a function that runs the call and returns JSON; `null` if the text is no built-in call of this kind. */
+export function builtInOf(
+  kind: keyof typeof BUILT_INS,
+  text: string | null,
+): ((keys: Keys, now: number, program: Program) => string | undefined) | null {
+  const call = text !== null && /^\s*\[\s*"\./.test(text) ? tryParse(text) as [string, never] | null : null;
+  const run = call !== null && call.length <= 2 ? BUILT_INS[kind].get(call[0]) : undefined;
+  return run === undefined ? null : (keys, now, program) => JSON.stringify(run(keys, call![1], now, program));
+}
+
+export function upkeepUpdate(name: string, argument: unknown): Update {
+  return { value: JSON.stringify([name, argument]), session: [0, "", 0], timer: UPKEEP_TIMER };
+}
+
+/** Returns the update that makes the stored recurrences match the declared ones; `null` if they do. */
+export function recurrenceUpdate(rows: Rows, periods: Periods = []): Update | null {
+  const trial = new Workspace(rows, true, Infinity);
+  setRecurrences(trial, periods, 0);
+  return trial.writes.length === 0 ? null : upkeepUpdate(".recurring", periods);
+}

@@ -1,0 +1,46 @@
+// A timer that has failed keeps its ID, and moves to `FAILED_PREFIX`. Only an operator runs it again.
+import type { Write } from "../entry.ts";
+import { tryParse } from "../json.ts";
+import { MAX_KEYS } from "../limits.ts";
+import type { Contents } from "../store/contents.ts";
+import { rowBytes } from "../store/row.ts";
+import type { Item, Keys } from "./program.ts";
+import { DROPPED_KEY, FAILED_PREFIX, pageOf, TIMER_PREFIX } from "./timer_rows.ts";
+
+/** Even a full store keeps this much, so that the latest errors can be read. */
+const MIN_KEPT_BYTES = 2_000;
+
+/** Returns the row that replaces the row of a timer. */
+export function failedRow([key, call]: Item, now: number, error: string): Write {
+  const value = JSON.stringify({ call: tryParse(call), failed_at: now, error });
+  return [FAILED_PREFIX + key.slice(TIMER_PREFIX.length), value];
+}
+
+/** Returns the write that adds to the number of dropped rows. */
+export function countDropped(keys: Keys, count: number): Write {
+  return [DROPPED_KEY, String((Number(keys.get(DROPPED_KEY)) || 0) + count)];
+}
+
+/** Failed timers may take a tenth of a limit, and half of what the other keys leave of it. */
+function allowance(limit: number, usedByOthers: number, minimum: number): number {
+  return Math.min(limit / 10, Math.max((limit - usedByOthers) / 2, minimum));
+}
+
+/** Returns how many of the oldest failed timers to drop next. That is at most a page. */
+export function excessFailures({ failedTimers, rows, bytes }: Contents, quota: number): number {
+  const excessCount = failedTimers.count - allowance(MAX_KEYS, rows.size - failedTimers.count, 1);
+  let excessBytes = failedTimers.bytes - allowance(quota, bytes - failedTimers.bytes, MIN_KEPT_BYTES);
+  if (excessCount <= 0 && excessBytes <= 0) return 0;
+  let count = 0;
+  for (const row of pageOf(rows.from(FAILED_PREFIX))) {
+    excessBytes -= rowBytes(row);
+    if (++count >= excessCount && excessBytes <= 0) break;
+  }
+  return count;
+}
+
+export function dropFailures(keys: Keys, count: number): void {
+  const oldest = keys.scan(FAILED_PREFIX, (key) => key.startsWith(FAILED_PREFIX), count);
+  for (const [key] of oldest) keys.set(key, null);
+  keys.set(...countDropped(keys, oldest.length));
+}
