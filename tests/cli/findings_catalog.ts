@@ -78,6 +78,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: NOT_READY,
     next: "Stop the copy.",
   },
+  fatal_call: {
+    meaning: "The node refuses a call in which it has [crashed twice](machines.md#calls-that-end-the-process).",
+    fails: WARNING,
+    next: "Fix the call that the finding names, and deploy.",
+  },
   full_disk: {
     meaning: "The disk of the local state directory is full.",
     fails: ["doctor"],

@@ -79,6 +79,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   damaged_state: down({ port: "free", state: "damaged" }),
   diverged: about(null),
   duplicate_node: about("A", NO_VOTE),
+  fatal_call: refused,
   full_disk: null,
   full_keys: having({ usage: { ...USAGE, keys: MAX_KEYS } }),
   full_leases: having({ usage: { ...USAGE, leaseBytes: 800 } }),

@@ -234,20 +234,6 @@ Deno.test("a backlog of endless timers leaves the nodes and other timers most of
   assertEquals(timersOf(cluster), 94);
 });
 
-Deno.test("a timer is removed once it has ended a process twice", () => {
-  for (const crashes of [1, 2]) {
-    const marks: (string | null)[] = [];
-    const cluster = new MachineCluster(Alarms, {}, { markTimer: (key) => (marks.push(key), crashes) });
-    const id = JSON.parse(cluster.command("set", [10, "ring", "a"]).text!);
-    assertEquals([cluster.everywhere("labels").length, timersOf(cluster)], [2 - crashes, 0]);
-    assertEquals(marks, [`_machine/.timers/${id}`, null]);
-  }
-  const cluster = new MachineCluster(Alarms, {}, { markTimer: () => 2 });
-  cluster.write({ value: JSON.stringify(new Array(3).fill(["set", [10, "ring", "a"]])) });
-  cluster.run(1000);
-  assertEquals([timersOf(cluster), [...cluster.chain.values()].filter(({ outputs }) => outputs?.[1])], [0, []]);
-});
-
 Deno.test("a timer waits while a restore has closed the machine", () => {
   const cluster = new MachineCluster(Alarms);
   cluster.command("set", [1000, "ring", "a"]);

@@ -153,6 +153,7 @@ async function runNode(
     insecure: given.insecure,
     credentials: http?.credentials,
     composition: await loadGuarded(nodeFile, given.master, trouble, cleanup),
+    sourcePath: nodeFile,
     log: http?.log ?? log,
   }).catch(crash);
   // Drain in-flight HTTP requests first. A second signal skips the wait.

@@ -84,6 +84,7 @@ export function descriptionOf({ text, next }: Pick<Diagnostic, "text" | "next">)
 /** The shortages that this release reports. */
 export type ShortageCode =
   | "call_suspended"
+  | "fatal_call"
   | "no_room"
   | "volatile_state"
   | "write_refused"

@@ -1,4 +1,5 @@
 // The interface between a node and its host: inputs, effects and the clock.
+import type { CallGuard } from "./commands/call_guard.ts";
 import type { Entry } from "../state/entry.ts";
 import type { PeerMessage } from "../protocol/messages.ts";
 import type { NodeState } from "./node_state.ts";
@@ -133,8 +134,13 @@ export interface NodeOptions {
    */
   readonly runWithin?: (limitMs: number, run: (elapsedMs: () => number) => void) => number | null;
   /**
-   * Records the key of the timer that is about to run, or `null`. Returns how many times in a row the process has ended
-   * in that timer.
+   * Refuses the calls of a state machine that keep ending the process.
+   *
+   * @internal
+   */
+  readonly callGuard?: CallGuard;
+  /**
+   * Has no effect. It is declared because the types of 0.6 have it.
    *
    * @internal
    */

@@ -164,6 +164,7 @@ export class Health {
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
         next: OVERLONG_ADVICE,
       })),
+      ...(this.node.options.callGuard?.findings.slice(0, MAX_SUSPENDED) ?? []),
     ];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     return { usage, ...(transfer !== null && { transfer }), ...lacks };

@@ -79,6 +79,7 @@ export function respondValue(node: ChainView, asker: Asker, key: string, read: V
     const now = node.time?.forQuery;
     const read = (): string | null => state.read(key, instanceNumber, now);
     const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
+    if (runsCode && node.options.callGuard?.isOnTrial) return refuseOverBudget(node, asker);
     value = runsCode ? partsOf(node).timeLimit.query(key, asker.requestId, read) : read();
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {

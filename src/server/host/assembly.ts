@@ -27,7 +27,7 @@ import { SecretFile } from "../../system/security/secret_file.ts";
 import { keptStateTroubles } from "../../system/storage/kept_state.ts";
 import { largeStoreOf } from "../../system/storage/saved_state.ts";
 import { statePath, StateStore } from "../../system/storage/state_store.ts";
-import { TimerMarker } from "../../system/storage/timer_marker.ts";
+import type { FatalCalls } from "./fatal_calls.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { helloOf, isFetch, isSync } from "../../node/protocol/sync.ts";
 import { VERSION } from "../../version.ts";
@@ -61,6 +61,8 @@ export interface ServerOptions {
   /** Where to listen, as `HOST` or `HOST:PORT`, if that is not the address in the configuration. */
   readonly listenOn?: string | undefined;
   readonly composition: Composition;
+  /** The file that defines or imports the state machine. The default is the program's main module. */
+  readonly sourcePath?: string | undefined;
   readonly log: NodeLog;
   /** Overrides the file system, for fault injection. */
   readonly machine?: Machine;
@@ -78,7 +80,7 @@ export interface ServerParts extends Pick<ServerOptions, "credentials"> {
   readonly node: ReplicatedValue;
   readonly store: StateStore;
   readonly saver: StateSaver;
-  readonly marker: TimerMarker;
+  readonly callGuard: FatalCalls | undefined;
   readonly messenger: Messenger;
   readonly listener: Listener;
   readonly drops: Drops;
@@ -119,7 +121,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const clocks = new StepClocks();
   const sizes = { ...DEFAULT_SIZES };
   const isApart = [...nodes.values()].some(({ host }) => !isLoopbackHost(host));
-  const marker = new TimerMarker(path);
+  const callGuard = createMachine && new (await import("./fatal_calls.ts")).FatalCalls(name, path);
   const node = new composition.nodeClass({
     name,
     founders,
@@ -136,7 +138,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     marksStatusPolls: true,
     sizes,
     measureRoom: () => gauge.room(),
-    markTimer: (key) => marker.mark(key),
+    ...(callGuard && { callGuard }),
     // Imported lazily, so that a node without a state machine spends no memory on it.
     ...(createMachine && { createMachine, runWithin: (await import("../../system/platform/run_within.ts")).runWithin }),
   });
@@ -168,6 +170,14 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const capacity = new CapacityMonitor(name, () => gauge.limits(), (event) => log.event(event));
   capacity.volatileFileSystem = options.isTemporary ? undefined : volatileFileSystemOf(path);
   for (const { text } of keptStateTroubles(name, store)) warn(text);
+  if (callGuard !== undefined) {
+    const { runner } = node.state;
+    const hasLimit = [runner.version, runner.identity.newest].some((at) => runner.policyOf(at)?.everyNode === false);
+    // An embedded node must not kill its application, whose own code may be what blocks the event loop.
+    const watchdog = hasLimit && !options.isEmbedded ? new (await import("./watchdog.ts")).Watchdog() : null;
+    resources.adopt(callGuard, () => callGuard.close()).open(options.sourcePath ?? process.argv[1] ?? "", watchdog);
+    for (const { text, next } of callGuard.findings) warn(`${text}: ${next}`);
+  }
   const timers = new Timers();
   const drops = new Drops((counts, routine) => log.event({ kind: "dropped", counts, routine }), timers);
   const listed = (peer: string) => [
@@ -214,7 +224,7 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
   const tcpWarning = options.withoutTcp ? null : await messenger.transport.listen();
   if (tcpWarning !== null) warn(tcpWarning);
   const observers = { monitor, capacity, gauge, log, credentials: options.credentials };
-  return { owner, node, store, saver, marker, messenger, listener, drops, timers, clocks, ...observers };
+  return { owner, node, store, saver, callGuard, messenger, listener, drops, timers, clocks, ...observers };
 }
 
 /**

@@ -40,6 +40,7 @@ export async function refuseIfReplaced(parts: ServerParts): Promise<void> {
   } catch (error) {
     messenger.close();
     timers.clear();
+    parts.callGuard?.close();
     await Promise.all([receiving, saver.close()]);
     throw error;
   }

@@ -1,6 +1,7 @@
 // Translates Deno's messages about a module that cannot be loaded. The executable's differ from those of `deno run`.
 import { stripVTControlCharacters } from "node:util";
-import { linesOf, type Place, placeAt, relativeImports } from "./user_sources.ts";
+import { relativeImports } from "../host/source_hash.ts";
+import { linesOf, type Place, placeAt } from "./user_sources.ts";
 
 export interface LoadMessage {
   readonly reason: string;

@@ -2,6 +2,7 @@
 import { isAbsolute, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ignoreErrors } from "../../system/platform/errors.ts";
+import { relativeImports } from "../host/source_hash.ts";
 
 export interface Place {
   /** An absolute path. */
@@ -12,7 +13,6 @@ export interface Place {
 
 const OUR_SOURCE = new URL("../../", import.meta.url).href;
 const PACKAGE = /\/node_modules\/|\/deno\/npm\//;
-const RELATIVE_IMPORT = /\b(?:from|import)\s*\(?\s*["'](\.\.?\/[^"']+)["']/g;
 /** A bundle may have lines of any length. */
 const MAX_QUOTED_LENGTH = 160;
 
@@ -69,11 +69,6 @@ export function findInSources(path: string, matches: (line: string, file: string
     }
   }
   return null;
-}
-
-/** Returns the absolute paths that `source`, a part of `file`, imports by relative paths. */
-export function relativeImports(source: string, file: string): string[] {
-  return [...source.matchAll(RELATIVE_IMPORT)].map(([, specifier]) => resolve(file, "..", specifier!));
 }
 
 /** Returns `FILE:LINE`, with the file spelled as the user spelled `path`. */

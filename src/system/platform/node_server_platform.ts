@@ -24,6 +24,7 @@ export const serverPlatform: ServerPlatform = {
   makeTempDirSync: (prefix) => mkdtempSync(join(tmpdir(), prefix)),
   listenTcp,
   mayAsk: () => true,
+  mayRead: () => true,
   outputOf: (program, args) => ignoreErrors(() => spawnSync(program, args, { encoding: "utf8" }).stdout) ?? "",
   readKernelFiles: (paths) => paths.map((path) => ignoreErrors(() => readFileSync(path, "utf8")) ?? "").join(""),
   // That reads a file, and the application may have used up the descriptors.

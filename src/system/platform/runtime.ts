@@ -53,6 +53,8 @@ export interface ServerPlatform {
   listenTcp(address: Pick<Deno.NetAddr, "hostname" | "port">, backlog: number): TcpListener;
   /** Returns whether the process may ask the operating system for this without a prompt. */
   mayAsk(kind: "statfs" | "systemMemoryInfo"): boolean;
+  /** Returns whether the process may read this file without a prompt. */
+  mayRead(path: string): boolean;
   /** Returns what a program prints; "" if it is missing, or may not run without a prompt. */
   outputOf(program: string, args: readonly string[]): string;
   /** Returns the joined contents of those files in /proc and /sys that can be read. */

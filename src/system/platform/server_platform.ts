@@ -14,6 +14,7 @@ export const serverPlatform: ServerPlatform = "Deno" in globalThis
       return { accept: () => listener.accept().then(streamOf), close: () => listener.close() };
     },
     mayAsk: (kind) => Deno.permissions.querySync({ name: "sys", kind }).state === "granted",
+    mayRead: (path) => Deno.permissions.querySync({ name: "read", path }).state === "granted",
     outputOf(command, [...args]) {
       if (Deno.permissions.querySync({ name: "run", command }).state !== "granted") return "";
       return new TextDecoder().decode(ignoreErrors(() => new Deno.Command(command, { args }).outputSync())?.stdout);

@@ -44,8 +44,6 @@ import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 const START_WITHIN_MS = 20;
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
-/** A timer is refused once the process has ended this often while running it. One crash may be a coincidence. */
-const FATAL_CRASHES = 2;
 /** If a run gets through less than this share of its updates, the queued commands move behind the other updates. */
 const MIN_RUN_SHARE = 1 / 2;
 
@@ -169,14 +167,17 @@ export class Execution {
 
   /** Runs updates until the entry is full, or the next one needs a reservation. The others stay pending. */
   #run(entry: Entry, now: number, maxBytes: number, mayReserve: boolean): Batch {
-    const { instanceNumber, options, state, state: { runner, sessions, store, quota } } = this.node;
+    const { instanceNumber, options: { callGuard }, state, state: { runner, sessions, store, quota } } = this.node;
     const { version } = runner;
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
     let ran: Update[] = [];
     let reserves = false;
-    const tookMs = this.timeLimit.run(runner.policyOf()!.timeLimitMs + START_WITHIN_MS, (elapsedMs) => {
+    const limitMs = runner.policyOf()!.timeLimitMs + START_WITHIN_MS;
+    const commands = entry.updates!.filter((update) => this.#isCommand(update));
+    callGuard?.announce("command", commands.map(({ value }) => value ?? ""), limitMs);
+    const tookMs = this.timeLimit.run(limitMs, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
       [done, ran, running] = [[], [], undefined];
       const speculation = speculate(state);
@@ -186,16 +187,19 @@ export class Execution {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;
         if (isNew && this.#isCommand(update)) {
+          if (callGuard?.isOnTrial) return;
           const refusal = this.#refusalOf(update);
           reserves = refusal === null && mayReserve && this.reservation.isNeededFor(update);
           if (reserves) return;
           running = update;
-          if (refusal === null) ran.push(update);
+          if (refusal === null) {
+            ran.push(update);
+            callGuard?.starts("command", update.value ?? "");
+          }
           output = refusal
             ? refusedOutput(refusal)
             : speculation.run(update, { instanceNumber, position: done.length, now });
           running = undefined;
-          if (update.timer !== undefined) options.markTimer?.(null);
           if (output === null) continue;
           // The next timer may end the process too, before this refusal is chosen.
           if (refusal !== null && update.timer !== undefined) return void done.push([update, output]);
@@ -211,7 +215,6 @@ export class Execution {
       }
     });
     runner.revert(version);
-    if (running?.timer !== undefined) options.markTimer?.(null);
     if (tookMs >= SLOW_MS) this.timeLimit.noteSlow("command", (running ?? done.at(-1)?.[0])?.value ?? "", tookMs);
     if (running !== undefined) {
       done.push([running, refusedOutput(this.timeLimit.refuse("command", running.value ?? "", running.timer))]);
@@ -225,7 +228,7 @@ export class Execution {
   #refusalOf({ value, timer }: Update): Refusal | null {
     if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring();
     if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
-    return (this.node.options.markTimer?.(timer) ?? 0) >= FATAL_CRASHES ? REFUSALS.fatal() : null;
+    return this.node.options.callGuard?.refusalOf("command", value ?? "") ?? null;
   }
 
   /**
@@ -243,10 +246,15 @@ export class Execution {
    * Every node wants the upgrade before any command, so a slow migration stays valid until some node has proposed it.
    */
   #migrate(now: number): Pick<Entry, "migration" | "now"> {
-    const { instanceNumber, state, state: { runner, runner: { version } } } = this.node;
+    const { instanceNumber, options: { callGuard }, state, state: { runner, runner: { version } } } = this.node;
     let known = this.#migration;
     if (known === null || !this.isUnchangedSince(known.instanceNumber)) {
       const limitMs = runner.policyOf(version + 1)!.timeLimitMs;
+      const call = `to version ${version + 1}`;
+      const fatal = callGuard?.refusalOf("migration", call);
+      if (fatal) return { migration: refusedOutput(fatal) };
+      callGuard?.announce("migration", [call], limitMs);
+      callGuard?.starts("migration", call);
       let output: Output = refusedOutput(REFUSALS.overlong("upgrade", limitMs));
       this.timeLimit.run(limitMs, () => {
         runner.revert(version);

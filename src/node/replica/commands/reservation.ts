@@ -121,8 +121,8 @@ export class Reservation {
 
 /**
  * Hashes the command's name without parsing the call, which would be slow. A collision only affects whether a
- * reservation is made.
+ * reservation is made, or whether a call is a suspect after a crash.
  */
-function nameHashOf({ value }: Update): number {
+export function nameHashOf({ value }: Pick<Update, "value">): number {
   return fnv1a(/^[\s["]{0,9}[^",]{0,100}/.exec(value ?? "")![0]);
 }

@@ -77,6 +77,10 @@ export class TimeLimit {
     if (earlier !== undefined) return earlier();
     const known = this.knownRefusal("query", call);
     if (known !== null) throw new RefusalError(known);
+    const { options: { callGuard }, state: { runner } } = this.node;
+    // Commands that run on every node have no limit, and may follow in the same turn of the event loop.
+    callGuard?.announce("query", [call], runner.policyOf()!.everyNode ? Infinity : this.#limitMs);
+    callGuard?.starts("query", call);
     let answer: (() => string | null) | undefined;
     const tookMs = this.run(this.#limitMs, () => answer = captureOutcome(read));
     if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
@@ -99,8 +103,10 @@ export class TimeLimit {
     return slow !== null && 2 * slow.tookMs >= pausedMs ? slow.name : null;
   }
 
-  /** Returns the reason for the client if this call has exceeded the limit lately, or its name is suspended. */
+  /** Returns the reason for the client if this call has lately exceeded the limit or crashed, or is suspended. */
   knownRefusal(kind: Kind, call: string): Refusal | null {
+    const fatal = this.node.options.callGuard?.refusalOf(kind, call);
+    if (fatal) return fatal;
     const known = this.#overlong.size === 0 ? undefined : this.#overlong.get(this.#idOf(kind, call));
     if (known !== undefined && this.node.env.now() < known.untilMs) return { code: "overlong", text: known.text };
     return this.isSuspended(kind, call)
@@ -110,6 +116,7 @@ export class TimeLimit {
 
   /** A stream of overlong calls with different arguments would leave the nodes no time for anything else. */
   isSuspended(kind: Kind, call: string): boolean {
+    if (this.node.options.callGuard?.isSuspended(kind, call)) return true;
     return this.#strikes.size > 0 && this.suspended.some((name) => name === `the ${kind} ${nameOf(call)}`);
   }
 
@@ -175,7 +182,7 @@ export function tellPeers(node: NodeView, message: Sync<"run"> | Sync<"overlong"
 }
 
 /** Returns the name in a call, or the names in a list of them. */
-function nameOf(call: string): string {
+export function nameOf(call: string): string {
   let names = [call];
   try {
     const json: unknown = JSON.parse(call);

@@ -1,0 +1,144 @@
+// Refuses a call in which the process has died twice. A retry or a timer would otherwise end every node after every
+// restart.
+//
+// - Calls are marked in a file until the event loop turns, which covers the promises that they leave behind.
+// - After a death, the marked calls and their names are suspects. Most are innocent, and the death may be unrelated.
+// - A suspect's next run is a trial: no call follows it in its turn, and the server holds back its effects. If the
+//   process survives, the suspicion ends. Otherwise the call is refused for a while.
+// - A refusal also ends when the code may have changed. The call stays a suspect, so a mistake costs one death.
+import type { CallGuard, CallKind } from "../../node/replica/commands/call_guard.ts";
+import { nameHashOf } from "../../node/replica/commands/reservation.ts";
+import { nameOf } from "../../node/replica/commands/time_limit.ts";
+import { fnv1a } from "../../node/replica/peers/checksum.ts";
+import { type Refusal, REFUSALS } from "../../node/state/refusals.ts";
+import { CallMarker } from "../../system/storage/call_marker.ts";
+import { sourceHash } from "./source_hash.ts";
+import type { Watchdog } from "./watchdog.ts";
+
+/** How long a call is refused at first. */
+const REFUSED_MS = 300_000;
+/** How long a name is suspended once two of its calls have failed their trials. */
+const SUSPENDED_MS = 60_000;
+/** The factors by which further deaths prolong both. */
+const BACKOFF = [1, 4, 16, 64];
+const REMEMBERED_MS = 86_400_000;
+const MAX_SUSPECTS = 4096;
+const SALTS = { command: 0, query: 1, migration: 2 };
+
+type Trial = Readonly<{ id: number; nameId: number; name: string }>;
+type Death = Trial & { readonly atMs: number };
+type History = Readonly<{ source: number; suspects: number[]; deaths: Death[]; trial: Trial | null }>;
+
+export class FatalCalls implements CallGuard {
+  readonly #marker: CallMarker<History>;
+  #watchdog: Watchdog | null = null;
+  #source = 0;
+  /** The IDs of calls and of names. */
+  #suspects = new Set<number>();
+  /** The failed trials, oldest first. */
+  #deaths: Death[] = [];
+  #trial: Trial | null = null;
+  /** The refusals, by the ID of a call or by a name. */
+  readonly #bans = new Map<number | string, Readonly<{ subject: string; untilMs: number }>>();
+  #nextTurn: ReturnType<typeof setImmediate> | undefined;
+
+  constructor(private readonly nodeName: string, statePath: string, private readonly wallMs: () => number = Date.now) {
+    this.#marker = new CallMarker(statePath);
+  }
+
+  /** Takes over from the last process, so the state must be locked. The machine's code is loaded from `sourcePath`. */
+  open(sourcePath: string, watchdog: Watchdog | null): void {
+    const [last, running = []] = this.#marker.read() ?? [];
+    this.#watchdog = watchdog;
+    this.#suspects = new Set([...last?.suspects ?? [], ...new Set(running)].slice(-MAX_SUSPECTS));
+    if (this.#suspects.size > 0) this.#source = sourceHash(sourcePath);
+    // The hash misses packages and settings, so any restart between calls counts as a deploy too.
+    if (running.length > 0 && last?.source === this.#source) {
+      this.#deaths = last.deaths.filter(({ atMs }) => this.wallMs() - atMs < REMEMBERED_MS);
+      if (last.trial !== null) this.#deaths.push({ ...last.trial, atMs: this.wallMs() });
+    }
+    for (const { id, name, atMs } of this.#deaths) {
+      const ids = this.#deaths.filter((death) => death.name === name).map((death) => death.id);
+      const repeats = ids.filter((other) => other === id).length - 1;
+      this.#bans.set(id, { subject: `a call of ${name}`, untilMs: atMs + REFUSED_MS * backoff(repeats) });
+      const calls = new Set(ids).size;
+      if (calls >= 2) this.#bans.set(name, { subject: name, untilMs: atMs + SUSPENDED_MS * backoff(calls - 2) });
+    }
+    this.#writeHistory();
+  }
+
+  announce(kind: CallKind, calls: readonly string[], limitMs: number): void {
+    const ids = new Set<number>();
+    for (const call of calls) ids.add(idOf(kind, call)).add(nameIdOf(kind, call));
+    this.#marker.add([...ids]);
+    this.#watchdog?.set(limitMs);
+    this.#nextTurn ??= setImmediate(() => this.#endTurn());
+  }
+
+  starts(kind: CallKind, call: string): void {
+    if (this.#suspects.size === 0) return;
+    const id = idOf(kind, call);
+    const nameId = nameIdOf(kind, call);
+    if (!this.#suspects.has(id) && !this.#suspects.has(nameId)) return;
+    this.#trial = { id, nameId, name: titleOf(kind, call) };
+    this.#writeHistory();
+  }
+
+  get isOnTrial(): boolean {
+    return this.#trial !== null;
+  }
+
+  refusalOf(kind: CallKind, call: string): Refusal | null {
+    if (this.#bans.size === 0) return null;
+    const subject = this.#banned(idOf(kind, call)) ?? this.#banned(titleOf(kind, call));
+    return subject ? { code: "fatal", text: `${subject} is refused, because ${REFUSALS.fatal().text}` } : null;
+  }
+
+  isSuspended(kind: CallKind, call: string): boolean {
+    return this.refusalOf(kind, call) !== null && !this.#bans.has(idOf(kind, call));
+  }
+
+  get findings(): CallGuard["findings"] {
+    const subjects = new Set([...this.#bans.keys()].flatMap((key) => this.#banned(key) ?? []));
+    return [...subjects].map((subject) => ({
+      code: "fatal_call",
+      text: `node ${this.nodeName} refuses ${subject}, because it has crashed twice while that ran`,
+      next: "check it for unbounded use of memory, an exit, or an endless loop or chain of promises, and deploy a fix",
+    }));
+  }
+
+  #banned(key: number | string): string | undefined {
+    if (this.wallMs() >= (this.#bans.get(key)?.untilMs ?? Infinity)) this.#bans.delete(key);
+    return this.#bans.get(key)?.subject;
+  }
+
+  #endTurn(): void {
+    clearImmediate(this.#nextTurn);
+    this.#nextTurn = undefined;
+    this.#watchdog?.set(Infinity);
+    this.#marker.clear();
+    if (this.#trial === null) return;
+    const { id, nameId } = this.#trial;
+    this.#suspects.delete(id);
+    this.#suspects.delete(nameId);
+    this.#deaths = this.#deaths.filter((death) => death.id !== id);
+    this.#trial = null;
+    this.#writeHistory();
+  }
+
+  #writeHistory(): void {
+    const history = { source: this.#source, suspects: [...this.#suspects], deaths: this.#deaths, trial: this.#trial };
+    this.#marker.setHeader(history);
+  }
+
+  close(): void {
+    this.#endTurn();
+    this.#watchdog?.close();
+    this.#marker.close();
+  }
+}
+
+const idOf = (kind: CallKind, call: string): number => fnv1a(call) ^ SALTS[kind];
+const nameIdOf = (kind: CallKind, call: string): number => nameHashOf({ value: call }) ^ SALTS[kind];
+const titleOf = (kind: CallKind, call: string): string => `the ${kind} ${nameOf(call)}`;
+const backoff = (repeats: number): number => BACKOFF[repeats] ?? BACKOFF.at(-1)!;

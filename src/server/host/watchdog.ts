@@ -1,0 +1,42 @@
+import { Worker } from "node:worker_threads";
+
+/** Covers the node's own work in the same turn of the event loop. */
+const GRACE_MS = 5000;
+const TICK_MS = 250;
+/** A tick counts only if the process has computed for this long in it, which a wait for the disk does not. */
+const MIN_BUSY_MS = 10;
+const LAST_WORDS = "error: the node kills itself, because a call of its state machine does not end";
+
+/**
+ * It counts ticks instead of reading a clock, so a pause of any length is one tick. It is text, so that executables and
+ * bundles need no further file. Deno lets a process signal itself without a permission.
+ */
+const THREAD = `
+  const { workerData: ticksLeft } = require("node:worker_threads");
+  let lastUsage = process.cpuUsage();
+  setInterval(() => {
+    const isBusy = process.cpuUsage(lastUsage).user / 1000 >= ${MIN_BUSY_MS};
+    lastUsage = process.cpuUsage();
+    if (!isBusy || Atomics.sub(ticksLeft, 0, 1) !== 1) return;
+    try {
+      require("node:fs").writeSync(2, "${LAST_WORDS}\\n");
+    } finally {
+      process.kill(process.pid, "SIGKILL");
+    }
+  }, ${TICK_MS});`;
+
+/** Kills the process from a second thread when code outlasts its time limit, because supervisors wait for an exit. */
+export class Watchdog {
+  /** Zero or less while the watchdog is disarmed. */
+  readonly #ticksLeft = new Int32Array(new SharedArrayBuffer(4));
+  readonly #thread = new Worker(THREAD, { eval: true, workerData: this.#ticksLeft });
+
+  /** Starts the countdown anew, or stops it if the limit is `Infinity`. The limit's own timer fires a little late. */
+  set(limitMs: number): void {
+    Atomics.store(this.#ticksLeft, 0, limitMs === Infinity ? 0 : (1.1 * limitMs + GRACE_MS) / TICK_MS);
+  }
+
+  close(): void {
+    this.#thread.terminate();
+  }
+}
