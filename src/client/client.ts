@@ -27,6 +27,7 @@ import {
   type UrlOptions,
   type WatchOptions,
 } from "./api/options.ts";
+import { tokenIn } from "./api/on_behalf.ts";
 import { OutageMonitor } from "./calls/outages.ts";
 import {
   type GetOutcome,
@@ -287,7 +288,13 @@ export class PaxosClient extends ComposedCalls {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
     refuseIgnored("read", "get", options, "use kv.list", "revision");
     const named = key !== undefined && { key };
-    const request: Question = { operation: "get", local, timeoutMs: nodeTimeoutMs(timeoutMs), ...named };
+    const request: Question = {
+      operation: "get",
+      local,
+      timeoutMs: nodeTimeoutMs(timeoutMs),
+      ...named,
+      ...tokenIn(options),
+    };
     const call = { timeoutMs, ...(node !== undefined && { node }) };
     return await this.#read(request, call, judgeValue, typeof first === "string" ? KEY_HINT : "");
   }

@@ -226,19 +226,6 @@ Deno.test("a plain write overtakes commands that each fill an instance", () => {
   assert(cluster.runUntil(() => commands.flat().length === 10));
 });
 
-Deno.test("a flood of heavy queries is throttled, and other queries are not", () => {
-  const { cluster, run } = start(defineMachine({
-    ...Notes.definition,
-    queries: { slow: ({ notes }) => Array.from({ length: 150 }, () => notes.get("a")).length, fast: () => 1 },
-  }));
-  run("append", ["a", "x".repeat(10_000)]);
-  const ask = (...call: unknown[]) => cluster.get("A", { key: JSON.stringify(call), local: true })[0]!.result;
-  assertEquals([1, 2, 3, 4].map((argument) => ask("slow", argument)), ["value", "value", "refused", "refused"]);
-  assertEquals(ask("fast"), "value");
-  cluster.run(200);
-  assertEquals(ask("slow"), "value");
-});
-
 Deno.test("long results cannot overfill a small disk", () => {
   const { run } = start(Notes, 20_000);
   const causes = Array.from({ length: 8 }, () => run("long", 55_000).cause);

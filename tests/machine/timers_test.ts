@@ -158,18 +158,19 @@ Deno.test("a cluster with a distant timer decides nothing meanwhile", () => {
   assertEquals(cluster.chain.size, size);
 });
 
-Deno.test("timers that throw, loop or have lost their command in an upgrade are removed and logged", () => {
+Deno.test("timers that throw or loop are logged, and one whose command is missing waits for its return", () => {
   const cluster = new InterruptingCluster(Alarms);
   for (const name of ["fail", "loop", "grow", "ring"]) cluster.command("set", [10_000, name, "a"]);
   const { grow: _, ...commands } = Alarms.definition.commands;
   cluster.Machine = defineMachine({ ...Alarms.definition, version: 2, previous: Alarms, commands });
   cluster.restart(NAMES);
   cluster.run(6000);
-  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 0]);
+  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a"], 1]);
   const log = cluster.logged("has failed").join("\n");
-  for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/, /"grow".*is no command/]) {
-    assertMatch(log, reason);
-  }
+  for (const reason of [/"fail","a".*out of order/, /"loop".*after 300 ms/]) assertMatch(log, reason);
+  cluster.Machine = defineMachine({ ...Alarms.definition, version: 3, previous: cluster.Machine as typeof Alarms });
+  cluster.restart(NAMES);
+  assertEquals([cluster.everywhere("labels"), timersOf(cluster)], [["a", ""], 0]);
 });
 
 Deno.test("a timer that meets a full store blocks nothing else, and runs once there is room", () => {

@@ -7,6 +7,7 @@ import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } 
 import type { Verdict } from "../transport/failover.ts";
 import { LARGE_BYTES, largeBytesOf, writeTimeoutMs } from "../transport/large_writes.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, type ProposeOptions } from "../api/options.ts";
+import { tokenIn } from "../api/on_behalf.ts";
 import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { OTHER_CLUSTER } from "./same_cluster.ts";
@@ -76,7 +77,12 @@ export async function proposeUpdate(
     const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
     if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
     const update: Update = { ...command, session };
-    const request = { operation: "propose", update, timeoutMs: nodeTimeoutMs(untilMs - performance.now()) } as const;
+    const request = {
+      operation: "propose",
+      update,
+      timeoutMs: nodeTimeoutMs(untilMs - performance.now()),
+      ...tokenIn(options),
+    } as const;
     const first = status?.master ?? status?.node;
     const order = first !== undefined && router.nodes.has(first) ? [...new Set([first, ...nodes])] : nodes;
     const answer = await router.ask(order, request, untilMs, judgeProposed);

@@ -83,6 +83,7 @@ export function descriptionOf({ text, next }: Pick<Diagnostic, "text" | "next">)
 
 /** The shortages that this release reports. */
 export type ShortageCode =
+  | "busy_machine"
   | "call_suspended"
   | "fatal_call"
   | "no_room"

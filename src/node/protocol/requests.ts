@@ -36,6 +36,12 @@ export interface OpenRequest extends Request<"open"> {
 export interface ProposeRequest extends Request<"propose"> {
   /** The update. */
   readonly update: Update;
+  /**
+   * The name of the HTTP token to which a call's time is charged. Since protocol version 6.
+   *
+   * @internal
+   */
+  readonly token?: string;
   /** How long the node may try, in milliseconds. */
   readonly timeoutMs: number;
 }
@@ -44,6 +50,12 @@ export interface ProposeRequest extends Request<"propose"> {
 export interface GetRequest extends Request<"get"> {
   /** The key to read. Absent for the default key. */
   readonly key?: string;
+  /**
+   * The name of the HTTP token to which a call's time is charged. Since protocol version 6.
+   *
+   * @internal
+   */
+  readonly token?: string;
   /** Whether the node may answer at once with its own value, which may be out of date. */
   readonly local: boolean;
   /** How long the node may try, in milliseconds. */

@@ -104,9 +104,9 @@ export class Chain extends Parts {
     this.quorumCheck.asked(names);
   }
 
-  /** Corrects the estimate of the round trip. */
+  /** Corrects the estimate of the round trip, unless the sample includes a slice of the state machine's calls. */
   override measureRoundTrip(askedAtMs: number): void {
-    this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
+    if (askedAtMs >= this[PARTS].scheduler.busyUntilMs) this.heartbeats.roundTrips.quorumAnswered(askedAtMs);
   }
 
   /** Picks the peers in turn, and none while the traffic shows that this node is up to date. */
@@ -168,6 +168,7 @@ export class Chain extends Parts {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
     if ("proposalId" in message) {
+      this[PARTS].scheduler.sawProposal();
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }
@@ -184,6 +185,11 @@ export class Chain extends Parts {
   }
 
   // Proposing and learning.
+
+  /** Proposes the pending entry, unless the host needs a turn first. */
+  override offer(): void {
+    if (!this[PARTS].scheduler.holdsEntries) super.offer();
+  }
 
   /** Runs the commands of this node's own entry, and records the promises behind the accept. */
   protected override broadcastAcceptIfAny(message: AcceptMessage<Entry> | null): void {
@@ -233,6 +239,7 @@ export class Chain extends Parts {
     if (next > instanceNumber + 1) this.state.store?.contents.record([next - 1, []]);
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
+    this[PARTS].scheduler.decided();
     this[PARTS].execution.applied(entry, this.#results);
     this[PARTS].upkeep.applied(this.#results);
     this[PARTS].dueTimers.applied(this.#results);
@@ -246,6 +253,8 @@ export class Chain extends Parts {
     super.catchUp(from, message);
     this.stateChecksums.clear();
     this[PARTS].execution.reservation.expire();
+    this[PARTS].scheduler.decided();
+    this[PARTS].dueTimers.rewind();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);

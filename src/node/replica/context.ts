@@ -57,6 +57,7 @@ export interface Context extends NodeView {
   readonly sizes: Sizes;
   readonly resendMs: number;
   readonly promisedEarlier: boolean;
+  readonly isDecisionNeeded: boolean;
   readonly hasVote: boolean;
   readonly isOutvoted: boolean;
   readonly delegate: string | null;

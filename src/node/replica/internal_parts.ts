@@ -1,6 +1,7 @@
 import type { ClusterTime } from "./cluster_time.ts";
 import { DueTimers } from "./commands/due_timers.ts";
 import type { Execution } from "./commands/execution.ts";
+import type { Scheduler } from "./commands/scheduler.ts";
 import { TimeLimit } from "./commands/time_limit.ts";
 import { OutdatedPeers } from "./compat/outdated_peers.ts";
 import type { Context, SharedParts } from "./context.ts";
@@ -21,6 +22,8 @@ export interface InternalParts extends SharedParts {
   readonly entrySize: EntrySize;
   /** Tracks the members' free memory and disk space. */
   readonly room: Room;
+  /** Shares out the node's time among the state machine's calls. */
+  readonly scheduler: Scheduler;
   /** Interrupts the state machine's code when it runs for too long. */
   readonly timeLimit: TimeLimit;
   /** Keeps the state machine's recurrences and failed timers in order. */
@@ -38,6 +41,7 @@ export function buildInternalParts(
   time: ClusterTime,
 ): InternalParts {
   const room = new classes.Room(node, heartbeats);
+  const scheduler = new classes.Scheduler(node);
   const timeLimit = new TimeLimit(node);
   const upkeep = new Upkeep(node, heartbeats);
   const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep);
@@ -47,9 +51,10 @@ export function buildInternalParts(
     outdatedPeers: new OutdatedPeers(node),
     entrySize: new EntrySize(node, heartbeats),
     room,
+    scheduler,
     timeLimit,
     upkeep,
     dueTimers,
-    execution: new classes.Execution(node, room, dueTimers, timeLimit),
+    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler),
   };
 }

@@ -3,6 +3,7 @@ import type { Parts } from "./parts.ts";
 import type { Draft } from "../state/draft.ts";
 import { TIMER_DUE } from "./commands/due_timers.ts";
 import { RESERVATION_CHECK, RESERVATION_ENDS } from "./commands/reservation.ts";
+import { NEXT_SLICE } from "./commands/scheduler.ts";
 import { LINKS_CHANGED } from "./links.ts";
 import type { NodeState } from "./node_state.ts";
 import type { TimerName } from "./outbox.ts";
@@ -45,7 +46,8 @@ export function dispatchTimer(node: Parts, name: TimerName): void {
   }
   if (name === RESERVATION_ENDS) node[PARTS].execution.reservation.expire();
   if (name === RESERVATION_CHECK) node[PARTS].execution.reservation.check();
-  if (name === TIMER_DUE || name === "sync") reviewTime(node);
+  if (name === NEXT_SLICE) node[PARTS].scheduler.nextSlice();
+  if (name === TIMER_DUE || name === RESERVATION_ENDS || name === "sync") reviewTime(node);
   node.clients.timerFired(name);
   if (name !== "sync") return;
   node[PARTS].room.measure();

@@ -1,6 +1,7 @@
 // The parts whose classes a node can exchange, by overriding `partClasses`.
 import { ClusterTime } from "./cluster_time.ts";
 import { Execution } from "./commands/execution.ts";
+import { Scheduler } from "./commands/scheduler.ts";
 import { Bootstrap } from "./membership/bootstrap.ts";
 import { CopyDetector } from "./membership/copy_detector.ts";
 import { Identity } from "./membership/identity.ts";
@@ -27,6 +28,7 @@ export const DEFAULT_CLASSES = {
   ClusterTime,
   V1Peers,
   Room,
+  Scheduler,
   Execution,
   Upgrade,
   MachineVersions,

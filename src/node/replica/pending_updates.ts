@@ -33,6 +33,12 @@ export interface Asker {
   readonly address: ClientAddress;
   /** The ID of its request. */
   readonly requestId: string;
+  /**
+   * The name of the HTTP token for which it asks.
+   *
+   * @internal
+   */
+  readonly token?: string | undefined;
 }
 
 /** An update that waits to be chosen. */
@@ -71,7 +77,7 @@ const MIN_REMOVED_SHARE = 1 / 4;
 export const MAX_WAITING_BYTES = 32_000_000;
 
 /** @internal */
-export const DEFER: unique symbol = Symbol("defer");
+export const SORT: unique symbol = Symbol("sort");
 /** @internal */
 export const HOLDS: unique symbol = Symbol("holds");
 /** @internal */
@@ -231,12 +237,13 @@ export class PendingUpdates {
   }
 
   /**
-   * Moves the updates that pass the test behind the others.
+   * Sorts the updates by rank. Those of equal rank keep their order.
    *
    * @internal
    */
-  [DEFER](test: (update: Update) => boolean): void {
-    this.#rebuild([...this.#updates].sort(([, a], [, b]) => Number(test(a.update)) - Number(test(b.update))));
+  [SORT](rankOf: (update: Update) => number): void {
+    const ranked = [...this.#updates].map((pair) => ({ pair, rank: rankOf(pair[1].update) }));
+    this.#rebuild(ranked.sort((a, b) => a.rank - b.rank).map(({ pair }) => pair));
     this.#isInOrder = true;
   }
 

@@ -3,37 +3,11 @@ const FREE_UNITS = 1000;
 /** The total length of the large answers that a node sends per window. */
 export const WINDOW_UNITS = 4_000_000;
 export const WINDOW_MS = 50;
-/** Queries that read at most this weight are not charged: the limit on pending reads bounds them. */
-const FREE_WEIGHT = 30_000;
-const WEIGHT_PER_MS = 20_000;
-const BURST_MS = 100;
-
-/**
- * Limits what queries read, which the size of their answers does not show. Their names share the rate, so none starves
- * another.
- */
-class QueryBudget {
-  /** By query name, the time at which its share of the rate will have paid for what it has read. */
-  readonly #paidAtMs = new Map<string, number>();
-
-  allows(name: string, nowMs: number): boolean {
-    return (this.#paidAtMs.get(name) ?? nowMs) <= nowMs + BURST_MS;
-  }
-
-  charge(name: string, nowMs: number, weight: number): void {
-    if (weight <= FREE_WEIGHT) return;
-    const paid = this.#paidAtMs;
-    for (const [other, atMs] of paid) if (atMs <= nowMs) paid.delete(other);
-    const names = paid.size + Number(!paid.has(name));
-    paid.set(name, (paid.get(name) ?? nowMs) + names * weight / WEIGHT_PER_MS);
-  }
-}
 
 /** Limits the rate of large answers. A short request can ask for a long one, which takes time and memory to encode. */
 export class AnswerBudget {
   /** Keys that were refused in this window, and need not be read again to find that out. */
   readonly refusedKeys: Set<string> = new Set();
-  readonly queries: QueryBudget = new QueryBudget();
   #units = 0;
   #untilMs = -Infinity;
 

@@ -73,9 +73,12 @@ export class Clients implements Service {
         return this.writes.open(asker, !node.health.isInTouch, request.renews);
       case "propose":
         return this.writes.propose(asker, request);
-      case "get":
-        if (request.local) return respondValue(node, asker, request.key ?? "", "local");
-        return node.reads.begin(asker, request.key ?? "", node.env.now() + request.timeoutMs);
+      case "get": {
+        const { key = "", local, timeoutMs, token } = request;
+        const reader = token === undefined ? asker : { ...asker, token };
+        const deadlineMs = node.env.now() + timeoutMs;
+        return local ? respondValue(node, reader, key, "local", deadlineMs) : node.reads.begin(reader, key, deadlineMs);
+      }
       case "list":
       case "leases":
         if (request.operation === "list" && request.local) return respondList(node, asker, request, "local");

@@ -154,11 +154,12 @@ export class Health {
   get size(): Pick<StatusResult, "usage" | "transfer" | "noRoom" | "refusals"> {
     const transfer = this.node.transfer.report;
     const usage = this.#usage();
-    const { room, timeLimit } = partsOf(this.node);
+    const { room, scheduler, timeLimit } = partsOf(this.node);
     const noRoom = room.lacksFor(Math.min(2 * LARGE_WRITE_BYTES, usage.maxBytes - usage.bytes), LARGE_WRITE_BYTES);
     const suspended = timeLimit.suspended.slice(0, MAX_SUSPENDED);
     const refusals = [
       ...partsOf(this.node).refusals.list(),
+      ...scheduler.usage.findings,
       ...suspended.map((name) => ({
         code: "call_suspended" satisfies ShortageCode,
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,

@@ -50,7 +50,9 @@ export class Reads {
 
   /** Answers a key or a request as soon as the state is known to be current. After the deadline it does not answer. */
   begin(asker: Asker, query: string | ListRequest | LeasesRequest, deadlineMs: number): void {
-    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) return this.#respond(asker, query);
+    if (this.#waiting.size === 0 && this.node.isMaster && this.isCurrent(null)) {
+      return this.#respond(asker, query, deadlineMs);
+    }
     const { requestId } = asker;
     if (this.#waiting.has(requestId)) return;
     if (this.#waiting.size >= MAX_READS) {
@@ -90,12 +92,12 @@ export class Reads {
     if (!this.isCurrent(poll)) return;
     for (const read of reads) {
       this.#end(read);
-      this.#respond(read.asker, read.query);
+      this.#respond(read.asker, read.query, read.deadlineMs);
     }
   }
 
-  #respond(asker: Asker, query: Read["query"]): void {
-    if (typeof query === "string") respondValue(this.node, asker, query, "linearizable");
+  #respond(asker: Asker, query: Read["query"], deadlineMs: number): void {
+    if (typeof query === "string") respondValue(this.node, asker, query, "linearizable", deadlineMs);
     else respondList(this.node, asker, query, "linearizable");
   }
 

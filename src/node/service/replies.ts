@@ -60,32 +60,51 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
   );
 }
 
-/** Responds with the local value of a key, or refuses if the read throws or its result is too large. */
-export function respondValue(node: ChainView, asker: Asker, key: string, read: ValueResult["read"]): void {
+/** Responds with the local value of a key. A query may have to wait for its turn, until the deadline. */
+export function respondValue(
+  node: ChainView,
+  asker: Asker,
+  key: string,
+  read: ValueResult["read"],
+  deadlineMs = Infinity,
+): void {
+  const { state, state: { runner } } = node;
+  const { budget, queries } = partsOf(node);
+  if (budget.current().refusedKeys.has(key)) return refuseOverBudget(node, asker);
+  const readNow = (): string | null => state.read(key, node.instanceNumber, node.time?.forQuery);
+  const runsCode = runner.program === null ? runner.hasOwnState && key !== "" : isQuery(key);
+  if (!runsCode || !runner.policyOf()?.timeLimitMs) return respondWith(node, asker, key, read, readNow);
+  queries.ask(asker, key, deadlineMs, readNow, (answer) => {
+    if (answer !== null) return respondWith(node, asker, key, read, answer);
+    const reason =
+      `node ${node.name} is busy with other calls of the state machine: try again later, or see paxos status`;
+    refuse(node, asker, "busy", reason, "over_budget");
+  });
+}
+
+/** Refuses if `answer` throws, or its result is too large. */
+function respondWith(
+  node: ChainView,
+  asker: Asker,
+  key: string,
+  read: ValueResult["read"],
+  answer: () => string | null,
+): void {
   const { instanceNumber, state } = node;
   const budget = partsOf(node).budget.current();
-  if (budget.refusedKeys.has(key)) return refuseOverBudget(node, asker);
   const maxBytes = state.quota === undefined ? MAX_READ_BYTES : MAX_UPDATE_BYTES;
   if (key === ALL_VALUES && state.stateBytes > maxBytes) {
     const reason = `all values together take ${state.stateBytes} bytes, and one answer holds ${maxBytes}: ` +
       "list them in pages, with paxos kv list";
     return refuse(node, asker, "too_large", reason);
   }
-  const query = state.runner.program !== null && isQuery(key) ? key.split('"', 2)[1]! : null;
-  if (query !== null && !budget.queries.allows(query, node.env.now())) return refuseOverBudget(node, asker);
   let value: string | null;
   let decidedBy: number | null;
   try {
-    const now = node.time?.forQuery;
-    const read = (): string | null => state.read(key, instanceNumber, now);
-    const runsCode = state.runner.program === null ? state.runner.hasOwnState && key !== "" : query !== null;
-    if (runsCode && node.options.callGuard?.isOnTrial) return refuseOverBudget(node, asker);
-    value = runsCode ? partsOf(node).timeLimit.query(key, asker.requestId, read) : read();
+    value = answer();
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
     return refuseUnreadable(node, asker, key, error);
-  } finally {
-    if (query !== null) budget.queries.charge(query, node.env.now(), state.store?.queryWeight ?? 0);
   }
   if (!budget.spend(value?.length ?? 0)) {
     budget.refusedKeys.add(key);

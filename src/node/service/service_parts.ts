@@ -3,6 +3,7 @@ import type { InternalParts } from "../replica/internal_parts.ts";
 import { AnswerBudget } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
 import { Progress } from "./progress.ts";
+import { Queries } from "./queries.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
 
 /**
@@ -11,8 +12,10 @@ import { RecentRefusals } from "./recent_refusals.ts";
  * @internal
  */
 export interface ServiceParts extends InternalParts {
-  /** Limits the rate of large answers and queries. */
+  /** Limits the rate of large answers. */
   readonly budget: AnswerBudget;
+  /** Runs the queries of a state machine in their turn. */
+  readonly queries: Queries;
   /** Detects stalls. */
   readonly progress: Progress;
   /** Remembers the requests that were refused for lack of a resource. */
@@ -26,6 +29,7 @@ export function addServiceParts(
 ): ServiceParts {
   return Object.assign(node[PARTS], {
     budget: new AnswerBudget(() => node.env.now()),
+    queries: new Queries(node),
     progress: new Progress(node, mayDecide),
     refusals: new RecentRefusals(() => node.env.now()),
   });

@@ -9,6 +9,8 @@ import { describeNearlyFull, describeNoRoom, fullness, shortagesOf } from "./cap
 const WARN_FROM = 0.8;
 /** The code of a write that the store has refused although no limit is near, because it is large. */
 export const WRITE_REFUSED = "write_refused";
+/** The codes among the refusals of a node that are no problem by themselves. */
+const NOTICES: readonly string[] = [WRITE_REFUSED, "busy_machine"] satisfies ShortageCode[];
 
 export interface ShortageFinding extends ShortageReport {
   /** A notice is no problem yet. */
@@ -30,7 +32,7 @@ export function shortageFindings(name: string, status: Levels): ShortageFinding[
     ...status.volatileFileSystem === undefined ? [] : [volatileState(name, status.volatileFileSystem)],
     ...store.map((report): ShortageFinding => ({ ...report, level: "warning", source: "store" })),
     ...refusals.map((report): ShortageFinding => (
-      { ...report, level: report.code === WRITE_REFUSED ? "notice" : "warning", source: "refusals" }
+      { ...report, level: NOTICES.includes(report.code) ? "notice" : "warning", source: "refusals" }
     )),
   ];
 }

@@ -1,6 +1,6 @@
 import type { TimerName } from "../replica/outbox.ts";
 import { jsonBytes, MAX_ACTIVE_SESSION_BYTES, MAX_ACTIVE_SESSIONS, MAX_ANSWER_BYTES } from "../state/limits.ts";
-import { type Asker, DEFER, SHORT_QUEUE } from "../replica/pending_updates.ts";
+import { type Asker, SHORT_QUEUE } from "../replica/pending_updates.ts";
 import type { Draft } from "../state/draft.ts";
 import type {
   AdvanceRequest,
@@ -14,7 +14,6 @@ import { truncatedResult } from "../state/results.ts";
 import { NO_ROOM, type UpdateResult } from "../state/sessions.ts";
 import { updateBytes } from "../state/sizes.ts";
 import { revisionOf, type Step } from "../state/store/steps.ts";
-import { isInstanceFull } from "../state/store/transactions.ts";
 import { isCommand } from "../state/keyed/program.ts";
 import { Administration } from "./administration.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -71,7 +70,7 @@ export class Writes {
   }
 
   /** Proposes an update, unless it has been applied already. */
-  propose(asker: Asker, { update, timeoutMs }: ProposeRequest): void {
+  propose(asker: Asker, { update, timeoutMs, token }: ProposeRequest): void {
     const { node } = this;
     const bytes = updateBytes(update);
     const { steps } = update;
@@ -100,7 +99,11 @@ export class Writes {
       return refuseUntilReceived(node, asker) ? undefined : refuse(node, asker, "unsupported", text);
     }
     const deadlineMs = node.env.now() + timeoutMs;
-    if (!node.proposals.add({ update, bytes, asker, deadlineMs })) {
+    // The token travels in the update, because another node may run it. It does not count towards the limit on size.
+    const queued = token === undefined || !isCommand(update) ? update : { ...update, token };
+    if (
+      !node.proposals.add({ update: queued, bytes: queued === update ? bytes : updateBytes(queued), asker, deadlineMs })
+    ) {
       // The outcome is unknown, because another node may already have proposed the update.
       const text = this.#queueFullReason;
       noteLack(node, "queue");
@@ -122,10 +125,6 @@ export class Writes {
       response.node = this.node.name;
       this.node.out.respond(address, response);
     }
-    // A short command can fill an instance, so a queue of them would hold up lease renewals for many instances.
-    const { runner, store } = this.node.state;
-    const endsWithCommand = runner.program !== null && results.length > 0 && isCommand(results.at(-1)!.update);
-    if (endsWithCommand && store !== null && isInstanceFull(store)) this.node.proposals[DEFER](isCommand);
     this.#administration.review();
   }
 

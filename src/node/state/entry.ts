@@ -29,6 +29,12 @@ export interface Update extends Command {
    * @internal
    */
   readonly timer?: string;
+  /**
+   * The name of the HTTP token to which a call's time is charged. Since protocol version 6.
+   *
+   * @internal
+   */
+  readonly token?: string;
 }
 
 /**

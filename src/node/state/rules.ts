@@ -75,6 +75,12 @@ export interface Rules {
    */
   readonly keepsRefusalCodes?: boolean;
   /**
+   * Whether a request may name the HTTP token that it comes from.
+   *
+   * @internal
+   */
+  readonly namesTokens?: boolean;
+  /**
    * Whether a keyed machine has built-in commands and recurrences, and keeps its failed timers.
    *
    * @internal
@@ -151,7 +157,7 @@ const VERSION_4: Rules = {
 const VERSION_5: Rules = { ...VERSION_4, carriesOutputs: true };
 
 /** Protocol version 6, from release 0.7. Its state is saved in format 5 too. */
-const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true, hasBuiltIns: true };
+const VERSION_6: Rules = { ...VERSION_5, keepsRefusalCodes: true, namesTokens: true, hasBuiltIns: true };
 
 /** The rules in version order. Never change a released version; append a new one. */
 const VERSIONS: readonly Rules[] = [VERSION_1, VERSION_2, VERSION_3, VERSION_4, VERSION_5, VERSION_6];

@@ -57,8 +57,8 @@ export const clientRequest: Shape = unionOf<ClientRequest, "operation", "request
   request,
   {
     open: [{}, { renews: flag }],
-    propose: [{ update: plainOrTransaction, timeoutMs }],
-    get: [{ local: flag, timeoutMs }, { key: text(MAX_QUERY_UNITS) }],
+    propose: [{ update: plainOrTransaction, timeoutMs }, { token: name }],
+    get: [{ local: flag, timeoutMs }, { key: text(MAX_QUERY_UNITS), token: name }],
     list: [{ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, {
       keysOnly: flag,
       limit: whole(1),

@@ -44,6 +44,7 @@ export function update(unknownKeys: UnknownKeys): Shape {
     restores: flag,
     // Only a proposer runs a timer.
     timer: unknownKeys === "refuse" ? () => " is unknown" : text(MAX_KEY_UNITS),
+    token: unknownKeys === "refuse" ? () => " is unknown" : name,
   });
 }
 

@@ -7,8 +7,7 @@
 //   process survives, the suspicion ends. Otherwise the call is refused for a while.
 // - A refusal also ends when the code may have changed. The call stays a suspect, so a mistake costs one death.
 import type { CallGuard, CallKind } from "../../node/replica/commands/call_guard.ts";
-import { nameHashOf } from "../../node/replica/commands/reservation.ts";
-import { nameOf } from "../../node/replica/commands/time_limit.ts";
+import { nameHashOf, nameOf } from "../../node/replica/commands/call_names.ts";
 import { fnv1a } from "../../node/replica/peers/checksum.ts";
 import { type Refusal, REFUSALS } from "../../node/state/refusals.ts";
 import { CallMarker } from "../../system/storage/call_marker.ts";

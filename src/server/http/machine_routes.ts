@@ -1,4 +1,5 @@
 // `/commands/NAME` and `/queries/NAME`: the calls of a machine from `defineMachine`.
+import { onBehalfOf } from "../../client/api/on_behalf.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { Access, Route } from "./access/access.ts";
 import { keyOfCall, takesCalls } from "./access/calls.ts";
@@ -17,7 +18,10 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   access.expectWrite({ key: keyOfCall("commands", name) });
   const options = access.cluster();
   const value = encodeCall(name, await bodyOf(request), "the body");
-  const outcome = await access.propose({ value }, ({ client }) => client.propose(value));
+  const outcome = await access.propose(
+    { value },
+    ({ client }) => client.propose(value, onBehalfOf(access.chargedToken)),
+  );
   if (outcome.outcome !== "chosen") return writeResponse(options, outcome);
   const { instanceNumber, node, revision, result } = outcome;
   const answer: unknown = fromJson(result ?? "null");
@@ -32,7 +36,7 @@ export const queryRoute: Route = async (access, _, { pathname, searchParams: que
   const { reads } = access.get(key);
   const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
-  const found = await reads.text(key, query.has("local"));
+  const found = await reads.text(key, query.has("local"), access.chargedToken);
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
   return found.outcome === "refused" && found.cause === "refused" ? json(409, found) : readFailureResponse(found);
 };

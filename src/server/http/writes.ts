@@ -1,4 +1,5 @@
 // Turns the writes of the native routes into steps, which is the form in which they are checked.
+import { onBehalfOf } from "../../client/api/on_behalf.ts";
 import type { KvWriteOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
@@ -24,7 +25,10 @@ export function writeKey(
   ifRevision?: number,
 ): Promise<ProposeOutcome> {
   if (store === null) {
-    return access.propose({ key, value }, ({ client }) => client.propose(value, { key, timeoutMs, ...condition }));
+    return access.propose(
+      { key, value },
+      ({ client }) => client.propose(value, { key, timeoutMs, ...condition, ...onBehalfOf(access.chargedToken) }),
+    );
   }
   const { ttlMs, ...fields } = { ...store, ...(ifRevision !== undefined && { ifRevision }) };
   if (value === null) return writeSteps(access, [{ ...fields, op: "delete", key }], timeoutMs);

@@ -30,22 +30,16 @@ import { rulesOf } from "../../state/rules.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
-import { DEFER } from "../pending_updates.ts";
 import type { Room } from "../room/room.ts";
 import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
+import { EntryOrder } from "./entry_order.ts";
 import { Reservation } from "./reservation.ts";
+import { callOf, type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 
-/**
- * No further command of an entry starts after this time. So one timeout can cover the entry, and still give each
- * command its limit.
- */
-const START_WITHIN_MS = 20;
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
-/** If a run gets through less than this share of its updates, the queued commands move behind the other updates. */
-const MIN_RUN_SHARE = 1 / 2;
 
 type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
 
@@ -56,6 +50,7 @@ type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number
  */
 export class Execution {
   readonly reservation: Reservation;
+  readonly #order: EntryOrder;
   /**
    * This node's latest run, or a peer's slow one. `untilMs` is the end of its priority; only a slow one outlives its
    * instance.
@@ -68,7 +63,9 @@ export class Execution {
     private readonly room: Room,
     private readonly timers: DueTimers,
     private readonly timeLimit: TimeLimit,
+    private readonly scheduler: Scheduler,
   ) {
+    this.#order = new EntryOrder(node, scheduler, (update) => this.#isCommand(update));
     this.reservation = new Reservation(node, (update) => this.#isCommand(update));
   }
 
@@ -92,7 +89,7 @@ export class Execution {
     if (entry.updates === undefined || (runner.program !== null && state.store === null)) return entry;
     // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
     const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
-    const updates = isForExpiries ? [] : this.timers.fill(entry.updates, now, maxBytes);
+    const updates = isForExpiries ? [] : this.#order.arrange(entry.updates, this.timers.due(now, maxBytes));
     if (!runsHere() || !updates.some((update) => this.#isCommand(update))) return { ...entry, updates };
     const run = this.#runFor({ ...entry, updates }, now, maxBytes);
     const done = { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
@@ -120,7 +117,7 @@ export class Execution {
   }
 
   #runFor(entry: Entry, entryNow: number, maxBytes: number): CommandRun & { reserves?: boolean } {
-    const { instanceNumber, proposals, state } = this.node;
+    const { instanceNumber, state } = this.node;
     const waiting = this.#priorityRun;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
     // A peer's timer may not be due by this node's clock.
@@ -128,10 +125,6 @@ export class Execution {
     const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
     const { tookMs, reserves, ...done } = this.#run({ ...entry, updates }, now, maxBytes, waiting === null);
     const run = { instanceNumber, now, ...done };
-    // A queue of heavy commands would hold up lease renewals for many instances.
-    if (!reserves && run.updates.length < MIN_RUN_SHARE * updates.length) {
-      proposals[DEFER]((update) => this.#isCommand(update));
-    }
     // Earlier protocol versions do not keep `changedIn`, so no later instance could use this run.
     if (!state.rules.carriesOutputs || run.updates.length === 0) return { ...run, reserves };
     // Sharing a large output takes time too.
@@ -151,6 +144,8 @@ export class Execution {
   /** Records a peer's slow run. Of two, the one from the later instance is kept, because the other may be stale. */
   receive(run: CommandRun): void {
     this.reservation.end();
+    this.timers.leaveToPeer();
+    this.timers.review();
     if (run.updates.length === 0 || run.outputs.length !== run.updates.length) return;
     if (run.instanceNumber >= (this.#priorityRun?.instanceNumber ?? 0)) this.#rememberRun(run, true);
   }
@@ -163,18 +158,20 @@ export class Execution {
     if (last === undefined || results.some(isLast)) this.#last = null;
     if (entry.machineVersion !== undefined) this.#migration = null;
     this.reservation.applied(entry);
+    this.#order.applied(results);
   }
 
-  /** Runs updates until the entry is full, or the next one needs a reservation. The others stay pending. */
+  /** Runs updates until the entry or the slice is full, or the next one must wait. The others stay pending. */
   #run(entry: Entry, now: number, maxBytes: number, mayReserve: boolean): Batch {
     const { instanceNumber, options: { callGuard }, state, state: { runner, sessions, store, quota } } = this.node;
     const { version } = runner;
     const freeBytes = entry.shortage ? 0 : (quota ?? state.rules.maxStateBytes) - (store?.bytes ?? -Infinity);
     let done: (readonly [Update, Output | null])[] = [];
     let running: Update | undefined;
-    let ran: Update[] = [];
+    let ran: (readonly [Update, startMs: number])[] = [];
     let reserves = false;
-    const limitMs = runner.policyOf()!.timeLimitMs + START_WITHIN_MS;
+    // No command starts after the slice, so one timeout can cover the entry, and still give each command its limit.
+    const limitMs = runner.policyOf()!.timeLimitMs + SLICE_MS;
     const commands = entry.updates!.filter((update) => this.#isCommand(update));
     callGuard?.announce("command", commands.map(({ value }) => value ?? ""), limitMs);
     const tookMs = this.timeLimit.run(limitMs, (elapsedMs) => {
@@ -183,17 +180,20 @@ export class Execution {
       const speculation = speculate(state);
       let bytes = 0;
       let written = 0;
+      let usedMs = 0;
       for (const update of entry.updates!) {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;
         if (isNew && this.#isCommand(update)) {
           if (callGuard?.isOnTrial) return;
+          // Whatever the entry has so far would wait for this call.
+          if ((done.length > 0 || entry.lease !== undefined) && this.scheduler.yields(callOf(update))) return;
           const refusal = this.#refusalOf(update);
-          reserves = refusal === null && mayReserve && this.reservation.isNeededFor(update);
+          reserves = refusal === null && mayReserve && this.#lacksReservation(update, ran[0]?.[0]);
           if (reserves) return;
           running = update;
           if (refusal === null) {
-            ran.push(update);
+            ran.push([update, usedMs]);
             callGuard?.starts("command", update.value ?? "");
           }
           output = refusal
@@ -211,7 +211,8 @@ export class Execution {
         // Later commands would be wasted after a restore, or if the store refuses these writes.
         const isFull = bytes >= maxBytes || speculation.weight >= FULL_INSTANCE_WEIGHT ||
           written > Math.max(freeBytes, 0);
-        if (isFull || update.restores || elapsedMs() >= START_WITHIN_MS) return;
+        usedMs = elapsedMs();
+        if (isFull || update.restores || usedMs >= SLICE_MS) return;
       }
     });
     runner.revert(version);
@@ -219,9 +220,20 @@ export class Execution {
     if (running !== undefined) {
       done.push([running, refusedOutput(this.timeLimit.refuse("command", running.value ?? "", running.timer))]);
     }
-    for (const update of ran) this.reservation.ran(update, update === ran.at(-1) ? tookMs : 0);
+    ran.forEach(([update, startMs], index) => {
+      const callMs = (ran[index + 1]?.[1] ?? Math.min(tookMs, limitMs)) - startMs;
+      this.reservation.ran(update, callMs);
+      this.scheduler.charge(callOf(update), callMs);
+    });
     if (done.length > 0) done.push(this.#fitToEntry(...done.pop()!));
     return { updates: done.map(([update]) => update), outputs: done.map(([, output]) => output), tookMs, reserves };
+  }
+
+  /** A reservation serves only the account of the entry's first call, whose answer must not wait for another's. */
+  #lacksReservation(update: Update, first: Update = update): boolean {
+    const { reservation, scheduler } = this;
+    return reservation.isNeededFor(update) &&
+      (!reservation.isOwn || scheduler.accountOf(callOf(update)) !== scheduler.accountOf(callOf(first)));
   }
 
   /** Returns why a command must not run; `null` if it is about to. */

@@ -2,9 +2,9 @@ import type { Entry, Update } from "../../state/entry.ts";
 import { DEFAULT_TIME_LIMIT_MS } from "../../state/limits.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
-import { fnv1a } from "../peers/checksum.ts";
 import { HOLDS } from "../pending_updates.ts";
-import { tellPeers } from "./time_limit.ts";
+import { nameHashOf } from "./call_names.ts";
+import { SLOW_MS, tellPeers } from "./time_limit.ts";
 import { positionSync, runSync } from "../../protocol/sync.ts";
 
 export const RESERVATION_ENDS = "reservation";
@@ -30,6 +30,8 @@ const GRACE_MS = 500;
 const START_TIMEOUT_MS = 200;
 /** How often a node that holds commands back asks whether it has missed the end of the reservation. */
 const CHECK_INTERVAL_MS = 200;
+/** After a slow reserved call, its successors pause for this share of its time. */
+const PAUSE_SHARE = 1 / 20;
 const MAX_NAMES = 1000;
 
 /**
@@ -47,16 +49,24 @@ export class Reservation {
   readonly #quickCalls = new Map<number, number>();
   #isOwn = false;
   #isLeaving = false;
+  /** When the current reservation was chosen. */
+  #sinceMs = Infinity;
 
   constructor(private readonly node: Context, private readonly isCommand: (update: Update) => boolean) {}
 
-  /** Returns whether this node must reserve the machine before it runs a command. No client waits for a timer. */
+  /** Whether this node has reserved the machine. */
+  get isOwn(): boolean {
+    return this.#isOwn;
+  }
+
+  /** Returns whether a command or timer may run only under a reservation. */
   isNeededFor(update: Update): boolean {
     const { instanceNumber, peers, state: { rules, runner } } = this.node;
-    if (this.#isOwn || this.#isLeaving || update.timer !== undefined) return false;
-    if (peers.length === 0 || !rules.carriesOutputs) return false;
-    if (runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
-    if ((this.#quickCalls.get(nameHashOf(update)) ?? 0) >= QUICK_CALLS) return false;
+    if (this.#isLeaving || peers.length === 0 || !rules.carriesOutputs) return false;
+    if (update.timer === undefined && runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS) return false;
+    if (this.#quickCallsOf(nameHashOf(update)) >= QUICK_CALLS) return false;
+    // Every node has the timer, and would run it too.
+    if (update.timer !== undefined) return true;
     // Even in an idle cluster, a master's successor would run the client's retry, and so lose its own lease.
     return instanceNumber >= FIRST_INSTANCES || this.node.leaseStatus().mode === "master";
   }
@@ -64,22 +74,45 @@ export class Reservation {
   /** Records a call that this node has run. */
   ran(update: Update, tookMs: number): void {
     const name = nameHashOf(update);
-    const count = tookMs >= QUICK_MS ? 0 : (this.#quickCalls.get(name) ?? 0) + 1;
+    // Without a master, a peer proposes a timer as soon as this node is silent.
+    const isSlow = tookMs >= QUICK_MS ||
+      (tookMs >= SLOW_MS && update.timer !== undefined && this.node.leaseStatus().mode !== "master");
+    const count = isSlow ? 0 : this.#quickCallsOf(name) + 1;
     if (count <= QUICK_CALLS) setBounded(this.#quickCalls, name, count, MAX_NAMES);
   }
 
+  /** Under a low time limit, a name counts as quick until it has been slow. */
+  #quickCallsOf(name: number): number {
+    return this.#quickCalls.get(name) ??
+      (this.node.state.runner.policyOf()!.timeLimitMs <= MAX_UNRESERVED_LIMIT_MS ? QUICK_CALLS : 0);
+  }
+
   /** Call this after each entry. A reservation lasts until the next entry with a command. */
-  applied({ outputs, reservedBy }: Entry): void {
-    const { name, out, proposals, state: { runner } } = this.node;
+  applied({ updates, outputs, reservedBy }: Entry): void {
+    const { env, name, out, proposals, state: { runner } } = this.node;
     if (reservedBy === undefined && !outputs?.some((output) => output !== null)) return;
     this.end();
     this.#isOwn = reservedBy === name;
-    if (reservedBy === undefined) return;
+    const tookMs = env.now() - this.#sinceMs;
+    this.#sinceMs = reservedBy === undefined ? Infinity : env.now();
+    if (reservedBy === undefined) return this.#pauseAfter(updates!.at(-1)!, tookMs);
     if (this.#isOwn) return out.setTimer(RESERVATION_ENDS, START_TIMEOUT_MS + 4 * this.node.resendMs);
     proposals[HOLDS] = this.isCommand;
     // The peer may crash, so clients must not wait for much longer than they do by default.
     out.setTimer(RESERVATION_ENDS, Math.min(runner.policyOf()?.timeLimitMs ?? 0, DEFAULT_TIME_LIMIT_MS) + GRACE_MS);
     out.setTimer(RESERVATION_CHECK, CHECK_INTERVAL_MS);
+  }
+
+  /**
+   * Holds back the timers and the token's further calls of a slow command. The commands that have waited at other nodes
+   * would otherwise lose the race against its next reservation, every time.
+   */
+  #pauseAfter(last: Update, tookMs: number): void {
+    if (tookMs < SLOW_MS + this.node.resendMs) return;
+    const name = nameHashOf(last);
+    this.node.proposals[HOLDS] = (next) =>
+      this.isCommand(next) && next.token === last.token && nameHashOf(next) === name;
+    this.node.out.setTimer(RESERVATION_ENDS, PAUSE_SHARE * Math.min(tookMs, DEFAULT_TIME_LIMIT_MS));
   }
 
   /**
@@ -108,6 +141,7 @@ export class Reservation {
     const { instanceNumber, state: { now } } = this.node;
     if (this.#isOwn) tellPeers(this.node, runSync(instanceNumber, { instanceNumber, now, updates: [], outputs: [] }));
     this.#isOwn = false;
+    this.#sinceMs = Infinity;
     this.end();
   }
 
@@ -117,12 +151,4 @@ export class Reservation {
     this.node.proposals[HOLDS] = null;
     this.node.offerSoon();
   }
-}
-
-/**
- * Hashes the command's name without parsing the call, which would be slow. A collision only affects whether a
- * reservation is made, or whether a call is a suspect after a crash.
- */
-export function nameHashOf({ value }: Pick<Update, "value">): number {
-  return fnv1a(/^[\s["]{0,9}[^",]{0,100}/.exec(value ?? "")![0]);
 }

@@ -1,11 +1,11 @@
 import type { Overlong } from "../../protocol/messages.ts";
-import { OPEN_ID, TCP_ID_SUFFIX } from "../../protocol/requests.ts";
 import { overlongSync, type Sync } from "../../protocol/sync.ts";
 import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../peers/checksum.ts";
+import { nameOf } from "./call_names.ts";
 
 /**
  * How long a call that exceeded the limit is refused at first. It may depend on the state, so it is retried with
@@ -22,10 +22,6 @@ const SUSPENDED_LIMITS = 10;
 /** Peers take over from a proposer that is silent for about this long, and clients ask again. */
 export const SLOW_MS = 50;
 
-/** How long after a slow query the node may still get copies of its request. */
-const DUPLICATES_WITHIN_MS = 5000;
-const MAX_ANSWERS = 16;
-
 type Kind = "command" | "query";
 
 /**
@@ -40,10 +36,6 @@ export class TimeLimit {
 
   /** The latest slow call, and the time of all since the last check, for the host's report of the pause. */
   #slow: { readonly name: string; readonly tookMs: number } | null = null;
-  /** When the slow calls ended. It is computed, because the node's clock is frozen during a step. */
-  #busyUntilMs = -Infinity;
-  /** The answers to recent slow queries, by request. */
-  readonly #answers = new Map<string, () => string | null>();
 
   constructor(private readonly node: NodeView) {}
 
@@ -62,21 +54,10 @@ export class TimeLimit {
     return runWithin(limitMs, code) ?? runWithin(limitMs, code) ?? Infinity;
   }
 
-  /**
-   * Returns the answer to a query. Throws what that throws, or if it takes too long.
-   *
-   * A client repeats its request while a slow query runs, and each copy would block the node as long. So a copy gets
-   * the same answer, which was current after the request began. A script without `OPEN_ID` may use one ID for all its
-   * requests.
-   */
-  query(call: string, requestId: string, read: () => string | null): string | null {
-    if (this.#limitMs === 0) return read();
-    if (this.#answers.size > 0 && this.node.env.now() > this.#busyUntilMs + DUPLICATES_WITHIN_MS) this.#answers.clear();
-    const request = `${requestId.replace(TCP_ID_SUFFIX, "")} ${call}`;
-    const earlier = this.#answers.size === 0 ? undefined : this.#answers.get(request);
-    if (earlier !== undefined) return earlier();
+  /** Runs a query. `answer` returns its result, or throws what it has thrown, or why it was refused. */
+  query(call: string, read: () => string | null): { readonly answer: () => string | null; readonly tookMs: number } {
     const known = this.knownRefusal("query", call);
-    if (known !== null) throw new RefusalError(known);
+    if (known !== null) return { answer: throwing(new RefusalError(known)), tookMs: 0 };
     const { options: { callGuard }, state: { runner } } = this.node;
     // Commands that run on every node have no limit, and may follow in the same turn of the event loop.
     callGuard?.announce("query", [call], runner.policyOf()!.everyNode ? Infinity : this.#limitMs);
@@ -84,16 +65,13 @@ export class TimeLimit {
     let answer: (() => string | null) | undefined;
     const tookMs = this.run(this.#limitMs, () => answer = captureOutcome(read));
     if (tookMs >= SLOW_MS) this.noteSlow("query", call, tookMs);
-    if (answer === undefined) throw new RefusalError(this.refuse("query", call));
-    const isKept = tookMs >= SLOW_MS && requestId.startsWith(OPEN_ID);
-    if (isKept) setBounded(this.#answers, request, answer, MAX_ANSWERS);
-    return answer();
+    answer ??= throwing(new RefusalError(this.refuse("query", call)));
+    return { answer, tookMs: Math.min(tookMs, this.#limitMs) };
   }
 
   noteSlow(kind: Kind, call: string, measuredMs: number): void {
     const tookMs = Math.min(measuredMs, this.#limitMs);
     this.#slow = { name: `the ${kind} ${nameOf(call)}`, tookMs: tookMs + (this.#slow?.tookMs ?? 0) };
-    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.node.env.now()) + tookMs;
   }
 
   /** Returns the slow call since the last time, if it explains a pause of this length. */
@@ -170,25 +148,17 @@ function captureOutcome<T>(run: () => T): () => T {
     const result = run();
     return () => result;
   } catch (error) {
-    return () => {
-      throw error;
-    };
+    return throwing(error);
   }
+}
+
+function throwing(error: unknown): () => never {
+  return () => {
+    throw error;
+  };
 }
 
 /** Broadcasts news about a call, if the protocol version has such messages. */
 export function tellPeers(node: NodeView, message: Sync<"run"> | Sync<"overlong">): void {
   if (node.state.rules.carriesOutputs) { for (const peer of node.peers) node.out.send(peer, message); }
-}
-
-/** Returns the name in a call, or the names in a list of them. */
-export function nameOf(call: string): string {
-  let names = [call];
-  try {
-    const json: unknown = JSON.parse(call);
-    if (Array.isArray(json)) names = (json.every(Array.isArray) ? json : [json]).map(([name]) => String(name));
-  } catch {
-    // A call without an argument may be a bare name.
-  }
-  return [...new Set(names)].join(", ").slice(0, 100).toWellFormed();
 }

@@ -127,12 +127,8 @@ export class CommandWriter extends DirectWriter {
   query(key: string, place: CommandPlace): string | null {
     if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
-    try {
-      if (this.isRestoring) throw new RefusalError(REFUSALS.restoring());
-      return builtInOf("queries", key)?.(keys, place.now, this.program) ?? this.program.query(keys, key, place);
-    } finally {
-      this.store.queryWeight = keys.weight;
-    }
+    if (this.isRestoring) throw new RefusalError(REFUSALS.restoring());
+    return builtInOf("queries", key)?.(keys, place.now, this.program) ?? this.program.query(keys, key, place);
   }
 
   #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Outcome {

@@ -38,11 +38,16 @@ export function* pageOf<Row extends Item>(rows: Iterable<Row>): Generator<Row, v
   }
 }
 
+/** Returns the update that runs a timer. */
+export function timerUpdate(key: string, value: string): Update {
+  return { value, session: [0, "", 0], timer: key };
+}
+
 /** Yields the timers after a key, earliest first, each as the update that runs it. */
 export function* timersIn(rows: Rows, after: string = TIMER_PREFIX): Generator<readonly [at: number, Update], void> {
   for (const [key, value] of rows.from(`${after}\0`)) {
     if (!key.startsWith(TIMER_PREFIX)) return;
     const at = timeOf(key.slice(TIMER_PREFIX.length));
-    yield [at, { value, session: [0, "", 0], timer: key }];
+    yield [at, timerUpdate(key, value)];
   }
 }

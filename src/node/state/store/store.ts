@@ -50,8 +50,6 @@ export class Store {
   #lastRevision = 0;
   /** The weight of what the current entry has scanned or changed and rolled back. */
   wastedWeight = 0;
-  /** The weight of what the last query of a keyed machine has read. */
-  queryWeight = 0;
 
   get rows(): Table<Row> {
     return this.contents.rows;

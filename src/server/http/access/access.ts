@@ -99,6 +99,12 @@ export class Access {
     return this.authenticate().name ?? OTHERS;
   }
 
+  /** The token to which the nodes should charge the time of a command or query, if they can. */
+  get chargedToken(): string | undefined {
+    const { node } = this.#gate.store;
+    return node.state.rules.namesTokens && takesCalls(node) ? this.#name ?? undefined : undefined;
+  }
+
   /**
    * Grants access to facts about the cluster, and to leases that `viewer` filters. With `isPublic`, no token is needed.
    */

@@ -1,5 +1,11 @@
 // Applies a caller's rights to the requests and responses of the client protocol.
-import type { ClientRequest, ClientResponse, LeasesRequest, ProposeRequest } from "../../../node/protocol/requests.ts";
+import type {
+  ClientRequest,
+  ClientResponse,
+  GetRequest,
+  LeasesRequest,
+  ProposeRequest,
+} from "../../../node/protocol/requests.ts";
 import type { SessionTag } from "../../../node/state/entry.ts";
 import { isQuery, MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
 import type { Step } from "../../../node/state/store/steps.ts";
@@ -27,7 +33,7 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
       return await propose(access, request, send);
     case "get": {
       const { key = "" } = request;
-      const response = await send(access.get(key), request);
+      const response = await send(access.get(key), withToken(access, request));
       // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer
       // from a limited token.
       const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
@@ -52,6 +58,14 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
   }
 }
 
+/** Replaces any token that the caller has named, or it could spend another's share of the time. */
+function withToken<R extends GetRequest | ProposeRequest>(
+  { chargedToken }: Access,
+  { token: _, ...request }: R,
+): Omit<R, "token"> {
+  return chargedToken === undefined ? request : { ...request, token: chargedToken };
+}
+
 async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
   const { steps: given, quota, restores, session: tag, ...command } = request.update;
   const { name } = access.authenticate();
@@ -61,7 +75,7 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
     const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
-    const response = await send(store, { ...request, update });
+    const response = await send(store, { ...withToken(access, request), update });
     const logged = { response, update: `${session[1]}/${session[2]}` };
     if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
     const outcome = response?.result === "refused"

@@ -1,0 +1,12 @@
+// Lets a node's HTTP service say for which token it calls. The option is a symbol, because it is not part of the API.
+const TOKEN: unique symbol = Symbol("token");
+
+/** Returns the options of a call for this token. */
+export function onBehalfOf(token: string | undefined): object {
+  return token === undefined ? {} : { [TOKEN]: token };
+}
+
+/** Returns what such options add to a request. */
+export function tokenIn(options: object): { readonly token: string } | null {
+  return TOKEN in options ? { token: options[TOKEN] as string } : null;
+}

@@ -1,0 +1,22 @@
+import type { Update } from "../../state/entry.ts";
+import { fnv1a } from "../peers/checksum.ts";
+
+/**
+ * Hashes the first name in a call without parsing it, which would be slow. Names may collide, so use the result only to
+ * group calls.
+ */
+export function nameHashOf({ value }: Pick<Update, "value">): number {
+  return fnv1a(/^[\s["]{0,9}([^",]{0,100})/.exec(value ?? "")![1]!);
+}
+
+/** Returns the name in a call, or the names in a list of them. */
+export function nameOf(call: string): string {
+  let names = [call];
+  try {
+    const json: unknown = JSON.parse(call);
+    if (Array.isArray(json)) names = (json.every(Array.isArray) ? json : [json]).map(([name]) => String(name));
+  } catch {
+    // A call without an argument may be a bare name.
+  }
+  return [...new Set(names)].join(", ").slice(0, 100).toWellFormed();
+}

@@ -1,0 +1,150 @@
+// Finds the due timers that can run. Those that cannot are set aside by command, and a cursor moves past them, so their
+// number does not affect the others. All of this is a cache of the rows: a restarted node finds it out again.
+import type { Update } from "../../state/entry.ts";
+import { TIME_DIGITS, TIMER_PREFIX, timersIn, timerUpdate } from "../../state/keyed/timer_rows.ts";
+import { tryParse } from "../../state/json.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import type { NodeView } from "../node_view.ts";
+import type { TimeLimit } from "./time_limit.ts";
+
+/** The pause between the retries of two timers that failed because the store was full. */
+const NEXT_TRY_MS = 100;
+/** The pause before each round of those retries. */
+const NEXT_ROUND_MS = 5000;
+/** How many timers one search may set aside. The next search goes on from there. */
+const MAX_SKIPPED = 2000;
+const QUOTED_NAME = /^\[("(?:[^"\\]|\\.)*")/;
+
+/** Why the timers of a command wait. */
+export type Obstacle = "suspended" | "no_room" | "missing";
+
+/** The keys of a command's timers that were set aside. Their rows may have been deleted since. */
+interface Aside {
+  readonly untried: Set<string>;
+  /** Those that have found no room, in the order of their retries. */
+  readonly failed: Set<string>;
+}
+
+/** @internal */
+export class TimerQueue {
+  /** The cluster time at which to search again, if the last search has found nothing. */
+  searchAt = Infinity;
+  /** When the timers that have found no room may be tried again, on the node's clock. */
+  retryAtMs = Infinity;
+  readonly #aside = new Map<string, Aside>();
+  /** All timers up to this key were set aside. */
+  #cursor = TIMER_PREFIX;
+  #failedRetries = 0;
+  #hasJustFailed = false;
+
+  constructor(private readonly node: NodeView, private readonly timeLimit: TimeLimit) {}
+
+  /** The commands that have due timers which cannot run. */
+  get waiting(): ReadonlyMap<string, Obstacle> {
+    this.#prune();
+    const obstacles = [...this.#aside.keys()].map((name) => [name, this.#obstacleOf(name)] as const);
+    return new Map(obstacles.filter((pair): pair is [string, Obstacle] => pair[1] !== null));
+  }
+
+  /**
+   * Yields the timers to run now. One that finds no room ends its entry, so those that may do so go first only in every
+   * other entry.
+   */
+  *due(now: number): Generator<Update, void> {
+    this.#prune();
+    if (!this.#hasJustFailed) yield* this.#withoutRoom();
+    for (const [name, { untried }] of this.#aside) if (this.#obstacleOf(name) === null) yield* this.#read(untried);
+    yield* this.#search(now);
+    if (this.#hasJustFailed) yield* this.#withoutRoom();
+  }
+
+  *#search(now: number): Generator<Update, void> {
+    const obstacles = new Map<string, Obstacle | null>();
+    let isAtCursor = true;
+    let skipped = 0;
+    for (const [at, update] of timersIn(this.node.state.store!.rows, this.#cursor)) {
+      this.searchAt = at;
+      if (at > now || skipped === MAX_SKIPPED) return;
+      const key = update.timer!;
+      const name = commandOf(update);
+      const aside = this.#aside.get(name);
+      if (!obstacles.has(name)) obstacles.set(name, this.#obstacleOf(name));
+      if (obstacles.get(name) === null && !aside?.untried.has(key)) {
+        isAtCursor = false;
+        yield update;
+        continue;
+      }
+      if (!aside?.failed.has(key)) this.#asideOf(name).untried.add(key);
+      if (isAtCursor) this.#cursor = key;
+      skipped++;
+    }
+    this.searchAt = Infinity;
+  }
+
+  *#withoutRoom(): Generator<Update, void> {
+    for (const [name, { untried, failed }] of this.#aside) {
+      if (this.#obstacleOf(name) !== "no_room") continue;
+      if (this.node.env.now() >= this.retryAtMs) yield* this.#read(failed);
+      yield* this.#read(untried);
+    }
+  }
+
+  *#read(keys: Set<string>): Generator<Update, void> {
+    for (const key of keys) {
+      const row = this.node.state.store?.rows.get(key);
+      if (row === undefined) keys.delete(key);
+      else yield timerUpdate(key, row[1]);
+    }
+  }
+
+  /** Forgets the commands whose timers have all run or been cancelled. */
+  #prune(): void {
+    for (const [name, { untried, failed }] of this.#aside) {
+      if (this.#read(failed).next().done && this.#read(untried).next().done) this.#aside.delete(name);
+    }
+  }
+
+  #obstacleOf(name: string): Obstacle | null {
+    if (this.node.state.runner.program?.hasCommand?.(name) === false) return "missing";
+    if (this.timeLimit.isSuspended("command", JSON.stringify([name]))) return "suspended";
+    return this.#aside.get(name)?.failed.size ? "no_room" : null;
+  }
+
+  #asideOf(name: string): Aside {
+    if (!this.#aside.has(name)) this.#aside.set(name, { untried: new Set(), failed: new Set() });
+    return this.#aside.get(name)!;
+  }
+
+  /** Makes the next search see the timers that may have been added for a time after `time`. */
+  rewindTo(time: number): void {
+    if (this.#cursor === TIMER_PREFIX) return;
+    const key = TIMER_PREFIX + String(time + 1).padStart(TIME_DIGITS, "0");
+    if (key < this.#cursor) this.#cursor = key;
+  }
+
+  /** Records the result of a timer. Returns whether it has found no room. */
+  settle({ update, applied }: UpdateResult): boolean {
+    const { env, state: { store } } = this.node;
+    const key = update.timer!;
+    this.#hasJustFailed = !applied && store?.rows.get(key) !== undefined;
+    if (!this.#hasJustFailed) return false;
+    const name = commandOf(update);
+    const aside = this.#asideOf(name);
+    const isRetry = aside.failed.delete(key);
+    aside.untried.delete(key);
+    aside.failed.add(key);
+    // The commands take turns too.
+    this.#aside.delete(name);
+    this.#aside.set(name, aside);
+    const count = [...this.#aside.values()].reduce((sum, { failed }) => sum + failed.size, 0);
+    if (!isRetry && count > 1) return true;
+    if (++this.#failedRetries >= count) this.#failedRetries = 0;
+    this.retryAtMs = env.now() + (this.#failedRetries === 0 ? NEXT_ROUND_MS : NEXT_TRY_MS);
+    return true;
+  }
+}
+
+/** Parses only the name, because the argument may be long. */
+function commandOf({ value }: Update): string {
+  return String(tryParse(QUOTED_NAME.exec(value!)?.[1] ?? '""'));
+}
