@@ -1,0 +1,121 @@
+// Calls that end or hang a real process, which a supervisor restarts.
+import { freePorts } from "../../src/cli/shared/local_cluster.ts";
+import { assertEquals, assertStringIncludes } from "../assert.ts";
+import { withFiles } from "../cli/user_files.ts";
+import { longTest } from "../permissions.ts";
+import { PaxosProcess, runPaxos } from "../support/paxos_process.ts";
+
+const MACHINE = `import { collection, defineMachine } from "${import.meta.resolve("../../src/machine/machine.ts")}";
+import { help } from "./helper.ts";
+const spin = async (ms) => { for (const end = Date.now() + ms; Date.now() < end;) await null; };
+export default defineMachine({
+  name: "fatal",
+  timeLimitMs: 500,
+  collections: { notes: collection() },
+  commands: {
+    note: ({ notes }, key) => notes.set(key, true),
+    tick(_, count, { now }, timers) {
+      timers.schedule(now + 500, "note", "before " + count);
+      timers.schedule(now + 500, "tick", count + 1);
+      timers.schedule(now + 500, "note", "after " + count);
+      if (count > 0) spin(Infinity);
+    },
+    block: () => queueMicrotask(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 8000)),
+    work() {
+      console.log("working");
+      spin(1000);
+    },
+  },
+  queries: { help: () => help(), count: ({ notes }) => notes.scan().length },
+});`;
+
+class Supervisor {
+  readonly #deaths = { A: 0, B: 0 };
+  readonly #nodes = new Map<string, PaxosProcess>();
+  #log = "";
+  #isStopped = false;
+
+  constructor(readonly dir: string) {
+    this.#start("A");
+    this.#start("B");
+  }
+
+  #start(name: "A" | "B"): void {
+    const node = new PaxosProcess(["serve", name, "--config", `${this.dir}/paxos.json`], (line) => this.#log += line);
+    this.#nodes.set(name, node);
+    node.exited.then(() => {
+      if (this.#isStopped) return;
+      this.#deaths[name]++;
+      this.#start(name);
+    });
+  }
+
+  /** The most deaths of any one node. */
+  get deaths(): number {
+    return Math.max(...Object.values(this.#deaths));
+  }
+
+  kill(signal?: Deno.Signal): Promise<unknown> {
+    return Promise.all([...this.#nodes.values()].map((node) => node.kill(signal)));
+  }
+
+  async logged(text: string): Promise<void> {
+    for (let waits = 0; waits < 900 && !this.#log.includes(text); waits++) await sleep(100);
+    assertStringIncludes(this.#log, text);
+  }
+
+  async run(...args: string[]): Promise<string> {
+    const { stdout, stderr } = await runPaxos([...args, "--timeout", "60", "--config", `${this.dir}/paxos.json`]);
+    return stdout + stderr;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await this.kill();
+  }
+}
+
+function supervisedTest(title: string, test: (supervisor: Supervisor) => Promise<void>): void {
+  longTest(title, () => {
+    const [A, B] = freePorts(2).map((port) => ({ host: "127.0.0.1", port }));
+    return withFiles({
+      "m.ts": MACHINE,
+      "helper.ts": "export const help = () => Deno.exit(1);",
+      "paxos.json": JSON.stringify({ cluster: "fatal", nodes: { A, B }, node: "m.ts", stateDir: "state" }),
+    }, async (dir) => {
+      await using supervisor = new Supervisor(dir);
+      await supervisor.logged("is ready");
+      await test(supervisor);
+    });
+  });
+}
+
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+supervisedTest("a query that exits is refused after two deaths, until its helper is fixed", async (supervisor) => {
+  assertStringIncludes(await supervisor.run("get", "--key", '["help"]'), "a call of the query help is refused");
+  assertEquals(supervisor.deaths, 2);
+  assertStringIncludes(await supervisor.run("doctor"), "fatal_call");
+  Deno.writeTextFileSync(`${supervisor.dir}/helper.ts`, 'export const help = () => "fixed";');
+  await supervisor.kill();
+  assertStringIncludes(await supervisor.run("get", "--key", '["help"]'), "fixed");
+});
+
+supervisedTest("a repeating timer with endless promises is refused, and its neighbours run", async (supervisor) => {
+  await supervisor.run("propose", '["tick",0]');
+  await supervisor.logged("a call of the command tick is refused");
+  await supervisor.run("propose", '["note","last"]');
+  const notes = await supervisor.run("kv", "list", "_machine/notes/");
+  assertEquals([notes.match(/after/g)!.length, supervisor.deaths], [notes.match(/before/g)!.length, 2]);
+});
+
+supervisedTest("the watchdog spares a process that is blocked or paused during a call", async (supervisor) => {
+  await supervisor.run("propose", "block");
+  const work = supervisor.run("propose", "work");
+  await supervisor.logged("working");
+  supervisor.kill("SIGSTOP");
+  await sleep(8000);
+  supervisor.kill("SIGCONT");
+  await work;
+  assertEquals([(await supervisor.run("get", "--key", '["count"]')).trim(), supervisor.deaths], ["0", 0]);
+});

@@ -1,0 +1,85 @@
+// How a node uses its host's record of fatal calls.
+import { collection, defineMachine } from "../../src/machine/machine.ts";
+import type { CallGuard } from "../../src/node/replica/commands/call_guard.ts";
+import { REFUSALS } from "../../src/node/state/refusals.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { MachineCluster, NAMES } from "./machine_cluster.ts";
+
+const Notes = defineMachine({
+  name: "notes",
+  collections: { notes: collection<string, boolean>() },
+  commands: {
+    add: ({ notes }, key: string) => notes.set(key, true),
+    later(_, keys: string[], { now }, timers) {
+      for (const key of keys) timers.schedule(now + 10, "add", key);
+    },
+  },
+  queries: { keys: ({ notes }) => notes.scan().map(([key]) => key) },
+});
+
+/** Refuses the calls that match, and checks that each one that starts was announced. */
+function guardAgainst(fatal: RegExp) {
+  const announced = new Set<string>();
+  const started: string[] = [];
+  const callGuard = {
+    announce: (kind, calls) => calls.forEach((call) => announced.add(`${kind} ${call}`)),
+    starts(kind, call) {
+      assert(announced.has(`${kind} ${call}`), `${call} was not announced`);
+      started.push(`${kind} ${call}`);
+    },
+    isOnTrial: false as boolean,
+    refusalOf: (kind, call) => fatal.test(`${kind} ${call}`) ? REFUSALS.fatal() : null,
+    isSuspended: (): boolean => false,
+    findings: [{ code: "fatal_call", text: "", next: "" }],
+  } satisfies CallGuard;
+  return { callGuard, started };
+}
+
+Deno.test("a fatal command, timer or query is refused without running, and the status says so", () => {
+  const { callGuard, started } = guardAgainst(/"(add|keys)","bad"/);
+  const cluster = new MachineCluster(Notes, {}, { callGuard });
+  assertStringIncludes(cluster.command("add", "bad").text!, "crashed twice");
+  cluster.command("later", ["bad", "bad", "good"]);
+  assertEquals(cluster.everywhere("keys"), ["good"]);
+  assertEquals([...cluster.node("A").state.store!.keys("_machine/.timers/")], []);
+  // A refused timer ends its entry, because the next one may end the process.
+  assertEquals([...cluster.chain.values()].filter(({ outputs }) => outputs?.[1]), []);
+  const answers = ['["keys","bad"]', '["keys"]'].map((key) => cluster.get("A", { key, local: true }));
+  cluster.run(100);
+  assertEquals(answers.flat().map(({ result }) => result), ["refused", "value"]);
+  assertEquals([...new Set(started)].slice(1), ['command ["add","good"]', 'query ["keys"]']);
+  assertEquals(cluster.node("A").health.status(null).refusals?.map(({ code }) => code), ["fatal_call"]);
+});
+
+Deno.test("no call starts during a trial, and the timers of a suspended name wait", () => {
+  const { callGuard, started } = guardAgainst(/never/);
+  const cluster = new MachineCluster(Notes, {}, { callGuard });
+  callGuard.isOnTrial = true;
+  cluster.submit({ value: '["later",["a"]]' });
+  cluster.get("A", { key: '["keys"]', local: true });
+  cluster.run(50);
+  assertEquals(started, []);
+  Object.assign(callGuard, { isOnTrial: false, isSuspended: (_: string, call: string) => call.includes("add") });
+  assertEquals(cluster.everywhere("keys"), []);
+  callGuard.isSuspended = () => false;
+  assertEquals(cluster.everywhere("keys"), ["a"]);
+});
+
+Deno.test("a fatal migration fails the upgrade, and runs once the refusal is lifted", () => {
+  const cluster = new MachineCluster(Notes);
+  cluster.Machine = defineMachine({ ...Notes.definition, version: 2, previous: Notes, upgrade: () => {} });
+  cluster.restart(NAMES, { callGuard: guardAgainst(/migration/).callGuard });
+  assertStringIncludes(cluster.node("B").state.runner.upgradeFailure!, "crashed twice");
+  assertEquals(cluster.command("add", "a").outcome, "chosen");
+  const { callGuard, started } = guardAgainst(/never/);
+  cluster.restart(NAMES, { callGuard });
+  assertEquals([cluster.node("B").state.runner.version, started[0]], [2, "migration to version 2"]);
+});
+
+Deno.test("one node's refusals do not apply to commands and timers that run on every node", () => {
+  const cluster = new MachineCluster(defineMachine({ ...Notes.definition, everyNode: true }));
+  cluster.restart(["A"], { callGuard: guardAgainst(/command/).callGuard });
+  cluster.command("add", "a");
+  cluster.command("later", ["b"]);
+  assertEquals(cluster.everywhere("keys"), ["a", "b"]);
+});

@@ -1,0 +1,129 @@
+import { FatalCalls } from "../../../src/server/host/fatal_calls.ts";
+import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
+import { assert, assertEquals } from "../../assert.ts";
+import { systemTest } from "../../permissions.ts";
+
+const BAD = '["plan",0]';
+const GOOD = '["plan",10]';
+
+/** The successive processes of one node. */
+class Host {
+  readonly #directory = temporaryDirectory("paxos-test-");
+  nowMs = 0;
+  guard!: FatalCalls;
+
+  constructor() {
+    this.write("main.ts", 'import "./machine.ts";');
+    this.write("machine.ts", 'require("./helper");');
+    this.write("helper.js", "broken");
+    this.start();
+  }
+
+  write(name: string, text: string): void {
+    Deno.writeTextFileSync(`${this.#directory.path}/${name}`, text);
+  }
+
+  start(): void {
+    this.guard = new FatalCalls("A", `${this.#directory.path}/A.json`, () => this.nowMs);
+    this.guard.open(`${this.#directory.path}/main.ts`, null);
+  }
+
+  #run(calls: string[]): void {
+    this.guard.announce("command", calls, 1000);
+    for (const call of calls) if (!this.guard.isOnTrial) this.guard.starts("command", call);
+  }
+
+  async survive(...calls: string[]): Promise<void> {
+    this.#run(calls);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+
+  dieIn(...calls: string[]): void {
+    this.#run(calls);
+    const left = Deno.readTextFileSync(`${this.#directory.path}/A.calls`);
+    this.guard.close();
+    this.write("A.calls", left);
+    this.start();
+  }
+
+  refuses(call: string): boolean {
+    return this.guard.refusalOf("command", call) !== null;
+  }
+
+  [Symbol.dispose](): void {
+    this.guard.close();
+    this.#directory[Symbol.dispose]();
+  }
+}
+
+systemTest("two deaths refuse a call, but not its neighbours, other arguments or a query of that name", async () => {
+  using host = new Host();
+  host.dieIn(GOOD, BAD, "other");
+  assert(!host.refuses(BAD));
+  await host.survive(GOOD, BAD, "other");
+  host.dieIn(BAD, "other");
+  assertEquals([BAD, GOOD, "other"].map((call) => host.refuses(call)), [true, false, false]);
+  assertEquals([host.guard.refusalOf("query", BAD), host.guard.isSuspended("command", BAD)], [null, false]);
+  assertEquals(host.guard.findings.map(({ text }) => text.split(",")[0]), [
+    "node A refuses a call of the command plan",
+  ]);
+});
+
+systemTest("a call that completes between deaths is never refused", async () => {
+  using host = new Host();
+  for (let kills = 0; kills < 5; kills++) {
+    host.dieIn(GOOD);
+    assert(!host.refuses(GOOD));
+    await host.survive(GOOD);
+  }
+});
+
+systemTest("a refusal expires despite further kills, and lasts longer after another failed trial", async () => {
+  using host = new Host();
+  host.dieIn(BAD);
+  for (const minutes of [1, 10, 60]) {
+    host.dieIn(BAD);
+    host.nowMs += minutes * 60_000 - 1;
+    await host.survive("other");
+    host.dieIn("other");
+    assert(host.refuses(BAD) && !host.refuses(GOOD));
+    host.nowMs++;
+    assertEquals([host.refuses(BAD), host.guard.findings], [false, []]);
+  }
+});
+
+systemTest("deaths with changing arguments suspend the name for a minute", () => {
+  using host = new Host();
+  host.dieIn('["plan",1]');
+  host.dieIn('["plan",2]');
+  assert(host.refuses('["plan",2]') && !host.refuses(GOOD));
+  host.dieIn('["plan",3]');
+  assert(host.refuses(GOOD) && host.guard.isSuspended("command", GOOD));
+  host.nowMs += 60_000;
+  assert(!host.refuses(GOOD));
+});
+
+systemTest("a changed import or a restart lifts a refusal, and one more death restores it", () => {
+  using host = new Host();
+  host.dieIn(BAD);
+  host.write("helper.js", "fixed");
+  host.dieIn(BAD);
+  assert(!host.refuses(BAD));
+  host.dieIn(BAD);
+  assert(host.refuses(BAD));
+  host.guard.close();
+  host.start();
+  assert(!host.refuses(BAD));
+  host.dieIn(BAD);
+  assert(host.refuses(BAD));
+});
+
+systemTest("a damaged marker file is ignored", () => {
+  using host = new Host();
+  for (const text of ["", "\0\0\0", '{"source":', "null\n 1\n", "{}\n x\n"]) {
+    host.guard.close();
+    host.write("A.calls", text);
+    host.start();
+    assert(!host.refuses(BAD));
+  }
+});
