@@ -176,7 +176,6 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     // An embedded node must not kill its application, whose own code may be what blocks the event loop.
     const watchdog = hasLimit && !options.isEmbedded ? new (await import("./watchdog.ts")).Watchdog() : null;
     resources.adopt(callGuard, () => callGuard.close()).open(options.sourcePath ?? process.argv[1] ?? "", watchdog);
-    for (const { text, next } of callGuard.findings) warn(`${text}: ${next}`);
   }
   const timers = new Timers();
   const drops = new Drops((counts, routine) => log.event({ kind: "dropped", counts, routine }), timers);

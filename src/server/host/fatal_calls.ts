@@ -14,12 +14,10 @@ import { CallMarker } from "../../system/storage/call_marker.ts";
 import { sourceHash } from "./source_hash.ts";
 import type { Watchdog } from "./watchdog.ts";
 
-/** How long a call is refused at first. */
-const REFUSED_MS = 300_000;
-/** How long a name is suspended once two of its calls have failed their trials. */
-const SUSPENDED_MS = 60_000;
-/** The factors by which further deaths prolong both. */
-const BACKOFF = [1, 4, 16, 64];
+/** How long a call is refused after each failed trial. The first is short, because a kill may have hit the trial. */
+const REFUSED_MINUTES = [1, 10, 60, 360];
+/** How long a name is suspended, by the number of its calls that have failed their trials. */
+const SUSPENDED_MINUTES = [0, 1, 2, 4, 8, 15];
 const REMEMBERED_MS = 86_400_000;
 const MAX_SUSPECTS = 4096;
 const SALTS = { command: 0, query: 1, migration: 2 };
@@ -58,10 +56,9 @@ export class FatalCalls implements CallGuard {
     }
     for (const { id, name, atMs } of this.#deaths) {
       const ids = this.#deaths.filter((death) => death.name === name).map((death) => death.id);
-      const repeats = ids.filter((other) => other === id).length - 1;
-      this.#bans.set(id, { subject: `a call of ${name}`, untilMs: atMs + REFUSED_MS * backoff(repeats) });
-      const calls = new Set(ids).size;
-      if (calls >= 2) this.#bans.set(name, { subject: name, untilMs: atMs + SUSPENDED_MS * backoff(calls - 2) });
+      const failures = ids.filter((other) => other === id).length;
+      this.#bans.set(id, { subject: `a call of ${name}`, untilMs: atMs + periodMs(REFUSED_MINUTES, failures) });
+      this.#bans.set(name, { subject: name, untilMs: atMs + periodMs(SUSPENDED_MINUTES, new Set(ids).size) });
     }
     this.#writeHistory();
   }
@@ -140,4 +137,4 @@ export class FatalCalls implements CallGuard {
 const idOf = (kind: CallKind, call: string): number => fnv1a(call) ^ SALTS[kind];
 const nameIdOf = (kind: CallKind, call: string): number => nameHashOf({ value: call }) ^ SALTS[kind];
 const titleOf = (kind: CallKind, call: string): string => `the ${kind} ${nameOf(call)}`;
-const backoff = (repeats: number): number => BACKOFF[repeats] ?? BACKOFF.at(-1)!;
+const periodMs = (minutes: number[], count: number): number => 60_000 * minutes[Math.min(count, minutes.length) - 1]!;
