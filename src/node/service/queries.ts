@@ -1,6 +1,6 @@
 import { OPEN_ID, TCP_ID_SUFFIX } from "../protocol/requests.ts";
 import { setBounded } from "../replica/bounded_map.ts";
-import type { Call } from "../replica/commands/scheduler.ts";
+import type { Call } from "../replica/commands/call_names.ts";
 import { SLOW_MS } from "../replica/commands/time_limit.ts";
 import { type Context, PARTS } from "../replica/context.ts";
 import type { InternalParts } from "../replica/internal_parts.ts";

@@ -89,7 +89,7 @@ export class HealthMonitor {
       ? `node ${this.name} spent ${seconds(pausedMs)} in ${call} of the state machine`
       : `the process of node ${this.name} was paused for ${seconds(pausedMs)}${suspect}`;
     const next = call
-      ? "make that call faster, or lower the machine's timeLimitMs"
+      ? "make that call faster, or split its work into several calls"
       : `find out what keeps the ${this.isEmbedded ? "application or " : ""}host of ${this.name} busy: uptime`;
     this.#record("stood_still", this.name, text, next);
   }

@@ -4,6 +4,7 @@ import { Access } from "../../../src/server/http/access/access.ts";
 import { Gate } from "../../../src/server/http/access/gate.ts";
 import { relay } from "../../../src/server/http/access/protocol.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
+import { PARTS } from "../../../src/node/replica/context.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
@@ -196,4 +197,26 @@ Deno.test("/rpc withholds what a node on a single-object version computes for an
       () => Promise.resolve(answers[0]!),
     );
   assertEquals([Object(await ask("root")).value, await ask("keys")], ["7", null]);
+});
+
+systemTest("each route charges a call to the caller's token, whichever one the request names", async () => {
+  const tokens = new TestTokens({ app: { write: [""] } });
+  await using cluster = await HttpCluster.start({ createMachine: () => new Notes(), tokens });
+  const charged = new Set<string>();
+  for (const { node } of cluster.servers.values()) {
+    node[PARTS].scheduler.usage.add = (_, { text, token }) => void charged.add(`${JSON.parse(text)[1]} ${token}`);
+  }
+  const ask = (method: string, path: string, body?: unknown) =>
+    cluster.ask(method, path, {
+      authorization: "Bearer app",
+      ...(body !== undefined && { body: JSON.stringify(body) }),
+    });
+  await ask("POST", "/commands/add", "a");
+  await ask("PUT", "/value", ["add", "b"]);
+  await ask("GET", '/queries/echo?argument="c"');
+  const forged = { requestId: "1", timeoutMs: 5000, token: "other" };
+  await ask("POST", "/rpc?node=B", { ...forged, operation: "get", local: false, key: '["echo","d"]' });
+  const update = { value: '["add","e"]', session: [1, "s", 1] };
+  await ask("POST", "/rpc?node=B", { ...forged, operation: "propose", update });
+  assertEquals([...charged], ["a app", "b app", "c app", "d app", "e app"]);
 });

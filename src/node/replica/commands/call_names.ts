@@ -1,6 +1,14 @@
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../peers/checksum.ts";
 
+export interface Call {
+  readonly kind: "command" | "timer" | "query";
+  /** Its name and argument. */
+  readonly text: string;
+  /** The name of the HTTP token that has sent it. */
+  readonly token?: string | undefined;
+}
+
 /**
  * Hashes the first name in a call without parsing it, which would be slow. Names may collide, so use the result only to
  * group calls.

@@ -14,7 +14,7 @@
 import type { Update } from "../../state/entry.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
-import { nameHashOf } from "./call_names.ts";
+import { type Call, nameHashOf } from "./call_names.ts";
 import { TimeUsage } from "./time_usage.ts";
 
 export const NEXT_SLICE = "next slice";
@@ -30,14 +30,6 @@ const RECHECK_MS = 5;
  */
 const MAX_YIELD_MS = 250;
 const MAX_ACCOUNTS = 1000;
-
-export interface Call {
-  readonly kind: "command" | "timer" | "query";
-  /** Its name and argument. */
-  readonly text: string;
-  /** The name of the HTTP token that has sent it. */
-  readonly token?: string | undefined;
-}
 
 export function callOf({ value, timer, token }: Update): Call {
   return { kind: timer === undefined ? "command" : "timer", text: value ?? "", token };

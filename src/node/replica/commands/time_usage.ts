@@ -1,8 +1,7 @@
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
-import { nameOf } from "./call_names.ts";
-import type { Call } from "./scheduler.ts";
+import { type Call, nameOf } from "./call_names.ts";
 
 const WINDOW_MS = 10_000;
 /** The share of a window from which it is reported. Heavy calls beside other work get about half of it. */
