@@ -203,7 +203,7 @@ systemTest("each route charges a call to the caller's token, whichever one the r
   const tokens = new TestTokens({ app: { write: [""] } });
   await using cluster = await HttpCluster.start({ createMachine: () => new Notes(), tokens });
   const charged = new Set<string>();
-  for (const { node } of cluster.servers.values()) {
+  for (const { node } of cluster.servers.running.values()) {
     node[PARTS].scheduler.usage.add = (_, { text, token }) => void charged.add(`${JSON.parse(text)[1]} ${token}`);
   }
   const ask = (method: string, path: string, body?: unknown) =>
