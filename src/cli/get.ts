@@ -10,6 +10,7 @@ import { reportFailedRead } from "./shared/requests.ts";
 import { asTyped } from "./shared/self.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { fromJson } from "../node/state/json.ts";
+import { nextPageCall } from "./shared/pages.ts";
 
 /** How long `--all` may take to look for binary values. */
 const NOTE_MS = 1000;
@@ -46,7 +47,13 @@ export const get: Command = command({
   return await withClient(terminal, given, async (client, { explained }) => {
     const wanted = all ? ALL_VALUES : key;
     const options = { local, timeoutMs: waitMs, ...(node && { node }), ...(wanted !== undefined && { key: wanted }) };
-    const found = await explained(client.get(options)).catch(hintKey("get", node, given.key));
+    let found = await explained(client.get(options)).catch(hintKey("get", node, given.key));
+    for (let call = key ?? null; found.outcome === "value";) {
+      call = nextPageCall("queries", call, found.value);
+      if (call === null) break;
+      if (!terminal.print(json ? toJson(found) : found.value!)) return EXIT.unknown;
+      found = await explained(client.get({ ...options, key: call }));
+    }
     if (found.outcome !== "value") return reportFailedRead(found, terminal);
     if (all) {
       const code = printAll(found.value, json, terminal);

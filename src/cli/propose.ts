@@ -11,6 +11,7 @@ import { escapeLine } from "../system/platform/escape.ts";
 import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
+import { nextPageCall } from "./shared/pages.ts";
 
 const MEMBERS_WRITE_TIMEOUT_MS = 500;
 
@@ -87,13 +88,16 @@ export const propose: Command = command({
       ...(key !== undefined && { key }),
       ...condition,
     };
-    const proposing = client.propose(value, options).catch(hintKey(value === null ? "del" : "put", node, given.key));
-    const outcome = await awaitWrite(explained(proposing));
-    if (value === null) hintPrefix("del", key, terminal);
-    if (given.json) terminal.print(JSON.stringify(outcomeToJson(value, outcome)));
-    else terminal.print(escapeLine(outcomeText(value, outcome), terminal.isInteractive));
-    // The exit code reports the outcome even if printing failed.
-    return WRITE_EXIT[outcome.outcome];
+    for (let sent = value;;) {
+      const proposing = client.propose(sent, options).catch(hintKey(value === null ? "del" : "put", node, given.key));
+      const outcome = await awaitWrite(explained(proposing));
+      if (value === null) hintPrefix("del", key, terminal);
+      if (given.json) terminal.print(JSON.stringify(outcomeToJson(sent, outcome)));
+      else terminal.print(escapeLine(outcomeText(sent, outcome), terminal.isInteractive));
+      sent = outcome.outcome === "chosen" ? nextPageCall("commands", sent, outcome.result) : null;
+      // The exit code reports the outcome even if printing failed.
+      if (sent === null) return WRITE_EXIT[outcome.outcome];
+    }
   });
 });
 
