@@ -7,7 +7,15 @@ import type { TimeAheadCode } from "../../src/node/protocol/time_ahead.ts";
 import type { ServiceCode } from "../../src/server/http/findings.ts";
 
 /** A probe that answers 503, a command that exits with code 1, or an alert on the metric `paxos_findings`. */
-type Check = "/readyz" | "/healthz" | "doctor" | "status" | "PaxosTrouble" | "PaxosShortage" | "PaxosCredentials";
+type Check =
+  | "/readyz"
+  | "/healthz"
+  | "doctor"
+  | "status"
+  | "PaxosTrouble"
+  | "PaxosShortage"
+  | "PaxosCredentials"
+  | "PaxosFailedTimers";
 
 interface Row {
   readonly meaning: string;
@@ -83,6 +91,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: WARNING,
     next: "Fix the call that the finding names, and deploy.",
   },
+  failed_timers: {
+    meaning: "The commands of some timers have thrown an error, or were refused.",
+    fails: ["PaxosFailedTimers"],
+    next: "[List them](machines.md#list-cancel-and-retry), then retry or cancel them.",
+  },
   full_disk: {
     meaning: "The disk of the local state directory is full.",
     fails: ["doctor"],
@@ -151,6 +164,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "Replicas differ, and a member whose state is unknown could complete a majority.",
     fails: UNHEALTHY,
     next: "Keep all state files, start the missing members, make one write, and look again.",
+  },
+  missing_command: {
+    meaning: "Timers are due, but the state machine no longer has their command.",
+    fails: WARNING,
+    next: "Deploy the command again, or [redirect or cancel them](machines.md#list-cancel-and-retry).",
   },
   newer_copy: {
     meaning: "A recovery may have lost writes: an old node's state file goes beyond the recovered instance.",
@@ -397,6 +415,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "The node is starting, has no vote yet, or is receiving the store.",
     fails: NOT_READY,
     next: "Start the other members, and wait.",
+  },
+  waiting_timers: {
+    meaning: "Timers wait for room or for the end of a suspension, or a recurring command for protocol version 6.",
+    fails: [],
+    next: "Remove the cause that the finding names. They then run by themselves.",
   },
   waits_for_all: {
     meaning: "The bootstrap waits for a missing member, because `waitForAll` is set.",

@@ -65,6 +65,8 @@ const low = (resource: string): Setup =>
   having({ capacity: [{ resource, level: "warning", limitBytes: 1, neededBytes: 1, neededAtQuotaBytes: 2 }] });
 const refused: Setup = (code) => ({ status: { refusals: [{ code, text: "what", next: "advice" }] } });
 
+const TIMERS = { failed: 0, dropped: 0, names: [], waiting: [] };
+
 /** The codes that are left out are refusals. `null` marks what only `doctor` finds, and not in any status. */
 const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Setup | null> = {
   agreement_broken: having({ value: "another" }),
@@ -80,6 +82,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   diverged: about(null),
   duplicate_node: about("A", NO_VOTE),
   fatal_call: refused,
+  failed_timers: having({ timers: { ...TIMERS, failed: 1 } }),
   full_disk: null,
   full_keys: having({ usage: { ...USAGE, keys: MAX_KEYS } }),
   full_leases: having({ usage: { ...USAGE, leaseBytes: 800 } }),
@@ -101,6 +104,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
     },
   }),
   majority_unknown: about(null),
+  missing_command: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "missing" }] } }),
   newer_copy: about("C"),
   no_quorum: cut("AB", "AC"),
   no_room: having({ noRoom: [{ name: "A", resource: "disk" }] }),
@@ -130,6 +134,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   upgrade_failed: about("A"),
   volatile_state: having({ volatileFileSystem: "tmpfs" }),
   waiting: about("A", NO_VOTE),
+  waiting_timers: having({ timers: { ...TIMERS, waiting: [{ name: "a", reason: "no_room" }] } }),
   waits_for_all: about("A", NO_VOTE),
   write_refused: refused,
   wrong_secret: about("C"),

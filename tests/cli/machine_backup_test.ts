@@ -229,3 +229,27 @@ systemTest("_machine/ is an ordinary prefix in a plain cluster, even with a vali
   assertEquals(await cluster.values(), { "_machine/x": "1", plain: "1" });
   await cluster.run(0, ["kv", "del", "--all"]);
 });
+
+systemTest("a fresh machine's recurrence blocks no restore, and the commands page through its timers", async () => {
+  const recurring = { tick: { everyMs: 1e12 } };
+  await using cluster = await start(defineMachine({ ...First.definition, commands: { tick() {} }, recurring }));
+  const { servers, restore, run } = cluster;
+  const timers = () => [...servers.running.get("A")!.node.state.store!.keys("_machine/.timers/")];
+  await servers.until("the recurrence is scheduled", () => timers().length === 1);
+  const id = "009000000000000-every-1000000000000-tick";
+  const failure = JSON.stringify({ call: ["tick", "x".repeat(9000)], failed_at: 1, error: "no" });
+  const backup = fileOf({
+    ...SAVED,
+    "_machine/.recurring/tick": id,
+    [`_machine/.timers/${id}`]: '["tick"]',
+    ...Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`_machine/.timers_failed/${index}`, failure])),
+  }, { backup_machine: "log" });
+  for (const flags of [["--dry-run"], [], []]) await restore(0, backup, ...flags);
+  await servers.until("only the restored timer is left", () => timers().join() === `_machine/.timers/${id}`);
+  assertStringIncludes(await run(0, ["status"]), "30 timers have failed");
+  const list = async () =>
+    (await run(0, ["get", "--key", '[".timers"]'])).split("\n").map((line) => JSON.parse(line).timers.length);
+  assertEquals(await list(), [24, 7]);
+  await run(0, ["propose", '[".timers.cancel",{"state":"failed"}]']);
+  assertEquals(await list(), [1]);
+});

@@ -1,19 +1,18 @@
 // Reports how full the store is, for `status` and `doctor`.
 import type { ShortageReport } from "../../node/protocol/diagnostic.ts";
-import type { StoreUsage } from "../../node/protocol/requests.ts";
 import { fullness } from "../../node/service/capacity.ts";
 import { type ShortageFinding, shortageFindings } from "../../node/service/shortages.ts";
 import { counted } from "../../system/platform/counted.ts";
 import type { Answer } from "./reports.ts";
 
-/** Returns the usage according to the node that is furthest ahead. */
-function usageOf(answers: readonly Answer[]): StoreUsage | undefined {
-  return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find(({ usage }) => usage)?.usage;
+/** Returns a part of the status according to the node that is furthest ahead. */
+function latest<Part extends keyof Answer>(answers: readonly Answer[], part: Part): Answer[Part] | undefined {
+  return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find((one) => one[part])?.[part];
 }
 
 /** Describes the store, unless it is empty. A custom state machine has no keys to count. */
 export function usageSummary(answers: readonly Answer[]): string[] {
-  const { bytes = 0, maxBytes = 1, keys = 0, leases = 0 } = usageOf(answers) ?? {};
+  const { bytes = 0, maxBytes = 1, keys = 0, leases = 0 } = latest(answers, "usage") ?? {};
   // In master mode say "key lease", because the line printed above this one is about the master's lease.
   const lease = answers.some(({ mode }) => mode === "master") ? "key lease" : "lease";
   const counts = keys + leases === 0 ? "" : `, ${counted(keys, "key")}, ${counted(leases, lease)}`;
@@ -22,11 +21,14 @@ export function usageSummary(answers: readonly Answer[]): string[] {
 
 /** Returns what the nodes lack. The store is judged by the node that is furthest ahead. */
 export function shortages(answers: readonly Answer[]): (ShortageFinding & { readonly node: string | null })[] {
-  const usage = usageOf(answers);
+  const usage = latest(answers, "usage");
+  const timers = latest(answers, "timers");
   const noRoom = answers.find(({ noRoom }) => noRoom)?.noRoom;
-  const store = { ...(usage && { usage }), ...(noRoom && { noRoom }) };
+  const store = { ...(usage && { usage }), ...(noRoom && { noRoom }), ...(timers && { timers }) };
   const own = answers.flatMap((answer) =>
-    shortageFindings(answer.name, { ...answer, ...store }).filter(({ source }) => source !== "store")
+    shortageFindings(answer.name, { ...answer, ...store }).filter(({ source }) =>
+      source !== "store" && source !== "timers"
+    )
       .map((finding) => ({ ...finding, node: answer.name }))
   );
   return [...own, ...shortageFindings("", store).map((finding) => ({ ...finding, node: null }))];
@@ -34,6 +36,7 @@ export function shortages(answers: readonly Answer[]): (ShortageFinding & { read
 
 const KINDS = {
   store: "full_store",
+  timers: "shortage",
   host: "low_capacity",
   "file system": "volatile_state",
   refusals: "shortage",

@@ -86,6 +86,8 @@ export type ShortageCode =
   | "busy_machine"
   | "call_suspended"
   | "fatal_call"
+  | "missing_command"
+  | `${"failed" | "waiting"}_timers`
   | "no_room"
   | "volatile_state"
   | "write_refused"

@@ -201,6 +201,12 @@ export interface StatusResult extends Result<"status"> {
    */
   readonly noQuota?: string;
   /**
+   * Present with a keyed machine. Releases up to 0.6 do not report it.
+   *
+   * @internal
+   */
+  readonly timers?: TimerReport;
+  /**
    * Present while the cluster time is ahead of the members' clocks: by how much. Releases up to 0.6 do not report it.
    *
    * @internal
@@ -301,3 +307,19 @@ export type ClientResponse = ClientResult & {
   /** The ID of the node's cluster, once it has one. Sent only to clients that ignore unknown keys. */
   readonly clusterId?: string;
 };
+
+/**
+ * The timers of a keyed machine that need an operator.
+ *
+ * @internal
+ */
+export interface TimerReport {
+  /** The number of failed timers that are kept. */
+  readonly failed: number;
+  /** The number of failed timers that were dropped to save room. */
+  readonly dropped: number;
+  /** The commands of the oldest failed timers. */
+  readonly names: readonly string[];
+  /** Some commands whose timers cannot run. Later releases may add reasons. */
+  readonly waiting: readonly { readonly name: string; readonly reason: string }[];
+}

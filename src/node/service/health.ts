@@ -13,6 +13,7 @@ import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
 import { partsOf } from "./service_parts.ts";
 import { OVERLONG_ADVICE } from "../state/refusals.ts";
+import { timerReport } from "./timer_findings.ts";
 
 /** How long a node waits for its peers before it reports its status, in milliseconds. */
 export const REACH_MS = 400;
@@ -117,6 +118,7 @@ export class Health {
     const { value } = defaultKeyValue(node);
     // Clients ask for a plain status often, so that one stays small.
     const programs = poll === null ? [] : this.#programs();
+    const timers = timerReport(node.state, partsOf(node).dueTimers.waiting);
     const noQuota = whyNoQuota(node);
     const timeAheadMs = node.time?.[AHEAD_MS];
     partsOf(this.node).progress.review(poll);
@@ -141,6 +143,7 @@ export class Health {
       ...(programs.length > 0 && { programs }),
       ...node.machines.report,
       ...this.size,
+      ...(timers !== null && { timers }),
       ...(noQuota !== null && { noQuota }),
       ...(timeAheadMs !== undefined && { timeAheadMs }),
     };

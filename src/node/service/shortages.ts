@@ -4,6 +4,7 @@ import type { ShortageCode, ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
 import { MAX_KEYS } from "../state/limits.ts";
 import { describeNearlyFull, describeNoRoom, fullness, shortagesOf } from "./capacity.ts";
+import { timerFindings } from "./timer_findings.ts";
 
 /** The fraction of the limits on leases and keys from which they are reported. */
 const WARN_FROM = 0.8;
@@ -15,22 +16,24 @@ const NOTICES: readonly string[] = [WRITE_REFUSED, "busy_machine"] satisfies Sho
 export interface ShortageFinding extends ShortageReport {
   /** A notice is no problem yet. */
   readonly level: "warning" | "notice";
-  /** `store` findings are the same on all nodes. */
-  readonly source: "store" | "host" | "file system" | "refusals";
+  /** `store` and `timers` findings concern the whole cluster. */
+  readonly source: "store" | "timers" | "host" | "file system" | "refusals";
 }
 
-export type Levels = Pick<StatusResult, "usage" | "noRoom" | "capacity" | "refusals" | "volatileFileSystem">;
+export type Levels = Pick<StatusResult, "usage" | "timers" | "noRoom" | "capacity" | "refusals" | "volatileFileSystem">;
 
 /** `name` is that of the node which has reported the status. */
 export function shortageFindings(name: string, status: Levels): ShortageFinding[] {
   const store = storeShortages(status);
   const refusals = (status.refusals ?? []).filter(({ code }) => code !== WRITE_REFUSED || store.length === 0);
+  const timers = status.timers === undefined ? [] : timerFindings(status.timers);
   return [
     ...shortagesOf(name, status.capacity).map(({ resource, isNear, text, next }): ShortageFinding => (
       { code: `low_${resource}`, level: isNear ? "warning" : "notice", source: "host", text, next }
     )),
     ...status.volatileFileSystem === undefined ? [] : [volatileState(name, status.volatileFileSystem)],
     ...store.map((report): ShortageFinding => ({ ...report, level: "warning", source: "store" })),
+    ...timers.map((finding): ShortageFinding => ({ ...finding, source: "timers" })),
     ...refusals.map((report): ShortageFinding => (
       { ...report, level: NOTICES.includes(report.code) ? "notice" : "warning", source: "refusals" }
     )),

@@ -192,6 +192,12 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       outvoted: flag,
       usage,
       noQuota: text(),
+      timers: openRecord({
+        failed: whole(),
+        dropped: whole(),
+        names: listOf(text()),
+        waiting: listOf(openRecord({ name: text(), reason: text() })),
+      }),
       timeAheadMs: typed("number"),
       capacity,
       volatileFileSystem: text(),

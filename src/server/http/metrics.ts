@@ -77,7 +77,7 @@ function familiesOf({ name, status, counts, traffic, requests, users = [] }: Met
 
 function statusGauges(name: string, status: StatusResult): Family[] {
   const { nodeInstanceNumber, master, leaseRemainingMs, mode, peers, troubles, uptimeMs, votes, usage } = status;
-  const { transfer, capacity = [] } = status;
+  const { transfer, timers, capacity = [] } = status;
   const findings = nodeFindings(name, status);
   const shortages = findings.filter(({ level }) => level === "warning");
   const labels = findings.map(({ code, level, token = "", detail }) => ({
@@ -113,6 +113,10 @@ function statusGauges(name: string, status: StatusResult): Family[] {
       gauge("paxos_store_leases", "Number of key leases and Consul sessions", usage.leases),
       gauge("paxos_store_lease_bytes", "Size of the key leases", usage.leaseBytes),
       gauge("paxos_store_lease_limit_bytes", "Size at which new leases are refused", usage.maxLeaseBytes),
+    ],
+    ...timers === undefined ? [] : [
+      gauge("paxos_timers_failed", "Number of failed timers that are kept", timers.failed),
+      gauge("paxos_timers_dropped", "Number of failed timers that were dropped to save room", timers.dropped),
     ],
     gauge("paxos_receiving", "Whether this node is receiving the store", Number(transfer !== undefined)),
     gauge("paxos_transfer_remaining_bytes", "Size of the keys that this node has yet to receive", remainingBytes),
