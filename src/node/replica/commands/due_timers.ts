@@ -10,6 +10,7 @@ import { HOLDS } from "../pending_updates.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { type Obstacle, TimerQueue } from "./timer_queue.ts";
 import type { Upkeep } from "./upkeep.ts";
+import { mayAddOverdueTimers } from "../../state/keyed/built_ins.ts";
 
 export const TIMER_DUE = "machine timer";
 
@@ -129,7 +130,7 @@ export class DueTimers {
     let hasTimers = false;
     for (const result of results) {
       const { restores, timer, value } = result.update;
-      if (restores) this.rewind();
+      if (restores || (result.applied && mayAddOverdueTimers(result.update))) this.rewind();
       if (timer === undefined) continue;
       hasTimers = true;
       if (!this.#queue.settle(result) || env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;

@@ -53,7 +53,9 @@ export class TimerQueue {
   *due(now: number): Generator<Update, void> {
     this.#prune();
     if (!this.#hasJustFailed) yield* this.#withoutRoom();
-    for (const [name, { untried }] of this.#aside) if (this.#obstacleOf(name) === null) yield* this.#read(untried);
+    for (const [name, { untried }] of this.#aside) {
+      if (this.#obstacleOf(name) === null) yield* this.#read(name, untried);
+    }
     yield* this.#search(now);
     if (this.#hasJustFailed) yield* this.#withoutRoom();
   }
@@ -84,23 +86,25 @@ export class TimerQueue {
   *#withoutRoom(): Generator<Update, void> {
     for (const [name, { untried, failed }] of this.#aside) {
       if (this.#obstacleOf(name) !== "no_room") continue;
-      if (this.node.env.now() >= this.retryAtMs) yield* this.#read(failed);
-      yield* this.#read(untried);
+      if (this.node.env.now() >= this.retryAtMs) yield* this.#read(name, failed);
+      yield* this.#read(name, untried);
     }
   }
 
-  *#read(keys: Set<string>): Generator<Update, void> {
+  *#read(name: string, keys: Set<string>): Generator<Update, void> {
     for (const key of keys) {
       const row = this.node.state.store?.rows.get(key);
-      if (row === undefined) keys.delete(key);
-      else yield timerUpdate(key, row[1]);
+      const update = row && timerUpdate(key, row[1]);
+      // A retry may have given the timer another command.
+      if (update === undefined || commandOf(update) !== name) keys.delete(key);
+      else yield update;
     }
   }
 
   /** Forgets the commands whose timers have all run or been cancelled. */
   #prune(): void {
     for (const [name, { untried, failed }] of this.#aside) {
-      if (this.#read(failed).next().done && this.#read(untried).next().done) this.#aside.delete(name);
+      if (this.#read(name, failed).next().done && this.#read(name, untried).next().done) this.#aside.delete(name);
     }
   }
 

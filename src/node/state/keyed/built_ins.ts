@@ -3,7 +3,7 @@
 import type { Update } from "../entry.ts";
 import { tryParse } from "../json.ts";
 import { dropFailures } from "./failed_timers.ts";
-import type { Keys, Periods, Program } from "./program.ts";
+import { isCommand, type Keys, type Periods, type Program } from "./program.ts";
 import { setRecurrences } from "./recurrences.ts";
 import { cancelTimers, listTimers, retryTimers } from "./timer_calls.ts";
 import { UPKEEP_TIMER } from "./timer_rows.ts";
@@ -18,14 +18,26 @@ export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", Reado
   upkeep: new Map<string, BuiltIn>([[".timers.drop", dropFailures], [".recurring", setRecurrences]]),
 };
 
+/** Parses only a call whose name starts with a dot, so that the machine's own calls cost next to nothing. */
+function parse(text: string | null): readonly [name?: string, argument?: unknown] {
+  const call = text !== null && /^\s*\[\s*"\./.test(text) ? tryParse(text) as [string] | null : null;
+  return call !== null && call.length <= 2 ? call : [];
+}
+
+/** The machine's own commands can schedule timers only for the future. */
+export function mayAddOverdueTimers(update: Update): boolean {
+  const [name] = isCommand(update) ? parse(update.value) : [];
+  return name === ".timers.retry" || name === ".recurring";
+}
+
 /** Returns a function that runs the call and returns JSON; `null` if the text is no built-in call of this kind. */
 export function builtInOf(
   kind: keyof typeof BUILT_INS,
   text: string | null,
 ): ((keys: Keys, now: number, program: Program) => string | undefined) | null {
-  const call = text !== null && /^\s*\[\s*"\./.test(text) ? tryParse(text) as [string, never] | null : null;
-  const run = call !== null && call.length <= 2 ? BUILT_INS[kind].get(call[0]) : undefined;
-  return run === undefined ? null : (keys, now, program) => JSON.stringify(run(keys, call![1], now, program));
+  const [name, argument] = parse(text);
+  const run = BUILT_INS[kind].get(name);
+  return run === undefined ? null : (keys, now, program) => JSON.stringify(run(keys, argument as never, now, program));
 }
 
 export function upkeepUpdate(name: string, argument: unknown): Update {

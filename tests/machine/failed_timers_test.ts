@@ -1,0 +1,154 @@
+import { nextPageCall } from "../../src/cli/shared/pages.ts";
+import { collection, defineMachine } from "../../src/machine/machine.ts";
+import { Contents } from "../../src/node/state/store/contents.ts";
+import { keysOfCalls } from "../../src/server/http/access/calls.ts";
+import { nodeFindings } from "../../src/server/http/findings.ts";
+import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+
+const Mail = defineMachine({
+  name: "mail",
+  collections: { counts: collection<string, number>() },
+  commands: {
+    plan(_, [count, inMs, name, argument]: [number, number, string, string?], { now }, timers) {
+      return Array.from({ length: count }, () => timers.schedule(now + inMs, name, argument ?? "secret")).at(-1);
+    },
+    send({ counts }) {
+      if (counts.get("sent") === undefined) throw new Error("secret error");
+      counts.set("sent", counts.get("sent")! + 1);
+    },
+    repair: ({ counts }) => counts.set("sent", 0),
+    idle() {},
+  },
+  queries: { sent: ({ counts }) => counts.get("sent") },
+});
+
+const plan = (cluster: MachineCluster, ...what: unknown[]): string => JSON.parse(cluster.command("plan", what).text!);
+const statusOf = (cluster: MachineCluster) => cluster.node("B").health.status(null);
+const findingsOf = (cluster: MachineCluster) =>
+  nodeFindings("B", statusOf(cluster)).filter(({ text }) => text.includes("timer"));
+
+/** Runs a built-in command as `paxos propose` does, and returns the number of timers in each page. */
+function pages(cluster: MachineCluster, ...call: unknown[]): number[] {
+  const counts: number[] = [];
+  for (let value: string | null = JSON.stringify(call); value !== null;) {
+    const { text } = cluster.write({ value });
+    const { retried, cancelled } = JSON.parse(text!);
+    counts.push(retried ?? cancelled);
+    value = nextPageCall("commands", value, text);
+  }
+  return counts;
+}
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  for (const everyNode of [false, true]) {
+    Deno.test(`a failed timer is kept and reported until it is retried, ${mode}, everyNode ${everyNode}`, () => {
+      const cluster = new MachineCluster(defineMachine({ ...Mail.definition, everyNode }), { nodeClass });
+      const id = plan(cluster, 3, 10, "send");
+      plan(cluster, 1, 3_600_000, "send");
+      const [{ state, call, error }] = cluster.everywhere(".timers", { id }).timers;
+      assertEquals([state, call, error], ["failed", ["send", "secret"], "secret error"]);
+      cluster.command("repair");
+      cluster.restart(NAMES);
+      assertEquals(findingsOf(cluster).map(({ text }) => text), ["3 timers have failed, first in send"]);
+      assert(!JSON.stringify(statusOf(cluster)).includes("secret"));
+      assertEquals([pages(cluster, ".timers.retry", { id }), cluster.everywhere("sent")], [[1], 1]);
+      assertEquals([pages(cluster, ".timers.retry", { name: "send" }), cluster.everywhere("sent")], [[2], 3]);
+      assertEquals([findingsOf(cluster), pages(cluster, ".timers.cancel", { state: "pending" })], [[], [1]]);
+    });
+  }
+
+  Deno.test(`timers of a removed command are reported, and can be redirected, ${mode}`, () => {
+    const cluster = new MachineCluster(Mail, { nodeClass });
+    cluster.command("repair");
+    plan(cluster, 2, 8000, "idle");
+    const { idle: _, ...commands } = Mail.definition.commands;
+    cluster.Machine = defineMachine({ ...Mail.definition, version: 2, previous: Mail, commands });
+    cluster.restart(NAMES);
+    cluster.run(5000);
+    cluster.command("repair");
+    assertEquals(cluster.everywhere(".timers", { state: "waiting" }).timers.length, 2);
+    assertEquals(findingsOf(cluster).map(({ code }) => code), ["missing_command"]);
+    assertEquals(pages(cluster, ".timers.retry", { name: "idle", as: "send" }), [2]);
+    assertEquals([cluster.everywhere("sent"), findingsOf(cluster)], [2, []]);
+  });
+}
+
+Deno.test("timers beyond one page are retried once each, and cancelled by name in a full store", () => {
+  const cluster = new MachineCluster(Mail);
+  plan(cluster, 50, 10, "send", "x".repeat(9000));
+  plan(cluster, 50, 3_600_000, "idle", "x".repeat(9000));
+  plan(cluster, 1, 3_600_000, "send");
+  cluster.run(2000);
+  assertEquals(pages(cluster, ".timers.retry", { state: "failed" }), [22, 22, 6]);
+  cluster.write({ value: null, steps: [], quota: 1000 });
+  assertEquals(pages(cluster, ".timers.cancel", { name: "idle", state: "pending" }).reduce((a, b) => a + b), 50);
+  assertEquals(cluster.everywhere(".timers", { state: "pending" }).timers.length, 1);
+});
+
+Deno.test("the oldest failed timers are dropped and counted above a tenth of the quota, and as the store fills", () => {
+  const cluster = new MachineCluster(Mail);
+  const expectKept = (maxBytes: number, total: number) => {
+    cluster.run(3000);
+    const { bytes } = cluster.node("B").state.store!.contents.failedTimers;
+    const { failed, dropped } = statusOf(cluster).timers!;
+    assert(bytes <= maxBytes && bytes > maxBytes - 200, `${bytes} bytes`);
+    assertEquals(failed + dropped, total);
+  };
+  cluster.write({ value: null, steps: [], quota: 100_000 });
+  const newest = plan(cluster, 300, 10, "send");
+  plan(cluster, 5, 10_000, "send");
+  expectKept(10_000, 300);
+  for (const size of [88_000, 93_000, 96_000]) cluster.write({ key: "ballast", value: "x".repeat(size) });
+  expectKept(2000, 300);
+  assertEquals(cluster.everywhere(".timers", { id: newest }).timers.length, 1);
+  cluster.write({ value: null, steps: [], quota: 50_000 });
+  expectKept(2000, 305);
+  pages(cluster, ".timers.cancel", { state: "failed" });
+  cluster.run(2500);
+  assertEquals(findingsOf(cluster), []);
+});
+
+Deno.test("a store that is loaded from disk counts its failed timers", () => {
+  const rows = [["_machine/.timers_failed/1", "{}", 1], ["other", "", 1]] as const;
+  const written = new Contents();
+  written.replay(rows);
+  const loaded = new Contents();
+  loaded.load(written.bytes, (replay) => replay(rows));
+  assertEquals(loaded.failedTimers, { count: 1, bytes: written.failedTimers.bytes });
+});
+
+Deno.test("built-in commands refuse unclear selections, and clients cannot call those of the nodes", () => {
+  const cluster = new MachineCluster(Mail);
+  const refusals = [
+    [".timers.cancel", { name: "send" }, 'give the "id"'],
+    [".timers.cancel", { state: "all", nmae: "send" }, "must be an object"],
+    [".timers.cancel", { state: "lost" }, '"state" must be'],
+    [".timers.retry", null, 'give the "id"'],
+    [".timers.retry", { state: "all", as: "send" }, '"as" needs'],
+    [".timers.retry", { name: "send", as: ".timers.cancel" }, "is no command"],
+    [".recurring", [["send", 1]], "is no command"],
+  ] as const;
+  for (const [name, argument, reason] of refusals) assertStringIncludes(cluster.command(name, argument).text!, reason);
+});
+
+Deno.test("built-in calls need the right to the timers, and a redirection also the right to its command", () => {
+  assertEquals(keysOfCalls("queries", '[".timers"]'), ["_machine/.timers"]);
+  assertEquals(keysOfCalls("commands", ' [ ".timers.c\\u0061ncel"]'), ["_machine/.timers"]);
+  assertEquals(keysOfCalls("commands", '[".timers.retry",{"as":"a"}]'), ["_machine/.timers", "_machine/commands/a/"]);
+});
+
+Deno.test("protocol version 5 removes a failed timer, and has neither built-in commands nor recurrences", () => {
+  const Machine = defineMachine({ ...Mail.definition, recurring: { idle: { everyMs: 1000 } } });
+  const cluster = new MachineCluster(Machine, {}, { newestVersion: 5 });
+  plan(cluster, 1, 10, "send");
+  assertEquals([cluster.everywhere(".timers").timers, cluster.logged("and was removed").length], [[], 3]);
+  assertEquals(findingsOf(cluster).map(({ code }) => code), ["waiting_timers"]);
+  const session = [cluster.node("A").instanceNumber, "s", 1] as const;
+  const update = { value: '[".timers.cancel",{"state":"all"}]', session };
+  const answers = cluster.request("A", { operation: "propose", requestId: "r", update, timeoutMs: 1000 });
+  cluster.run(100);
+  assertStringIncludes(JSON.stringify(answers), "need protocol version 6");
+  cluster.restart(NAMES);
+  assertEquals(cluster.everywhere(".timers").timers.length, 1);
+});
