@@ -1,4 +1,7 @@
+import { runNode } from "../../../src/embed/run_node.ts";
+import { defineMachine } from "../../../src/machine/machine.ts";
 import { FatalCalls } from "../../../src/server/host/fatal_calls.ts";
+import { statePath } from "../../../src/system/storage/state_store.ts";
 import { temporaryDirectory } from "../../../src/system/storage/temporary_directory.ts";
 import { assert, assertEquals } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
@@ -125,5 +128,21 @@ systemTest("a damaged marker file is ignored", () => {
     host.write("A.calls", text);
     host.start();
     assert(!host.refuses(BAD));
+  }
+});
+
+systemTest("a node without peers runs its suspects one by one, and answers them all", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const path = statePath(directory.path, "embedded", "A").replace(/json$/, "calls");
+  const marks: string[] = [];
+  const mark = (_: unknown, _index: number) => void marks.push(Deno.readTextFileSync(path));
+  const machine = defineMachine({ name: "marks", collections: {}, commands: { mark }, queries: { look: mark } });
+  for (const hasDied of [false, true]) {
+    if (hasDied) Deno.writeTextFileSync(path, marks.at(-1)!);
+    await using node = await runNode({ machine, stateDir: directory.path });
+    const calls = node.client.machine<typeof machine>();
+    const results = [1, 2].flatMap((index) => [calls.ask("look", index, { local: true }), calls.do("mark", index)]);
+    assertEquals((await Promise.all(results)).map(({ outcome }) => outcome), ["value", "chosen", "value", "chosen"]);
+    assertEquals(marks.some((text) => JSON.parse(text.split("\n")[0]!).trial !== null), hasDied);
   }
 });

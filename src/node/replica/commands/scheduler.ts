@@ -95,7 +95,7 @@ export class Scheduler {
 
   /** Records a call that this node has run. */
   charge(call: Call, tookMs: number): void {
-    const { env, options, out, out: { batch }, peers } = this.node;
+    const { env, options, out: { batch }, peers } = this.node;
     if (call.kind === "command") {
       if (tookMs >= SLICE_MS) setBounded(this.#slowCommands, namedAccount(call), true, MAX_ACCOUNTS);
       else if (this.#slowCommands.size > 0) this.#slowCommands.delete(namedAccount(call));
@@ -112,13 +112,22 @@ export class Scheduler {
     this.busyUntilMs = env.now() + this.#slice.usedMs;
     if (this.#isHeavy(id)) this.#laneOf(call).yieldUntilMs = this.busyUntilMs + account.usedMs;
     this.#holdsEntries ||= call.kind !== "query" && peers.length === 0;
+    this.#beginGap();
+  }
+
+  #beginGap(): void {
     // Entries can follow each other more closely than that, and must not keep postponing the queries.
-    if (!this.#isInGap) out.setTimer(NEXT_SLICE, GAP_MS);
+    if (!this.#isInGap) this.node.out.setTimer(NEXT_SLICE, GAP_MS);
     this.#isInGap = true;
   }
 
   /** Whether the next entry must wait. A node without peers awaits no votes, and would decide a backlog in one step. */
   get holdsEntries(): boolean {
+    // No command starts during a trial, so such a node would decide empty entries for ever.
+    if (this.node.options.callGuard?.isOnTrial && this.node.peers.length === 0) {
+      this.#holdsEntries = true;
+      this.#beginGap();
+    }
     return this.#holdsEntries;
   }
 
@@ -127,6 +136,7 @@ export class Scheduler {
     const id = this.accountOf(query);
     const queue = this.#waiting.get(id);
     if (queue !== undefined) return void queue.push(run);
+    if (this.node.options.callGuard?.isOnTrial) this.#beginGap();
     if (!this.#isInGap && !this.yields(query)) return run();
     if (!this.#isInGap && this.#waiting.size === 0) this.node.out.setTimer(NEXT_SLICE, GAP_MS);
     this.#waiting.set(id, [run]);
