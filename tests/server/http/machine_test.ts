@@ -5,7 +5,7 @@ import { Gate } from "../../../src/server/http/access/gate.ts";
 import { relay } from "../../../src/server/http/access/protocol.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
-import { assert, assertEquals } from "../../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
@@ -45,6 +45,8 @@ systemTest("HTTP beside a keyed machine", async (test) => {
       root: { write: [""] },
       machine: { write: ["_machine/"] },
       producer: { write: ["_machine/commands/add/"], read: ["_machine/queries/echo/"] },
+      caller: { write: ["_machine/commands/"], read: ["_machine/queries/"] },
+      timers: { write: ["_machine/.timers"] },
       keys: { write: ["[", "a", "_machine/notes/"] },
     }),
   });
@@ -119,6 +121,16 @@ systemTest("HTTP beside a keyed machine", async (test) => {
         assertEquals((await ask("keys", `GET ${path}`)).text, "mine");
       }
     }
+  });
+
+  await test.step("built-in calls need the right to the timers", async () => {
+    for (const [token, status] of [["caller", 403], ["timers", 200]] as const) {
+      assertEquals((await ask(token, "GET /queries/.timers")).status, status);
+      assertEquals((await ask(token, "POST /commands/.timers.cancel", '{"state":"all"}')).status, status);
+      assertEquals((await propose(token, { value: '[".timers.retry",{"state":"all"}]' })).status, status);
+      assertEquals((await ask(token, "POST /commands/.timers.retry", '{"name":"a","as":"add"}')).status, 403);
+    }
+    assertStringIncludes((await ask("caller", "GET /metrics")).text, "paxos_timers_failed 0");
   });
 
   await test.step("a restore needs the whole prefix", async () => {
