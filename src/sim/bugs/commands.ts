@@ -1,8 +1,10 @@
-// A planted bug in how a proposer runs commands.
+// Planted bugs in how a proposer runs commands.
 import { collection, defineMachine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Execution } from "../../node/replica/commands/execution.ts";
+import { type Call, Scheduler } from "../../node/replica/commands/scheduler.ts";
 import { SLOW_MS } from "../../node/replica/commands/time_limit.ts";
+import { TURNS_RULE } from "../drills/turns.ts";
 import type { Subject } from "../storms/subject.ts";
 import { type BugDefinition, PLAIN, withBuggyParts } from "./bug.ts";
 
@@ -37,6 +39,29 @@ class ReusesStaleWrites extends Execution {
   }
 }
 
+const Ticker = defineMachine({
+  name: "ticker",
+  collections: { first: collection<"timer", string>() },
+  commands: {
+    start: ({ first }, _: void, { now }, timers) =>
+      first.set("timer", first.get("timer") ?? timers.schedule(now, "tick")),
+    tick: (_, __: void, { now }, timers) => timers.schedule(now + 100, "tick"),
+  },
+});
+
+const TICKING: Subject = {
+  ...PLAIN,
+  nodeClass: FollowingNode,
+  createMachine: () => new Ticker(),
+  sample: () => "start",
+};
+
+class RunsTimersLast extends Scheduler {
+  override rankOf(call: Call): number {
+    return call.kind === "timer" ? Number.MAX_SAFE_INTEGER : super.rankOf(call);
+  }
+}
+
 export const COMMAND_BUGS: readonly BugDefinition[] = [
   {
     // A's command is slow, and B's is chosen meanwhile. A still proposes the writes that it computed earlier, which
@@ -46,5 +71,13 @@ export const COMMAND_BUGS: readonly BugDefinition[] = [
     ruleRef: "C11",
     ...withBuggyParts({ Execution: ReusesStaleWrites }, DRAWING),
     kinds: ["error"],
+  },
+  {
+    // Clients keep the proposer busy, so each entry is full before it reaches a timer.
+    name: "starved-timers",
+    rule: TURNS_RULE,
+    ruleRef: "A8",
+    ...withBuggyParts({ Scheduler: RunsTimersLast }, TICKING),
+    kinds: ["liveness"],
   },
 ];

@@ -13,6 +13,7 @@ import { reuseRenewalSession } from "./sessions.ts";
 import { useSlowLinks } from "./slow_links.ts";
 import { stallOneWrite } from "./stall.ts";
 import { catchUpUnderLoad } from "./transfers.ts";
+import { nextTimer, takeTurns } from "./turns.ts";
 
 type Script = (drill: Drill) => void;
 
@@ -31,7 +32,7 @@ const DRILLS: readonly (readonly [ExtraFault, Script])[] = [
   ["operator", operateDistantNode],
 ];
 
-/** Runs the drills that the subject's fault kinds enable. */
+/** Runs the drills that the subject's fault kinds enable, or that its state machine's timers call for. */
 export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrites }: Subject): void {
   const { world, driver } = drill;
   if (world.violation !== null) return;
@@ -39,7 +40,7 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
   world.shortcuts = undefined;
   // A crowded session table has no room for the usual drills.
   const crowded = driver.hosts.some(({ node }) => isCrowded(node!.state));
-  const scripts = crowded
+  let scripts = crowded
     ? [reuseRenewalSession]
     : DRILLS.flatMap(([fault, script]) => faults.includes(fault) ? script : []);
   if (steadyWrites && !crowded) scripts.unshift(catchUpUnderLoad);
@@ -48,7 +49,8 @@ export function runDrills(drill: Drill, { faults = [], createMachine, steadyWrit
     // Run no further drills, because the damage may have spread unnoticed.
     return;
   }
-  if (createMachine !== undefined || world.options.apart) return;
+  if (world.options.apart) return;
+  if (createMachine !== undefined) scripts = crowded || nextTimer(drill) === undefined ? [] : [takeTurns];
   if (scripts.length === 0 || world.options.chain!.latest.snapshot.version !== NEWEST_VERSION) return;
   try {
     for (const script of scripts) {

@@ -23,10 +23,13 @@ export interface Driver {
   /** The members, which have converged. */
   readonly hosts: readonly Host[];
   step(event: WorldEvent): void;
+  schedule(event: WorldEvent, delayMs: number): void;
   /** Returns whether the condition came to hold in time. */
   runUntil(condition: () => boolean, limitMs: number): boolean;
   /** Has each client write once more. */
   write(): void;
+  /** Asks each client for more writes. Call the result after each event: it issues them, and says if all are done. */
+  beginWrites(count: number): () => boolean;
   /** Whether all nodes vote in the same instance. */
   hasConverged(): boolean;
 }

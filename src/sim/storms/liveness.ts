@@ -100,9 +100,8 @@ export class LivenessPhase implements Scheduler {
     if (this.#connected === null) return this.#runDrills();
     if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
-    this.#writes += PARTITION_WRITES;
     const limitMs = PARTITION_LIMIT_MS + quorumLossAllowanceMs(this.#healthyHosts());
-    const slow = this.#runUntil(() => this.#driveWrites(), limitMs);
+    const slow = this.#runUntil(this.#beginWrites(PARTITION_WRITES), limitMs);
     if (slow === null) return this.#checkStatus();
     const message =
       `${slow} were not enough for ${PARTITION_WRITES} writes of each client, although a majority is connected`;
@@ -115,11 +114,10 @@ export class LivenessPhase implements Scheduler {
       world: this.world,
       hosts: this.#healthyHosts(),
       step: (event) => this.#step(event),
+      schedule: (event, delayMs) => this.#schedule(event, delayMs),
       runUntil: (condition, limitMs) => this.#runUntil(condition, limitMs, Infinity) === null,
-      write: () => {
-        this.#writes++;
-        this.#runUntil(() => this.#driveWrites(), RECOVERY_LIMIT_MS);
-      },
+      write: () => this.#runUntil(this.#beginWrites(1), RECOVERY_LIMIT_MS),
+      beginWrites: (count) => this.#beginWrites(count),
       hasConverged: () => this.#converged(),
     });
     runDrills(this.#drill, this.subject);
@@ -290,6 +288,11 @@ export class LivenessPhase implements Scheduler {
       return node !== undefined && (memory === null || node === null || node.voter.storageId === memory);
     };
     return 2 * members.filter(isIntact).length > members.length;
+  }
+
+  #beginWrites(count: number): () => boolean {
+    this.#writes += count;
+    return () => this.#driveWrites();
   }
 
   /** Issues writes from idle clients, and returns whether every client has completed enough of them. */

@@ -78,6 +78,9 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
 /** The name of the simulated cluster. */
 export const CLUSTER = "sim";
 
+/** @internal */
+export const CALL_MS: unique symbol = Symbol("call ms");
+
 /** A simulated host with a disk, a clock and, while it is up, the real node and effect loop. */
 export class Host {
   /** The simulated disk. */
@@ -112,6 +115,12 @@ export class Host {
   program: Program;
   /** Performs the effects of the node. */
   readonly outside: Outside;
+  /**
+   * If set, every run of the state machine takes this long, all of it in its first update.
+   *
+   * @internal
+   */
+  [CALL_MS]: number | null = null;
   #backlog: Input[] = [];
   /** The messages of a step in which a command was slow. They leave when the node takes its next input. */
   #held: Parameters<Outside["send"]>[] | null = null;
@@ -200,7 +209,7 @@ export class Host {
     this.node = new nodeClass({
       ...this.options,
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
-      ...(runWithin && { runWithin: (limitMs, run) => this.#holdMessagesIfSlow(runWithin(limitMs, run)) }),
+      ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),
       ...(this.program === "first" && { newestVersion: 1, recalls: false }),
       ...{ join: this.joins, founders: this.founders, address: this.address, env, pid: ++this.#starts },
@@ -221,7 +230,10 @@ export class Host {
     this.#loop.push({ kind: "start" });
   }
 
-  #holdMessagesIfSlow(ms: number | null): number | null {
+  #runMachine(limitMs: number, run: (elapsedMs: () => number) => void): number | null {
+    const callMs = this[CALL_MS];
+    const tookMs = this.options.runWithin!(limitMs, callMs === null ? run : () => run(() => callMs));
+    const ms = tookMs === Infinity ? tookMs : callMs ?? tookMs;
     if (ms !== 0) this.#held ??= [];
     return ms;
   }

@@ -1,0 +1,69 @@
+// The planted bug `starved-timers` covers the other direction of starvation.
+import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
+import { defineMachine, type StateMachine } from "../../../src/machine/machine.ts";
+import { MasterNode } from "../../../src/mod.ts";
+import { type Call, Scheduler } from "../../../src/node/replica/commands/scheduler.ts";
+import { SLOW_MS } from "../../../src/node/replica/commands/time_limit.ts";
+import { PARTS } from "../../../src/node/replica/context.ts";
+import { Storm } from "../../../src/sim/storms/storm.ts";
+import { CALL_MS, type NodeClass } from "../../../src/sim/world/host.ts";
+import { withParts } from "../../../src/sim/world/with_parts.ts";
+import { assert, assertEquals, assertMatch } from "../../assert.ts";
+import Conveyor from "../../machine/examples/conveyor.ts";
+import { MODES } from "../../machine/machine_cluster.ts";
+import { longTest } from "../../permissions.ts";
+
+function runDrill(Machine: new () => StateMachine, nodeClass: NodeClass) {
+  const { sample, check } = definitionOf(new Machine())!;
+  const cluster = { nodeClass, nodes: 3, stormMs: 1, founded: true, bare: true, losesForGood: false };
+  const storm = new Storm({ seed: 0, forks: [] }, { ...cluster, createMachine: () => new Machine(), sample, check });
+  const { violation } = storm.run();
+  const host = storm.world.hosts.get("A")!;
+  assert(host[CALL_MS] !== null, `the storm has not reached the drill: ${violation?.message}`);
+  return { violation, node: host.node! };
+}
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`in a storm, commands take turns with timers that are always due, ${mode}`, () => {
+    assertEquals(runDrill(Conveyor, nodeClass).violation, null);
+  });
+}
+
+longTest("the drill catches a scheduler that always runs timers first", () => {
+  class RunsTimersFirst extends Scheduler {
+    /** Any earlier, the starvation would fail the storm before its drill. */
+    #isInDrill = false;
+
+    override charge(call: Call, tookMs: number): void {
+      this.#isInDrill ||= tookMs > 0 && tookMs < SLOW_MS;
+      super.charge(call, tookMs);
+    }
+
+    override rankOf(call: Call): number {
+      return this.#isInDrill && call.kind === "timer" ? Number.MIN_SAFE_INTEGER : super.rankOf(call);
+    }
+  }
+  const { violation } = runDrill(Conveyor, withParts(MasterNode, { Scheduler: RunsTimersFirst }));
+  assertMatch(violation!.message, /a command got no answer/);
+});
+
+Deno.test("a storm does not blame the nodes for a timer whose command was removed", () => {
+  const Old = defineMachine({
+    name: "renamed",
+    version: 2,
+    previous: defineMachine({ name: "renamed", collections: {}, commands: { ring() {} } }),
+    collections: {},
+    commands: { ring() {} },
+    upgrade: (_, __, { now }, timers) => void timers.schedule(now, "ring"),
+  });
+  const New = defineMachine({
+    name: "renamed",
+    version: 3,
+    previous: Old,
+    collections: {},
+    commands: { chime() {} },
+    sample: () => ["chime"],
+  });
+  const { violation, node } = runDrill(New, MasterNode);
+  assertEquals([violation, [...node[PARTS].dueTimers.waiting]], [null, [["ring", "missing"]]]);
+});
