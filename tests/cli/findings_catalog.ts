@@ -45,6 +45,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: ["doctor"],
     next: "Allow TCP to the node's port.",
   },
+  busy_machine: {
+    meaning: "The state machine takes a third of a node's [time](machines.md#how-calls-take-turns), or more.",
+    fails: [],
+    next: "If other calls are too slow, make the named one faster or less frequent.",
+  },
   call_suspended: {
     meaning: "A command or query keeps exceeding its [time limit](machines.md#the-time-limit).",
     fails: WARNING,

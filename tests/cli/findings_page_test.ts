@@ -71,6 +71,7 @@ const TIMERS = { failed: 0, dropped: 0, names: [], waiting: [] };
 const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Setup | null> = {
   agreement_broken: having({ value: "another" }),
   blocked_tcp: null,
+  busy_machine: refused,
   call_suspended: refused,
   cannot_hold_quota: about("A"),
   clock_jump: about("A"),
