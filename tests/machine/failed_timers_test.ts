@@ -99,6 +99,7 @@ Deno.test("the oldest failed timers are dropped and counted above a tenth of the
   const newest = plan(cluster, 300, 10, "send");
   plan(cluster, 5, 10_000, "send");
   expectKept(10_000, 300);
+  assert(cluster.logged("has failed").length < 100);
   for (const size of [88_000, 93_000, 96_000]) cluster.write({ key: "ballast", value: "x".repeat(size) });
   expectKept(2000, 300);
   assertEquals(cluster.everywhere(".timers", { id: newest }).timers.length, 1);

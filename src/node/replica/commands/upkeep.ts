@@ -15,6 +15,8 @@ const RETRY_MS = 5000;
 const COMPARE_INTERVAL_MS = 100;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
+/** How many failures of one entry are logged singly, if their rows have the details. */
+const MAX_LINES = 5;
 
 /**
  * Decides which built-in command a keyed machine's rows need next. `DueTimers` proposes it before the other timers.
@@ -57,12 +59,15 @@ export class Upkeep {
   /** Logs the timers of an entry that have failed. One that lacks room still has its row. */
   applied(results: readonly UpdateResult[]): void {
     const { env, out, state: { rules, store } } = this.node;
+    let count = 0;
     for (const { update: { timer, value }, applied, result } of results) {
       if (timer === undefined || applied || result === undefined || store?.rows.get(timer) !== undefined) continue;
       if (timer === UPKEEP_TIMER) this.#retryAtMs = env.now() + RETRY_MS;
+      if (rules.hasBuiltIns && ++count > MAX_LINES) continue;
       const call = describeText(value ?? "", MAX_LOGGED);
       const fate = rules.hasBuiltIns ? "" : ", and was removed";
       out.put({ kind: "trouble", text: `the timer ${call} has failed${fate}: ${result}` });
     }
+    if (count > MAX_LINES) out.put({ kind: "trouble", text: `${count} timers have failed at once: see paxos status` });
   }
 }
