@@ -141,7 +141,11 @@ systemTest("a node without peers runs its suspects one by one, and answers them 
     if (hasDied) Deno.writeTextFileSync(path, marks.at(-1)!);
     await using node = await runNode({ machine, stateDir: directory.path });
     const calls = node.client.machine<typeof machine>();
-    const results = [1, 2].flatMap((index) => [calls.ask("look", index, { local: true }), calls.do("mark", index)]);
+    // With an open session, the commands arrive in the same turn as the queries.
+    await node.client.kv.put("key", "value");
+    const results = [1, 2].flatMap((
+      index,
+    ) => [node.client.get({ key: `["look",${index}]`, local: true }), calls.do("mark", index)]);
     assertEquals((await Promise.all(results)).map(({ outcome }) => outcome), ["value", "chosen", "value", "chosen"]);
     assertEquals(marks.some((text) => JSON.parse(text.split("\n")[0]!).trial !== null), hasDied);
   }
