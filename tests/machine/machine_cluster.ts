@@ -4,7 +4,7 @@ import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { NodeOptions } from "../../src/node/replica/ports.ts";
 import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import type { Update } from "../../src/node/state/entry.ts";
+import type { SessionTag, Update } from "../../src/node/state/entry.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { type ClusterOptions, VirtualCluster } from "../support/virtual_cluster.ts";
 
@@ -35,6 +35,8 @@ export class MachineCluster extends VirtualCluster {
   /** The node that has run the machine's code last. */
   running = "";
   #sessions = 0;
+  /** Sessions are reused until a restart, because every save of a virtual node encodes all of them. */
+  readonly #freeSessions: SessionTag[] = [];
 
   constructor(public Machine: new () => StateMachine, options: ClusterOptions = {}, more: Partial<NodeOptions> = {}) {
     super({ founded: false, nodeClass: FollowingNode, wallMs: () => START_MS, ...options });
@@ -48,6 +50,7 @@ export class MachineCluster extends VirtualCluster {
   }
 
   restart(names: readonly string[], more: Partial<NodeOptions> = {}): void {
+    this.#freeSessions.length = 0;
     for (const name of names) {
       const { Machine } = this;
       const timed: NodeOptions["runWithin"] = (limitMs, run) => {
@@ -69,16 +72,18 @@ export class MachineCluster extends VirtualCluster {
 
   /** Sends an update as a client does: again and again, to one node after the other, until it has an outcome. */
   submit(update: Omit<Update, "session">, first = 0): { outcome?: ProposedResult } {
-    const session = [this.nodes[0]!.instanceNumber, `m${++this.#sessions}`, 1] as const;
+    const session = this.#freeSessions.pop() ?? [this.nodes[0]!.instanceNumber, `m${++this.#sessions}`, 1] as const;
     const call: { outcome?: ProposedResult } = {};
-    const requestId: string = `+${session[1]}`;
+    const requestId: string = `+${session[1]}.${session[2]}`;
     const request = { operation: "propose", requestId, update: { ...update, session }, timeoutMs: 30_000 } as const;
     const attempt = (count: number) => {
       const answers = this.request(NAMES[(first + count) % 3]!, request);
       const check = (waitedMs: number) => {
         const outcome = answers.find((answer) => answer.result === "proposed" && answer.outcome !== "unknown");
-        if (outcome !== undefined) call.outcome = outcome as ProposedResult;
-        else if (waitedMs >= 100) attempt(count + 1);
+        if (outcome !== undefined) {
+          call.outcome = outcome as ProposedResult;
+          this.#freeSessions.push([session[0], session[1], session[2] + 1]);
+        } else if (waitedMs >= 100) attempt(count + 1);
         else this.schedule(5, () => check(waitedMs + 5));
       };
       check(0);
