@@ -3,6 +3,7 @@ import { collection, defineMachine } from "../../src/machine/machine.ts";
 import type { CallGuard } from "../../src/node/replica/commands/call_guard.ts";
 import { REFUSALS } from "../../src/node/state/refusals.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
+import { VirtualCluster } from "../support/virtual_cluster.ts";
 import { MachineCluster, NAMES } from "./machine_cluster.ts";
 
 const Notes = defineMachine({
@@ -82,4 +83,18 @@ Deno.test("one node's refusals do not apply to commands and timers that run on e
   cluster.command("add", "a");
   cluster.command("later", ["b"]);
   assertEquals(cluster.everywhere("keys"), ["a", "b"]);
+});
+
+Deno.test("a node without peers proposes nothing until a trial has ended", () => {
+  const { callGuard } = guardAgainst(/never/);
+  const cluster = new VirtualCluster({ nodes: ["A"], founded: false });
+  cluster.crash("A");
+  cluster.start("A", { createMachine: () => new Notes(), callGuard });
+  cluster.run(5000);
+  const { announce } = callGuard;
+  Object.assign(callGuard, { isOnTrial: true, announce: () => assert(false, "an entry was built") });
+  const answers = cluster.propose("A", '["add","a"]');
+  cluster.run(50);
+  Object.assign(callGuard, { isOnTrial: false, announce });
+  assert(cluster.runUntil(() => answers.length > 0, 20));
 });

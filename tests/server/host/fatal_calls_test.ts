@@ -141,8 +141,6 @@ systemTest("a node without peers runs its suspects one by one, and answers them 
     if (hasDied) Deno.writeTextFileSync(path, marks.at(-1)!);
     await using node = await runNode({ machine, stateDir: directory.path });
     const calls = node.client.machine<typeof machine>();
-    // With an open session, the commands arrive in the same turn as the queries.
-    await node.client.kv.put("key", "value");
     const results = [1, 2].flatMap((
       index,
     ) => [node.client.get({ key: `["look",${index}]`, local: true }), calls.do("mark", index)]);
