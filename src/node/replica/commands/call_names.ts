@@ -2,7 +2,7 @@ import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../peers/checksum.ts";
 
 export interface Call {
-  readonly kind: "command" | "timer" | "query";
+  readonly kind: "command" | "timer" | "query" | "migration";
   /** Its name and argument. */
   readonly text: string;
   /** The name of the HTTP token that has sent it. */

@@ -268,10 +268,11 @@ export class Execution {
       callGuard?.announce("migration", [call], limitMs);
       callGuard?.starts("migration", call);
       let output: Output = refusedOutput(REFUSALS.overlong("upgrade", limitMs));
-      this.timeLimit.run(limitMs, () => {
+      const tookMs = this.timeLimit.run(limitMs, () => {
         runner.revert(version);
         output = speculateUpgrade(state, { instanceNumber, now });
       });
+      this.scheduler.charge({ kind: "migration", text: call }, Math.min(tookMs, limitMs));
       runner.revert(version);
       if (this.room.refusalToSave(outputBytes(output)) !== null) {
         output = { refusal: "no majority has room for its writes, so free disk space first" };

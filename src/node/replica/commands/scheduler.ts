@@ -108,14 +108,12 @@ export class Scheduler {
     this.usage.add(id, call, tookMs);
     if (this.#slice.batch !== batch) this.#slice = { batch, usedMs: 0 };
     this.#slice.usedMs += tookMs;
-    if (this.#slice.usedMs < SLICE_MS && !options.callGuard?.isOnTrial) return;
+    // No call may follow a suspect in its turn of the host's event loop.
+    const isOnTrial = options.callGuard?.isOnTrial ?? false;
+    if (this.#slice.usedMs < SLICE_MS && !isOnTrial) return;
     this.busyUntilMs = env.now() + this.#slice.usedMs;
     if (this.#isHeavy(id)) this.#laneOf(call).yieldUntilMs = this.busyUntilMs + account.usedMs;
-    this.#holdsEntries ||= call.kind !== "query" && peers.length === 0;
-    this.#beginGap();
-  }
-
-  #beginGap(): void {
+    this.#holdsEntries ||= peers.length === 0 && (call.kind !== "query" || isOnTrial);
     // Entries can follow each other more closely than that, and must not keep postponing the queries.
     if (!this.#isInGap) this.node.out.setTimer(NEXT_SLICE, GAP_MS);
     this.#isInGap = true;
@@ -123,11 +121,6 @@ export class Scheduler {
 
   /** Whether the next entry must wait. A node without peers awaits no votes, and would decide a backlog in one step. */
   get holdsEntries(): boolean {
-    // No command starts during a trial, so such a node would decide empty entries for ever.
-    if (this.node.options.callGuard?.isOnTrial && this.node.peers.length === 0) {
-      this.#holdsEntries = true;
-      this.#beginGap();
-    }
     return this.#holdsEntries;
   }
 
@@ -136,7 +129,6 @@ export class Scheduler {
     const id = this.accountOf(query);
     const queue = this.#waiting.get(id);
     if (queue !== undefined) return void queue.push(run);
-    if (this.node.options.callGuard?.isOnTrial) this.#beginGap();
     if (!this.#isInGap && !this.yields(query)) return run();
     if (!this.#isInGap && this.#waiting.size === 0) this.node.out.setTimer(NEXT_SLICE, GAP_MS);
     this.#waiting.set(id, [run]);
