@@ -2,10 +2,10 @@
 // many beside plain puts. It runs in a network that has only loopback, which needs root on Linux.
 //
 //   deno task bench commands [--keys 1000000] [--rounds 3] [--seconds 2] [--only hot|many] [--etcd PATH]
-//     [--write | --profile]
+//     [--write | --profile | --against VERSION]
 //
 // `--write` puts the tables into the documents. `--profile` prints where the nodes spend their time, which slows them
-// down.
+// down. `--against` only compares the ten accounts with another version.
 import { parseArgs } from "node:util";
 import { fromFileUrl } from "../../src/system/platform/paths.ts";
 import { DEFAULT_QUOTA_BYTES } from "../../src/node/state/limits.ts";
@@ -18,9 +18,9 @@ import { CLIENTS, DataSet } from "./data_set.ts";
 import { EtcdCluster, etcdVersion } from "./etcd_cluster.ts";
 import { EtcdConnection } from "./etcd_connection.ts";
 import { Profile } from "./profile.ts";
-import { cpuMsOf } from "./systems.ts";
+import { cpuMsOf, type PaxosOptions } from "./systems.ts";
 import { formatTable, median, ratioCell, rounded, type Table, withBestInBold, writeTables } from "./table.ts";
-import { passV8FlagsToPrograms } from "./versions.ts";
+import { passV8FlagsToPrograms, printComparisons, serverOf } from "./versions.ts";
 
 const MODES = [{ name: "Default", flags: [] }, { name: "`--master`", flags: ["--master"] }];
 const BANK = { machine: fromFileUrl(new URL("../machine/examples/bank.ts", import.meta.url)) };
@@ -39,6 +39,7 @@ function parseOptions() {
         seconds: { type: "string", default: "2" },
         only: { type: "string" },
         etcd: { type: "string", default: "etcd" },
+        against: { type: "string" },
         write: { type: "boolean" },
         profile: { type: "boolean" },
       },
@@ -49,7 +50,9 @@ function parseOptions() {
       throw new Error(`--${name} takes a whole number from ${min} to ${max}`);
     };
     if (![undefined, "hot", "many"].includes(values.only)) throw new Error("--only takes hot or many");
-    if (values.write && values.profile) throw new Error("--write and --profile exclude each other");
+    if ([values.write, values.profile, values.against].filter(Boolean).length > 1) {
+      throw new Error("--write, --profile and --against exclude each other");
+    }
     const keys = number("keys", 1000, 1_800_000);
     const rounds = number("rounds", 1, 100);
     return { ...values, keys, rounds, roundMs: 1000 * number("seconds", 1, 3600) };
@@ -67,11 +70,16 @@ interface Workload {
 
 interface Result {
   readonly title: string;
+  readonly rates: number[];
   readonly rate: number;
   readonly cpuUs: number;
 }
 
-async function start(stack: AsyncDisposableStack, flags: string[], more: { machine?: string } = {}) {
+async function start(
+  stack: AsyncDisposableStack,
+  flags: string[],
+  more: Pick<PaxosOptions, "machine" | "program"> = {},
+) {
   const profiled = options.profile && { program: import.meta.resolve("./profiled_node.ts") };
   const system = stack.use(await paxosContestant(flags, { ...more, ...profiled }));
   await system.cluster.until("A", "the store has a quota", ({ usage }) => usage?.quota === DEFAULT_QUOTA_BYTES);
@@ -104,7 +112,7 @@ async function race(workloads: readonly Workload[]): Promise<Result[]> {
       cpuUs.push(1000 * (await cpuMsOf(pids) - cpuMs) / writes);
     }
   }
-  return all.map(({ title, rates, cpuUs }) => ({ title, rate: median(rates), cpuUs: median(cpuUs) }));
+  return all.map(({ title, rates, cpuUs }) => ({ title, rates, rate: median(rates), cpuUs: median(cpuUs) }));
 }
 
 async function hotAccounts(): Promise<Table> {
@@ -128,6 +136,24 @@ async function hotAccounts(): Promise<Table> {
     ["System", "Transfers per second", "Rate ÷ etcd's best", "CPU time per transfer, µs"],
     ...results.map(({ title, rate }, i) => [title, rates[i]!, ratioCell(rate, best), costs[i]!]),
   ];
+}
+
+async function compareWith(version: string): Promise<void> {
+  const comparisons = [];
+  for (const { name, flags } of MODES) {
+    await using stack = new AsyncDisposableStack();
+    const banks: PaxosBank[] = [];
+    for (const more of [BANK, { ...BANK, program: await serverOf(version, stack) }]) {
+      banks.push(new PaxosBank(await start(stack, flags, more), HOT_ACCOUNTS));
+    }
+    for (const bank of banks) await bank.open();
+    const [ours, theirs] = await race(
+      banks.map((bank) => ({ title: name, system: bank.system, run: (ms) => bank.run(ms) })),
+    );
+    for (const bank of banks) await bank.audit();
+    comparisons.push({ title: "Transfers per second", mode: name, ours: ours!.rates, theirs: theirs!.rates });
+  }
+  printComparisons(version, comparisons);
 }
 
 async function manyAccountsIn(flags: string[]): Promise<Result[]> {
@@ -170,5 +196,8 @@ function report(heading: string, table: Table): void {
 const options = parseOptions();
 await enterPrivateNetwork();
 if (options.profile) passV8FlagsToPrograms();
-if (options.only !== "many") report("### Ten hot accounts", await hotAccounts());
-if (options.only !== "hot") report("### A million accounts", await manyAccounts());
+if (options.against !== undefined) await compareWith(options.against);
+else {
+  if (options.only !== "many") report("### Ten hot accounts", await hotAccounts());
+  if (options.only !== "hot") report("### A million accounts", await manyAccounts());
+}
