@@ -12,7 +12,9 @@ const BUSY_MS = SLICE_MS + 5;
 const ROUNDS = 4;
 /** The drill waits only for timers that are due within this time. */
 const SOON_MS = 1000;
-const LIMIT_MS = 10_000;
+/** With a storm's tiny entries, a command may wait behind one of an evicted session until that times out. */
+const COMMAND_LIMIT_MS = 30_000;
+const TIMER_LIMIT_MS = 10_000;
 
 /** Makes commands and timers compete: every call takes so long that an entry has room for only one. */
 export function takeTurns(drill: Drill): void {
@@ -29,8 +31,8 @@ export function takeTurns(drill: Drill): void {
     }
   };
   for (let round = 0; round < ROUNDS; round++) {
-    if (!drill.until(driver.beginWrites(1), LIMIT_MS)) {
-      return drill.fail(TURNS_RULE, `a command got no answer for ${LIMIT_MS / 1000} s, beside the machine's timers`);
+    if (!drill.until(driver.beginWrites(1), COMMAND_LIMIT_MS)) {
+      return drill.fail(TURNS_RULE, `a command got no answer for ${COMMAND_LIMIT_MS / 1000} s, beside timers`);
     }
   }
   const keepWriting = driver.beginWrites(Infinity);
@@ -38,8 +40,10 @@ export function takeTurns(drill: Drill): void {
   const isExcused = () => hosts.some(({ node }) => node?.[PARTS].dueTimers.waiting.size);
   for (let round = 0; round < ROUNDS; round++) {
     const key = nextTimer(drill);
-    if (key !== undefined && !drill.until(() => keepWriting() || nextTimer(drill) !== key || isExcused(), LIMIT_MS)) {
-      return drill.fail(TURNS_RULE, `a due timer did not run for ${LIMIT_MS / 1000} s, while clients sent commands`);
+    if (
+      key !== undefined && !drill.until(() => keepWriting() || nextTimer(drill) !== key || isExcused(), TIMER_LIMIT_MS)
+    ) {
+      return drill.fail(TURNS_RULE, `a due timer did not run for ${TIMER_LIMIT_MS / 1000} s, beside commands`);
     }
   }
 }

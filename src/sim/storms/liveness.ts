@@ -63,7 +63,7 @@ export class LivenessPhase implements Scheduler {
   readonly #commands: CustomCommands;
   readonly #statusCheck: StatusCheck;
   #drill: Drill | null = null;
-  /** The event at which a write of the storm's workload was last acknowledged. */
+  /** The event at which a write of the storm's workload was last acknowledged, or a timer proposed. */
   #backlogEvent = 0;
 
   /** The world's scheduler must delegate to this one from now on. `observe` is called for each event. */
@@ -141,7 +141,8 @@ export class LivenessPhase implements Scheduler {
       for (const { node } of world.hosts.values()) {
         if (node?.copies.isWaiting) lastEvent = world.events + limitEvents;
       }
-      // Extend the event limit too while the nodes work off the hundreds of writes that a storm can leave queued.
+      // Extend the event limit too while the nodes work off the hundreds of writes that a storm can leave queued,
+      // or timers that may never end.
       lastEvent = Math.max(lastEvent, this.#backlogEvent + limitEvents);
       if (world.events > lastEvent) return `${limitEvents} events`;
       const next = this.#queue.nextMs;
@@ -175,7 +176,7 @@ export class LivenessPhase implements Scheduler {
     const { id, type } = datagram;
     this.#statusCheck.observe(datagram);
     this.#drill?.observe(datagram);
-    if (acknowledgesWorkload(datagram)) this.#backlogEvent = this.world.events;
+    if (acknowledgesWorkload(datagram) || proposesTimer(datagram)) this.#backlogEvent = this.world.events;
     const slowMs = this.#drill === null ? 0 : this.#drill.delayMs(datagram);
     if (slowMs === null) return this.#schedule({ kind: "drop", datagram: id }, 0);
     this.#schedule({ kind: "deliver", datagram: id }, slowMs + (type === "accept" ? ACCEPT_DELAY_MS : DELAY_MS));
@@ -368,6 +369,11 @@ export class LivenessPhase implements Scheduler {
 function acknowledgesWorkload({ to, content }: Datagram): boolean {
   return to === APPLICATION && content.kind === "responses" &&
     content.responses.some((response) => response.result === "proposed" && response.outcome === "chosen");
+}
+
+function proposesTimer({ content }: Datagram): boolean {
+  return content.kind === "peer" && content.message.type === "accept" &&
+    (content.message.value.updates ?? []).some(({ timer }) => timer !== undefined);
 }
 
 /** Whether the host has learned or accepted a protocol upgrade, after which the old release rejects its state file. */
