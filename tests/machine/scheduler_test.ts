@@ -1,7 +1,7 @@
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 import { assert, assertEquals, assertStringIncludes } from "../assert.ts";
-import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend, START_MS } from "./machine_cluster.ts";
 
 let runs = 0;
 
@@ -23,6 +23,7 @@ const Shop = defineMachine({
       timers.schedule(now, "convert", ms);
     },
     page: ({ counts }, ms: number) => (work(ms), counts.set("pages", (counts.get("pages") ?? 0) + 1)),
+    prepare: (_, ms: number, { now }, timers) => (work(ms), timers.schedule(now + 100, "order")),
     order: ({ counts }) => counts.set("orders", (counts.get("orders") ?? 0) + 1),
     note: ({ notes }, size: number, { id }) => notes.set(id, "x".repeat(size)),
     loop: () => spend(Infinity),
@@ -86,7 +87,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       const pages = countOf(cluster, "pages");
       for (const endMs = cluster.nowMs + 6 * ms; cluster.nowMs < endMs;) cluster.command("order");
       assert(countOf(cluster, "pages") >= pages + 2, "the commands starve the timer");
-      assertEquals(cluster.logged("lost"), []);
+      assertEquals(cluster.logged("is no longer master"), []);
     });
   }
 
@@ -122,7 +123,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertWithin(cluster, 1000, () => cluster.command("order"));
     assertWithin(cluster, 1000, () => ask(cluster, "B", ["count", "orders"], "a"));
     assertWithin(cluster, 1600, () => ask(cluster, "B", ["report", [300]], "b"));
-    assertEquals([runs < 450, cluster.logged("lost")], [true, []]);
+    assertEquals([runs < 450, cluster.logged("is no longer master")], [true, []]);
     const findings = () => cluster.node("B").health.status(null).refusals;
     assertEquals(findings()!.map(({ code, token }) => [code, token]), [["busy_machine", "a"]]);
     assertStringIncludes(findings()![0]!.text, "the query report of token a");
@@ -167,6 +168,61 @@ Deno.test("any number of timers of a suspended command delay no other", () => {
   cluster.command("plan", [1, 20_000, "order", null]);
   assert(cluster.runUntil(() => countOf(cluster, "orders") === 1, 20_200));
   assertEquals([...cluster.node("B")[PARTS].dueTimers.waiting], [["loop", "suspended"]]);
+});
+
+/** Returns a cluster in which timers for a command that it lacks fall due in half a second. */
+function withOrphans(count: number): MachineCluster {
+  const cluster = start();
+  const dueMs = cluster.nowMs + 10_000;
+  cluster.command("plan", [count, 10_000, "note", 1]);
+  const { note: _, ...commands } = Shop.definition.commands;
+  cluster.Machine = defineMachine({ ...Shop.definition, version: 2, previous: Shop, commands });
+  cluster.restart(NAMES);
+  cluster.run(dueMs - 500 - cluster.nowMs);
+  return cluster;
+}
+
+Deno.test("an idle cluster passes over many timers once, and then rests", () => {
+  const cluster = withOrphans(4500);
+  cluster.command("plan", [1, 600, "order", null]);
+  cluster.run(800);
+  assertEquals(countOf(cluster, "orders"), 1);
+  assert(cluster.logged("machine timer").length < 30);
+});
+
+Deno.test("a slow command's timer runs although later ones were passed over meanwhile", () => {
+  const cluster = withOrphans(1);
+  send(cluster, "A", ["prepare", 4000]);
+  for (let count = 0; count < 25; count++) {
+    cluster.run(200);
+    cluster.propose("B", "1", { key: "other" });
+  }
+  assertEquals(cluster.everywhere("count", "orders"), 1);
+});
+
+Deno.test("a timer that was passed over while the clocks were ahead does not run early", () => {
+  let aheadMs = 0;
+  const cluster = new InterruptingCluster(Shop, { wallMs: () => START_MS + aheadMs });
+  cluster.command("plan", [1, 120_000, "page", 0]);
+  for (const ms of [6001, 6002, 6003]) cluster.command("page", ms);
+  aheadMs = 3_600_000;
+  cluster.run(5000);
+  aheadMs = 0;
+  cluster.run(115_000 - cluster.nowMs);
+  assertEquals(countOf(cluster, "pages"), 0);
+  assert(cluster.runUntil(() => countOf(cluster, "pages") === 1, 15_000));
+});
+
+Deno.test("a slow timer starves no command that only another node has, with slow disks or links", () => {
+  for (const [latencyMs, saveMs] of [[1, 8], [20, 2], [60, 2]] as const) {
+    for (let seed = 1; seed <= 2; seed++) {
+      const cluster = new MachineCluster(Shop, { latencyMs, seed });
+      cluster.saveMs = saveMs;
+      cluster.command("plan", [1, 1, "convert", 900]);
+      cluster.run(3000);
+      assertWithin(cluster, 4000, (round) => send(cluster, NAMES[(round + 1) % 3]!, ["order"]));
+    }
+  }
 });
 
 Deno.test("a token's quick commands keep their order", () => {

@@ -254,7 +254,6 @@ export class Chain extends Parts {
     this.stateChecksums.clear();
     this[PARTS].execution.reservation.expire();
     this[PARTS].scheduler.decided();
-    this[PARTS].dueTimers.rewind();
     if (message.snapshot.clusterId !== clusterId) lifecycle.enterCluster(this);
     this.clients.skipped();
     lifecycle.resumeWaitingWork(this);

@@ -10,7 +10,6 @@ import { HOLDS } from "../pending_updates.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { type Obstacle, TimerQueue } from "./timer_queue.ts";
 import type { Upkeep } from "./upkeep.ts";
-import { mayAddOverdueTimers } from "../../state/keyed/built_ins.ts";
 
 export const TIMER_DUE = "machine timer";
 
@@ -34,8 +33,6 @@ export class DueTimers {
   readonly #queue: TimerQueue;
   /** The cluster time of the next timer. */
   #nextAt = Infinity;
-  /** The cluster time of the state at the last review. Timers that were scheduled since are later. */
-  #reviewedAt = 0;
   /** Until this cluster time, the timers are left to the peer that has run the last ones. */
   #leftUntil = 0;
   #loggedAtMs = -Infinity;
@@ -69,10 +66,8 @@ export class DueTimers {
 
   /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
   review(): void {
-    const { env, out, settings, state } = this.node;
+    const { env, out, settings } = this.node;
     const queue = this.#queue;
-    queue.rewindTo(this.#reviewedAt);
-    this.#reviewedAt = state.now;
     if (!this.#runsTimers) return void (this.#nextAt = Infinity);
     const now = this.time.forQuery;
     const [next] = this.#timers(now);
@@ -84,11 +79,6 @@ export class DueTimers {
     const retryMs = queue.retryAtMs - env.now();
     const wakeMs = Math.min(isTurn ? Infinity : waitMs, retryMs > 0 ? retryMs : Infinity);
     if (wakeMs < 2 * settings.syncIntervalMs) out.setTimer(TIMER_DUE, wakeMs + 1);
-  }
-
-  /** Call this after a snapshot, which may have timers for any time. */
-  rewind(): void {
-    this.#reviewedAt = -1;
   }
 
   #waitMs(): number {
@@ -129,8 +119,7 @@ export class DueTimers {
     const { env, name, out, paxos } = this.node;
     let hasTimers = false;
     for (const result of results) {
-      const { restores, timer, value } = result.update;
-      if (restores || (result.applied && mayAddOverdueTimers(result.update))) this.rewind();
+      const { timer, value } = result.update;
       if (timer === undefined) continue;
       hasTimers = true;
       if (!this.#queue.settle(result) || env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;

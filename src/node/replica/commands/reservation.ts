@@ -51,6 +51,8 @@ export class Reservation {
   #isLeaving = false;
   /** When the current reservation was chosen. */
   #sinceMs = Infinity;
+  /** How long this node's reserved call took. Its reservation may expire before that call is chosen. */
+  #ownMs = 0;
 
   constructor(private readonly node: Context, private readonly isCommand: (update: Update) => boolean) {}
 
@@ -74,6 +76,7 @@ export class Reservation {
   /** Records a call that this node has run. */
   ran(update: Update, tookMs: number): void {
     const name = nameHashOf(update);
+    if (this.#isOwn) this.#ownMs = tookMs;
     // Without a master, a peer proposes a timer as soon as this node is silent.
     const isSlow = tookMs >= QUICK_MS ||
       (tookMs >= SLOW_MS && update.timer !== undefined && this.node.leaseStatus().mode !== "master");
@@ -93,7 +96,8 @@ export class Reservation {
     if (reservedBy === undefined && !outputs?.some((output) => output !== null)) return;
     this.end();
     this.#isOwn = reservedBy === name;
-    const tookMs = env.now() - this.#sinceMs;
+    const tookMs = Math.max(env.now() - this.#sinceMs, this.#ownMs);
+    this.#ownMs = 0;
     this.#sinceMs = reservedBy === undefined ? Infinity : env.now();
     if (reservedBy === undefined) return this.#pauseAfter(updates!.at(-1)!, tookMs);
     if (this.#isOwn) return out.setTimer(RESERVATION_ENDS, START_TIMEOUT_MS + 4 * this.node.resendMs);

@@ -1,9 +1,10 @@
 // Finds the due timers that can run. Those that cannot are set aside by command, and a cursor moves past them, so their
 // number does not affect the others. All of this is a cache of the rows: a restarted node finds it out again.
 import type { Update } from "../../state/entry.ts";
-import { TIME_DIGITS, TIMER_PREFIX, timersIn, timerUpdate } from "../../state/keyed/timer_rows.ts";
+import { timeOf, TIMER_PREFIX, timersIn, timerUpdate } from "../../state/keyed/timer_rows.ts";
 import { tryParse } from "../../state/json.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
+import type { Row } from "../../state/store/steps.ts";
 import type { NodeView } from "../node_view.ts";
 import type { TimeLimit } from "./time_limit.ts";
 
@@ -51,13 +52,17 @@ export class TimerQueue {
    * other entry.
    */
   *due(now: number): Generator<Update, void> {
+    const { contents } = this.node.state.store!;
+    // A transfer replaces the contents.
+    if (contents.onTimerAdded !== this.#rewindFor) this.#cursor = TIMER_PREFIX;
+    contents.onTimerAdded = this.#rewindFor;
     this.#prune();
-    if (!this.#hasJustFailed) yield* this.#withoutRoom();
+    if (!this.#hasJustFailed) yield* this.#withoutRoom(now);
     for (const [name, { untried }] of this.#aside) {
-      if (this.#obstacleOf(name) === null) yield* this.#read(name, untried);
+      if (this.#obstacleOf(name) === null) yield* this.#read(name, untried, now);
     }
     yield* this.#search(now);
-    if (this.#hasJustFailed) yield* this.#withoutRoom();
+    if (this.#hasJustFailed) yield* this.#withoutRoom(now);
   }
 
   *#search(now: number): Generator<Update, void> {
@@ -83,21 +88,22 @@ export class TimerQueue {
     this.searchAt = Infinity;
   }
 
-  *#withoutRoom(): Generator<Update, void> {
+  *#withoutRoom(now: number): Generator<Update, void> {
     for (const [name, { untried, failed }] of this.#aside) {
       if (this.#obstacleOf(name) !== "no_room") continue;
       if (this.node.env.now() >= this.retryAtMs) yield* this.#read(name, failed);
-      yield* this.#read(name, untried);
+      yield* this.#read(name, untried, now);
     }
   }
 
-  *#read(name: string, keys: Set<string>): Generator<Update, void> {
+  *#read(name: string, keys: Set<string>, now = Infinity): Generator<Update, void> {
     for (const key of keys) {
       const row = this.node.state.store?.rows.get(key);
       const update = row && timerUpdate(key, row[1]);
       // A retry may have given the timer another command.
       if (update === undefined || commandOf(update) !== name) keys.delete(key);
-      else yield update;
+      // It was set aside by this node's estimate of the time, which can go back.
+      else if (timeOf(key.slice(TIMER_PREFIX.length)) <= now) yield update;
     }
   }
 
@@ -119,12 +125,12 @@ export class TimerQueue {
     return this.#aside.get(name)!;
   }
 
-  /** Makes the next search see the timers that may have been added for a time after `time`. */
-  rewindTo(time: number): void {
-    if (this.#cursor === TIMER_PREFIX) return;
-    const key = TIMER_PREFIX + String(time + 1).padStart(TIME_DIGITS, "0");
-    if (key < this.#cursor) this.#cursor = key;
-  }
+  /** A slow command, a retry or a restore can add a timer behind the cursor. */
+  readonly #rewindFor = ([key, value]: Row): void => {
+    if (key > this.#cursor || key === TIMER_PREFIX) return;
+    const aside = this.#aside.get(commandOf({ value }));
+    if (!aside?.untried.has(key) && !aside?.failed.has(key)) this.#cursor = key.slice(0, -1);
+  };
 
   /** Records the result of a timer. Returns whether it has found no room. */
   settle({ update, applied }: UpdateResult): boolean {
@@ -149,6 +155,6 @@ export class TimerQueue {
 }
 
 /** Parses only the name, because the argument may be long. */
-function commandOf({ value }: Update): string {
+function commandOf({ value }: Pick<Update, "value">): string {
   return String(tryParse(QUOTED_NAME.exec(value!)?.[1] ?? '""'));
 }

@@ -3,7 +3,7 @@
 import type { Update } from "../entry.ts";
 import { tryParse } from "../json.ts";
 import { dropFailures } from "./failed_timers.ts";
-import { isCommand, type Keys, type Periods, type Program } from "./program.ts";
+import type { Keys, Periods, Program } from "./program.ts";
 import { setRecurrences } from "./recurrences.ts";
 import { cancelTimers, listTimers, retryTimers } from "./timer_calls.ts";
 import { UPKEEP_TIMER } from "./timer_rows.ts";
@@ -22,12 +22,6 @@ export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", Reado
 function parse(text: string | null): readonly [name?: string, argument?: unknown] {
   const call = text !== null && /^\s*\[\s*"\./.test(text) ? tryParse(text) as [string] | null : null;
   return call !== null && call.length <= 2 ? call : [];
-}
-
-/** The machine's own commands can schedule timers only for the future. */
-export function mayAddOverdueTimers(update: Update): boolean {
-  const [name] = isCommand(update) ? parse(update.value) : [];
-  return name === ".timers.retry" || name === ".recurring";
 }
 
 /** Returns a function that runs the call and returns JSON; `null` if the text is no built-in call of this kind. */

@@ -19,7 +19,7 @@ import type { Row } from "./steps.ts";
 import { InsertionOrderTable, SortedTable, type Table } from "./table.ts";
 import { attributesOf, rowBytes, rowHash } from "./row.ts";
 import { invariant } from "../../../paxos/chain/invariant.ts";
-import { FAILED_PREFIX } from "../keyed/timer_rows.ts";
+import { FAILED_PREFIX, TIMER_PREFIX } from "../keyed/timer_rows.ts";
 
 /**
  * The keys and leases of the built-in store, with their indexes and recent changes.
@@ -42,6 +42,8 @@ export class Contents {
   longestValue = 0;
   /** @internal The number and size of the rows under `FAILED_PREFIX`. */
   readonly failedTimers: { count: number; bytes: number } = { count: 0, bytes: 0 };
+  /** @internal Called for each timer that is added, also by a rollback. */
+  onTimerAdded: ((row: Row) => void) | null = null;
   /**
    * Called for each key and lease that is added or removed, with its size, which is negative for a removal.
    *
@@ -92,6 +94,7 @@ export class Contents {
     const bytes = rowBytes(row);
     this.observer?.(row, sign * bytes);
     this.longestValue = Math.max(this.longestValue, row[1].length);
+    if (this.onTimerAdded !== null && sign > 0 && key.startsWith(TIMER_PREFIX)) this.onTimerAdded(row);
     if (key.startsWith(FAILED_PREFIX)) {
       this.failedTimers.count += sign;
       this.failedTimers.bytes += sign * bytes;
