@@ -244,6 +244,12 @@ systemTest("a fresh machine's recurrence blocks no restore, and the commands pag
     [`_machine/.timers/${id}`]: '["tick"]',
     ...Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`_machine/.timers_failed/${index}`, failure])),
   }, { backup_machine: "log" });
+  const row = () => servers.running.get("A")!.node.state.store!.rows.get(timers()[0]!);
+  const before = row();
+  await run(0, ["quota", "100kB"]);
+  await restore(1, backup);
+  await run(0, ["quota", "10MB"]);
+  assertEquals(row(), before, "a refused restore has touched the recurrence");
   for (const flags of [["--dry-run"], [], []]) await restore(0, backup, ...flags);
   await servers.until("only the restored timer is left", () => timers().join() === `_machine/.timers/${id}`);
   assertStringIncludes(await run(0, ["status"]), "30 timers have failed");

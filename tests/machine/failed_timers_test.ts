@@ -47,7 +47,11 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       const id = plan(cluster, 3, 10, "send");
       plan(cluster, 1, 3_600_000, "send");
       const [{ state, call, error }] = cluster.everywhere(".timers", { id }).timers;
-      assertEquals([state, call, error], ["failed", ["send", "secret"], "secret error"]);
+      assertEquals([state, call, error], [
+        "failed",
+        ["send", "secret"],
+        everyNode ? "see the log of a node" : "secret error",
+      ]);
       cluster.command("repair");
       cluster.restart(NAMES);
       assertEquals(findingsOf(cluster).map(({ text }) => text), ["3 timers have failed, first in send"]);

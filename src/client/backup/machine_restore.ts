@@ -10,7 +10,7 @@ import { valueBytes } from "../../node/state/sizes.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, machineOf } from "./machine_header.ts";
-import { orThrow, pairedWith, ReadError } from "./store_contents.ts";
+import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
 import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
 
 const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
@@ -21,6 +21,8 @@ export class MachineRestore implements AsyncDisposable {
   isPartial = false;
   /** Whether this restore may have closed the machine, and has not opened it. */
   isClosed = false;
+  /** The stored rows of recurrences that the source lacks. Beside its own, they would cause a second run. */
+  staleRecurrences: StoredItem[] = [];
   #header = "";
   #stored: string | null = null;
   readonly #id = crypto.randomUUID().slice(0, 8);
@@ -57,13 +59,7 @@ export class MachineRestore implements AsyncDisposable {
     if (sent.outcome !== "chosen") {
       throw new ReadError({ outcome: this.isClosed ? "unknown" : "refused", cause: "refused", reason: sent.reason });
     }
-    // Beside the source's recurrences, the stored ones would cause a second run. Nodes schedule what is missing once
-    // the machine is open.
-    for (const recurrence of added ? await this.#refuseMerge(added) : []) {
-      const deleted = await this.#send([{ op: "delete", key: recurrence }], this.#stored!);
-      if (deleted.outcome === "chosen") continue;
-      throw new ReadError({ outcome: "unknown", reason: deleted.reason });
-    }
+    if (added) await this.#refuseMerge(added);
   }
 
   async txn(steps: readonly KvStep[]): Promise<KvWriteOutcome> {
@@ -85,15 +81,14 @@ export class MachineRestore implements AsyncDisposable {
 
   /**
    * Throws unless the machine's stored items are absent, equal to these, or the part of them that an unfinished restore
-   * has written. Returns the stored keys of recurrences that differ from the source, each timer before the row that
-   * names it.
+   * has written.
    */
-  async #refuseMerge(source: Items): Promise<string[]> {
-    const recurrences: string[] = [];
+  async #refuseMerge(source: Items): Promise<void> {
+    this.staleRecurrences = [];
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
-      if (isRecurrenceKey(old.key) && old.value !== item?.value) recurrences.unshift(old.key);
+      if (isRecurrenceKey(old.key) && item === undefined) this.staleRecurrences.push(old);
       if (isBookkeeping(old.key)) continue;
       if (old.key !== key && old.value !== item?.value) throw refusal;
       stored++;
@@ -101,7 +96,6 @@ export class MachineRestore implements AsyncDisposable {
     const missing = Iterator.from(source.items()).filter((item) => item.key.startsWith(key) && !isBookkeeping(item.key))
       .drop(stored);
     if (stored > 1 && !this.isPartial && missing.some(() => true)) throw refusal;
-    return recurrences;
   }
 
   /**

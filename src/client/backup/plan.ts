@@ -150,6 +150,11 @@ export async function planWrites(
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
     plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
   }
+  for (const old of restore?.staleRecurrences ?? []) {
+    if (deletePrefix !== undefined && old.key.startsWith(deletePrefix)) continue;
+    plan.add(["delete", { key: old.key, value: "" }, old.revision], old.value);
+    bytes -= sizeOf(old);
+  }
   if (deletePrefix !== undefined && !first.hasTransactions) {
     plan.problem =
       "--delete needs protocol version 3 to tell elections from data: start all members, and give running elections one ttl to notice";

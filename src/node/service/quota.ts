@@ -67,7 +67,8 @@ export function quotaTroubles(node: ChainView): Diagnostic[] {
 export function adviceForFullStore({ state: { store, quota, runner } }: ChainView, code?: string): string | null {
   if (store === null) return null;
   if (code === "leases_full") return "revoke unused leases, which `paxos lease list` shows, or let keys share one";
-  const free = runner.program === null ? "delete keys" : "delete keys, run commands that delete items";
+  const failures = store.contents.failedTimers.count > 0 ? "cancel the failed timers, " : "";
+  const free = runner.program === null ? "delete keys" : `${failures}delete keys, run commands that delete items`;
   if (code === "too_many_keys") return `${free}, or combine small values`;
   const advice = quota === undefined ? "see why the limit is low" : "raise the quota";
   return `${free}, or ${advice} with \`paxos quota${quota === undefined ? "" : " SIZE"}\``;

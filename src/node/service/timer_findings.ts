@@ -2,6 +2,7 @@
 // names of commands, but neither arguments nor errors.
 import type { ShortageCode } from "../protocol/diagnostic.ts";
 import type { TimerReport } from "../protocol/responses.ts";
+import { droppedIn } from "../state/keyed/failed_timers.ts";
 import { timerOf } from "../state/keyed/timer_calls.ts";
 import { DROPPED_KEY, FAILED_PREFIX } from "../state/keyed/timer_rows.ts";
 import type { ChainState } from "../state/chain_state.ts";
@@ -32,7 +33,7 @@ export function timerReport(state: ChainState, waiting: ReadonlyMap<string, stri
   const unscheduled = rules.hasBuiltIns ? [] : program.recurring ?? [];
   return {
     failed: store.contents.failedTimers.count,
-    dropped: Number(store.rows.get(DROPPED_KEY)?.[1]) || 0,
+    dropped: droppedIn(store.rows.get(DROPPED_KEY)?.[1]),
     names: [...new Set(oldest.map((row) => shortened(timerOf(row, now).call[0])))].slice(0, MAX_NAMES),
     waiting: [...waiting, ...unscheduled.map(([name]) => [name, "protocol"] as const)]
       .slice(0, MAX_NAMES).map(([name, reason]) => ({ name: shortened(name), reason })),

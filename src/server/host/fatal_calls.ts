@@ -10,6 +10,7 @@ import type { CallGuard, CallKind } from "../../node/replica/commands/call_guard
 import { nameHashOf, nameOf } from "../../node/replica/commands/call_names.ts";
 import { fnv1a } from "../../node/replica/peers/checksum.ts";
 import { type Refusal, REFUSALS } from "../../node/state/refusals.ts";
+import { anything, flag, listOf, openRecord, orNull, record, text } from "../../node/wire/shapes.ts";
 import { CallMarker } from "../../system/storage/call_marker.ts";
 import { sourceHash } from "./source_hash.ts";
 import type { Watchdog } from "./watchdog.ts";
@@ -22,9 +23,18 @@ const REMEMBERED_MS = 86_400_000;
 const MAX_SUSPECTS = 4096;
 const SALTS = { command: 0, query: 1, migration: 2 };
 
-type Trial = Readonly<{ id: number; nameId: number; name: string }>;
+/** `isShared` is set once the call has returned, if the promises of earlier calls are still to run. */
+type Trial = Readonly<{ id: number; nameId: number; name: string; isShared?: boolean }>;
 type Death = Trial & { readonly atMs: number };
 type History = Readonly<{ source: number; suspects: number[]; deaths: Death[]; trial: Trial | null }>;
+
+const TRIAL = { id: anything, nameId: anything, name: text() };
+const HISTORY = openRecord({
+  source: anything,
+  suspects: listOf(anything),
+  deaths: listOf(record({ ...TRIAL, atMs: anything }, { isShared: flag })),
+  trial: orNull(record(TRIAL, { isShared: flag })),
+});
 
 export class FatalCalls implements CallGuard {
   readonly #marker: CallMarker<History>;
@@ -35,6 +45,8 @@ export class FatalCalls implements CallGuard {
   /** The failed trials, oldest first. */
   #deaths: Death[] = [];
   #trial: Trial | null = null;
+  /** How many calls have started since promises last ran. It is counted only while there are suspects. */
+  #started = 0;
   /** The refusals, by the ID of a call or by a name. */
   readonly #bans = new Map<number | string, Readonly<{ subject: string; untilMs: number }>>();
   #nextTurn: ReturnType<typeof setImmediate> | undefined;
@@ -45,7 +57,8 @@ export class FatalCalls implements CallGuard {
 
   /** Takes over from the last process, so the state must be locked. The machine's code is loaded from `sourcePath`. */
   open(sourcePath: string, watchdog: Watchdog | null): void {
-    const [last, running = []] = this.#marker.read() ?? [];
+    const [header, running = []] = this.#marker.read() ?? [];
+    const last = HISTORY(header) === null ? header : undefined;
     this.#watchdog = watchdog;
     this.#suspects = new Set([...last?.suspects ?? [], ...new Set(running)].slice(-MAX_SUSPECTS));
     if (this.#suspects.size > 0) this.#source = sourceHash(sourcePath);
@@ -54,8 +67,12 @@ export class FatalCalls implements CallGuard {
       this.#deaths = last.deaths.filter(({ atMs }) => this.wallMs() - atMs < REMEMBERED_MS);
       if (last.trial !== null) this.#deaths.push({ ...last.trial, atMs: this.wallMs() });
     }
-    for (const { id, name, atMs } of this.#deaths) {
-      const ids = this.#deaths.filter((death) => death.name === name).map((death) => death.id);
+    // The first shared trial of a name proves nothing. Its neighbours are suspects now, so a guilty one is tried first.
+    const counted = this.#deaths.filter((death, _, all) =>
+      !death.isShared || death !== all.find(({ name }) => name === death.name)
+    );
+    for (const { id, name, atMs } of counted) {
+      const ids = counted.filter((death) => death.name === name).map((death) => death.id);
       const failures = ids.filter((other) => other === id).length;
       this.#bans.set(id, { subject: `a call of ${name}`, untilMs: atMs + periodMs(REFUSED_MINUTES, failures) });
       this.#bans.set(name, { subject: name, untilMs: atMs + periodMs(SUSPENDED_MINUTES, new Set(ids).size) });
@@ -73,10 +90,19 @@ export class FatalCalls implements CallGuard {
 
   starts(kind: CallKind, call: string): void {
     if (this.#suspects.size === 0) return;
+    if (this.#started++ === 0) queueMicrotask(() => this.#beforePromises());
     const id = idOf(kind, call);
     const nameId = nameIdOf(kind, call);
     if (!this.#suspects.has(id) && !this.#suspects.has(nameId)) return;
     this.#trial = { id, nameId, name: titleOf(kind, call) };
+    this.#writeHistory();
+  }
+
+  #beforePromises(): void {
+    const isShared = this.#started > 1;
+    this.#started = 0;
+    if (!isShared || this.#trial === null) return;
+    this.#trial = { ...this.#trial, isShared };
     this.#writeHistory();
   }
 

@@ -43,6 +43,16 @@ class Host {
 
   dieIn(...calls: string[]): void {
     this.#run(calls);
+    this.#die();
+  }
+
+  async dieInPromisesOf(...calls: string[]): Promise<void> {
+    this.#run(calls);
+    await null;
+    this.#die();
+  }
+
+  #die(): void {
     const left = Deno.readTextFileSync(`${this.#directory.path}/A.calls`);
     this.guard.close();
     this.write("A.calls", left);
@@ -146,5 +156,28 @@ systemTest("a node without peers runs its suspects one by one, and answers them 
     ) => [node.client.get({ key: `["look",${index}]`, local: true }), calls.do("mark", index)]);
     assertEquals((await Promise.all(results)).map(({ outcome }) => outcome), ["value", "chosen", "value", "chosen"]);
     assertEquals(marks.some((text) => JSON.parse(text.split("\n")[0]!).trial !== null), hasDied);
+  }
+});
+
+systemTest("a suspect is not blamed for the promises of a call before it, unless that keeps happening", async () => {
+  using host = new Host();
+  host.dieIn(BAD);
+  await host.dieInPromisesOf("other", GOOD);
+  assert(!host.refuses(GOOD));
+  await host.survive("other");
+  await host.dieInPromisesOf("other", GOOD);
+  assert(host.refuses(GOOD));
+});
+
+systemTest("a marker that is JSON of another shape is ignored", () => {
+  using host = new Host();
+  for (const header of ['{"suspects":5}', "null", '{"source":1,"suspects":[],"deaths":[null],"trial":null}']) {
+    host.guard.close();
+    host.write("A.calls", `${header}\n 1\n`);
+    host.start();
+    host.dieIn(BAD);
+    assert(!host.refuses(BAD));
+    host.dieIn(BAD);
+    assert(host.refuses(BAD));
   }
 });

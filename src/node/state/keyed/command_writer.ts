@@ -73,7 +73,8 @@ export class CommandWriter extends DirectWriter {
     if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
     const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
     if (timer !== undefined && timer !== UPKEEP_TIMER && !lacksRoom) {
-      this.#failTimer(timer, outcome.result ?? "", place, revision);
+      // If each node has run the command, their errors may differ, as in a path or a runtime's wording.
+      this.#failTimer(timer, given === undefined ? "see the log of a node" : outcome.result ?? "", place, revision);
     }
     return outcome;
   }

@@ -7,7 +7,7 @@ import { rowBytes } from "../store/row.ts";
 import type { Item, Keys } from "./program.ts";
 import { DROPPED_KEY, FAILED_PREFIX, pageOf, TIMER_PREFIX } from "./timer_rows.ts";
 
-/** Even a full store keeps this much, so that the latest errors can be read. */
+/** This much is never dropped for a full store, so that the latest errors can be read. */
 const MIN_KEPT_BYTES = 2_000;
 
 /** Returns the row that replaces the row of a timer. */
@@ -16,9 +16,14 @@ export function failedRow([key, call]: Item, now: number, error: string): Write 
   return [FAILED_PREFIX + key.slice(TIMER_PREFIX.length), value];
 }
 
+/** Reads the value of `DROPPED_KEY`. A restore can write any text there. */
+export function droppedIn(value: string | null | undefined): number {
+  return /^\d{1,15}$/.test(value ?? "") ? Number(value) : 0;
+}
+
 /** Returns the write that adds to the number of dropped rows. */
 export function countDropped(keys: Keys, count: number): Write {
-  return [DROPPED_KEY, String((Number(keys.get(DROPPED_KEY)) || 0) + count)];
+  return [DROPPED_KEY, String(droppedIn(keys.get(DROPPED_KEY)) + count)];
 }
 
 /** Failed timers may take a tenth of a limit, and half of what the other keys leave of it. */
