@@ -2,7 +2,8 @@
 import { collection, defineMachine } from "../../machine/machine.ts";
 import { FollowingNode, type NodeOptions } from "../../mod.ts";
 import { Execution } from "../../node/replica/commands/execution.ts";
-import { type Call, Scheduler } from "../../node/replica/commands/scheduler.ts";
+import type { Call } from "../../node/replica/commands/call_names.ts";
+import { Scheduler } from "../../node/replica/commands/scheduler.ts";
 import { SLOW_MS } from "../../node/replica/commands/time_limit.ts";
 import { TURNS_RULE } from "../drills/turns.ts";
 import type { Subject } from "../storms/subject.ts";

@@ -2,7 +2,8 @@
 import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
 import { defineMachine, type StateMachine } from "../../../src/machine/machine.ts";
 import { MasterNode } from "../../../src/mod.ts";
-import { type Call, Scheduler } from "../../../src/node/replica/commands/scheduler.ts";
+import type { Call } from "../../../src/node/replica/commands/call_names.ts";
+import { Scheduler } from "../../../src/node/replica/commands/scheduler.ts";
 import { SLOW_MS } from "../../../src/node/replica/commands/time_limit.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
 import { Storm } from "../../../src/sim/storms/storm.ts";
@@ -29,7 +30,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 }
 
-longTest("the drill catches a scheduler that always runs timers first", () => {
+longTest("the drill catches a scheduler that always runs timers first (A8)", () => {
   class RunsTimersFirst extends Scheduler {
     /** Any earlier, the starvation would fail the storm before its drill. */
     #isInDrill = false;
