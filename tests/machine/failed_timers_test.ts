@@ -54,7 +54,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       ]);
       cluster.command("repair");
       cluster.restart(NAMES);
-      assertEquals(findingsOf(cluster).map(({ text }) => text), ["3 timers have failed, first in send"]);
+      assertEquals(findingsOf(cluster).map(({ text }) => text), ["3 timers have failed, including calls of send"]);
       assert(!JSON.stringify(statusOf(cluster)).includes("secret"));
       assertEquals([pages(cluster, ".timers.retry", { id }), cluster.everywhere("sent")], [[1], 1]);
       assertEquals([pages(cluster, ".timers.retry", { name: "send" }), cluster.everywhere("sent")], [[2], 3]);

@@ -28,7 +28,7 @@ const MAX_KEYED_BYTES = 50_000;
 /** Stands for the move to the next version in a list of commands. */
 export const UPGRADE = "upgrade";
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
-const TIMER_RULE = "A timer has no client to refuse, so nodes log it as failed: return instead, or cancel the timer";
+const TIMER_RULE = "A timer has no client to refuse, so it stays for an operator: return instead, or cancel the timer";
 export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
 /** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
 export const PAUSES: ReadonlyMap<string, number> = new Map<string, number>(

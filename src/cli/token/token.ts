@@ -13,6 +13,7 @@ import { group } from "../shared/group.ts";
 import { asTyped } from "../shared/self.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { editTokens } from "./edit.ts";
+import { ALL_TIMERS } from "../../node/state/keyed/timer_rows.ts";
 import { hashOf, NAME_ADVICE, parseTokens, readTokensText, TOKEN_NAME, type TokenEntry } from "./token_file.ts";
 import { applicationWriter } from "./application_files.ts";
 
@@ -187,7 +188,7 @@ function rightsOf(given: Given<typeof WITH_RIGHTS>, terminal: Terminal): Omit<To
         terminal.note(`the * in ${describePrefix(prefix)} is not a wildcard: it matches only itself`);
       } else if (prefix.includes(",")) {
         terminal.note(`${describePrefix(prefix)} is one prefix; for several, repeat --${right}`);
-      } else if (/[\p{L}\p{N}]$/u.test(prefix)) {
+      } else if (/[\p{L}\p{N}]$/u.test(prefix) && prefix !== ALL_TIMERS) {
         terminal.note(
           `${describePrefix(prefix)} also covers ${describePrefix(`${prefix}2/`)}; for one folder, use ${
             describePrefix(`${prefix}/`)

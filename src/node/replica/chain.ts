@@ -168,7 +168,7 @@ export class Chain extends Parts {
     const reason = reasonToDrop(this, from, message);
     if (reason !== null) return this.out.drop(`${message.type}: ${reason.text}`, reason.isRoutine);
     if ("proposalId" in message) {
-      this[PARTS].scheduler.sawProposal();
+      this[PARTS].scheduler.expectMessages();
       if (message.type === "promise" || message.type === "accepted") this.rollbackDetector.heardVote(from, message);
       return super.receive(from, message);
     }

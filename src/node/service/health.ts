@@ -85,6 +85,7 @@ export class Health {
   ask(asker: Asker, reach: boolean): void {
     if (this.#pending.has(asker.requestId)) return;
     if (!reach || this.#pending.size >= MAX_PENDING) return respond(this.node, asker, this.status(null));
+    partsOf(this.node).scheduler.expectMessages(REACH_MS);
     this.#beginPoll(asker);
     this.review();
   }

@@ -59,7 +59,8 @@ export function timerFindings({ failed, dropped, names, waiting }: TimerReport):
   const total = failed + dropped;
   if (total === 0) return findings;
   const text = `${total} ${total === 1 ? "timer has" : "timers have"} failed` +
-    (failed > 0 ? `, first in ${names.join(", ")}` : "") + (dropped > 0 ? ` (${dropped} dropped to save room)` : "");
+    (failed > 0 ? `, including calls of ${names.join(", ")}` : "") +
+    (dropped > 0 ? ` (${dropped} dropped to save room)` : "");
   const next = `list them with \`paxos get --key '[".timers",{"state":"failed"}]'\`, ` +
     "then propose .timers.retry or .timers.cancel with the same argument";
   return [...findings, { code: "failed_timers", level: "notice", text, next }];

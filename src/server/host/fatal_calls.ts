@@ -113,7 +113,9 @@ export class FatalCalls implements CallGuard {
   refusalOf(kind: CallKind, call: string): Refusal | null {
     if (this.#bans.size === 0) return null;
     const subject = this.#banned(idOf(kind, call)) ?? this.#banned(titleOf(kind, call));
-    return subject ? { code: "fatal", text: `${subject} is refused, because ${REFUSALS.fatal().text}` } : null;
+    return subject
+      ? { code: "fatal", text: `${subject} is refused, because ${REFUSALS.fatal().text}, an exit, or endless promises` }
+      : null;
   }
 
   isSuspended(kind: CallKind, call: string): boolean {

@@ -46,6 +46,11 @@ export function refusalsOf(node: Node): RecentRefusals {
   return node[PARTS]?.refusals ?? new RecentRefusals(() => node.env.now());
 }
 
+/** Returns how long the node has run the calls of its state machine. */
+export function callMsOf(node: Node): number {
+  return node[PARTS]?.scheduler.usage.totalMs ?? 0;
+}
+
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */
 export function isIntact(state: NodeView["state"]): boolean {
   return state[STEP] === undefined;

@@ -23,6 +23,8 @@ export const NEXT_SLICE = "next slice";
 export const SLICE_MS = 20;
 /** The pause between slices. It lets the host deliver what has arrived meanwhile. */
 const GAP_MS = 1;
+/** A heavy query that is alone pauses for this share of its time, in which other work can show up. */
+const IDLE_SHARE = 1 / 20;
 /** How often yielding queries check whether the other work has ended. */
 const RECHECK_MS = 5;
 /**
@@ -60,7 +62,7 @@ export class Scheduler {
   /** Set from a full slice until the host has had its turn. */
   #isInGap = false;
   #holdsEntries = false;
-  #proposalSeenAtMs = -Infinity;
+  #expectsUntilMs = -Infinity;
 
   constructor(private readonly node: Context) {
     this.usage = new TimeUsage(node);
@@ -113,6 +115,7 @@ export class Scheduler {
     if (this.#slice.usedMs < SLICE_MS && !isOnTrial) return;
     this.busyUntilMs = env.now() + this.#slice.usedMs;
     if (this.#isHeavy(id)) this.#laneOf(call).yieldUntilMs = this.busyUntilMs + account.usedMs;
+    if (call.kind === "query") this.expectMessages((1 + IDLE_SHARE) * this.#slice.usedMs);
     this.#holdsEntries ||= peers.length === 0 && (call.kind !== "query" || isOnTrial);
     // Entries can follow each other more closely than that, and must not keep postponing the queries.
     if (!this.#isInGap) this.node.out.setTimer(NEXT_SLICE, GAP_MS);
@@ -145,7 +148,7 @@ export class Scheduler {
     if (this.#waiting.size === 0) return;
     // Requests that arrived during the slice may still be on their way through the host, so one gap proves no idleness.
     const skipsHeavy = this.#isYielding(this.#lanes.queries) &&
-      (endsGap || this.#isDeciding || [...this.#waiting.keys()].some((id) => !this.#isHeavy(id)));
+      (endsGap || this.#hasOtherWork || [...this.#waiting.keys()].some((id) => !this.#isHeavy(id)));
     for (const [id, queue] of this.#waiting) {
       if (skipsHeavy && this.#isHeavy(id)) continue;
       while (queue.length > 0 && !this.#isInGap) queue.shift()!();
@@ -156,9 +159,12 @@ export class Scheduler {
     if (this.#waiting.size > 0) this.node.out.setTimer(NEXT_SLICE, endsGap ? GAP_MS : RECHECK_MS);
   }
 
-  /** Call this for each message of a Paxos round. Its next one would otherwise wait for a whole call. */
-  sawProposal(): void {
-    if (this.#turns > 0) this.#proposalSeenAtMs = this.node.env.now();
+  /**
+   * Call this during an exchange, such as a Paxos round. Each of its messages would otherwise wait for a whole query.
+   */
+  expectMessages(withinMs?: number): void {
+    if (this.#turns === 0) return;
+    this.#expectsUntilMs = Math.max(this.#expectsUntilMs, this.node.env.now() + (withinMs ?? this.node.resendMs));
   }
 
   /** Call this after each entry. */
@@ -168,10 +174,10 @@ export class Scheduler {
     for (const lane of Object.values(this.#lanes)) lane.yieldUntilMs = Math.min(lane.yieldUntilMs, latestMs);
   }
 
-  get #isDeciding(): boolean {
+  get #hasOtherWork(): boolean {
     const { node } = this;
     // A master's followers always have an entry to propose: a lease of their own.
-    return node.env.now() - this.#proposalSeenAtMs < node.resendMs ||
+    return node.env.now() < this.#expectsUntilMs ||
       (node.otherMaster === null && node.isDecisionNeeded);
   }
 

@@ -14,6 +14,12 @@ export const RECURRING_PREFIX = `${MACHINE_PREFIX}.recurring/`;
 /** The `timer` of a built-in command that a node proposes by itself. It has no row. */
 export const UPKEEP_TIMER = `${MACHINE_PREFIX}.upkeep`;
 
+/**
+ * The built-in calls need the right to this prefix of the rows that they show and change. The right to all of the
+ * machine's own calls is not enough.
+ */
+export const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
+
 export const TIME_DIGITS = 15;
 
 /** The characters in a page of timers. At three bytes each, and escaped, they still fit in one transaction. */

@@ -5,14 +5,9 @@ import { MAX_KEY_UNITS } from "../../../node/state/limits.ts";
 import { tryParse } from "../../../node/state/json.ts";
 import type { NodeView } from "../node_view.ts";
 import { BUILT_INS } from "../../../node/state/keyed/built_ins.ts";
+import { ALL_TIMERS } from "../../../node/state/keyed/timer_rows.ts";
 
 type Kind = "commands" | "queries";
-
-/**
- * The built-in calls need the right to this prefix of the rows that they show and change. The right to all of the
- * machine's own calls is not enough.
- */
-const ALL_TIMERS = `${MACHINE_PREFIX}.timers`;
 
 /** Returns whether the machine has commands and queries. Any other would take a call for a value or a key. */
 export function takesCalls({ state: { runner, machine } }: NodeView): boolean {
