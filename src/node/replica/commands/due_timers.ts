@@ -14,6 +14,13 @@ import type { Upkeep } from "./upkeep.ts";
 export const TIMER_DUE = "machine timer";
 
 const MAX_PER_ENTRY = 256;
+/**
+ * The limit beside clients, unless those have even more updates in the entry. They wait for whole entries, and applying
+ * a quick timer takes longer than running it, which a slice does not count.
+ */
+const MAX_BESIDE_CLIENTS = 64;
+/** How long after an update its client is expected to send another. */
+const CLIENTS_WITHIN_MS = 1000;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
 /**
@@ -35,6 +42,7 @@ export class DueTimers {
   #nextAt = Infinity;
   /** Until this cluster time, the timers are left to the peer that has run the last ones. */
   #leftUntil = 0;
+  #clientSeenAtMs = -Infinity;
   #loggedAtMs = -Infinity;
 
   constructor(
@@ -102,14 +110,17 @@ export class DueTimers {
     return next && (this.node[PARTS].links?.mayPropose(next, 0) ?? true) ? { ...entry, updates: [] } : entry;
   }
 
-  /** Returns the timers for an entry with this time and size. */
-  due(now: number, maxBytes: number): readonly Update[] {
+  /** Returns the timers for an entry with this time, size limit and number of other updates. */
+  due(now: number, maxBytes: number, others: number): readonly Update[] {
     if (now < this.#nextAt || this.node.proposals[HOLDS]) return [];
+    if (others > 0) this.#clientSeenAtMs = this.node.env.now();
+    const hasClients = this.node.env.now() - this.#clientSeenAtMs < CLIENTS_WITHIN_MS;
+    const maxCount = hasClients ? Math.max(MAX_BESIDE_CLIENTS, others) : MAX_PER_ENTRY;
     const due: Update[] = [];
     let bytes = 0;
     for (const update of this.#timers(now)) {
       bytes += updateBytes(update);
-      if (due.push(update) === MAX_PER_ENTRY || bytes >= maxBytes / 2) break;
+      if (due.push(update) === maxCount || bytes >= maxBytes / 2) break;
     }
     return due;
   }

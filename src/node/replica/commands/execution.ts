@@ -89,7 +89,9 @@ export class Execution {
     if (entry.updates === undefined || (runner.program !== null && state.store === null)) return entry;
     // `LeaseExpiry` has removed the updates to make room for its expiries, so timers must not fill that room.
     const isForExpiries = entry.updates.length === 0 && entry.expired !== undefined;
-    const updates = isForExpiries ? [] : this.#order.arrange(entry.updates, this.timers.due(now, maxBytes));
+    const updates = isForExpiries
+      ? []
+      : this.#order.arrange(entry.updates, this.timers.due(now, maxBytes, entry.updates.length));
     if (!runsHere() || !updates.some((update) => this.#isCommand(update))) return { ...entry, updates };
     const run = this.#runFor({ ...entry, updates }, now, maxBytes);
     const done = { ...entry, updates: run.updates, outputs: run.outputs, ...(run.now > now && { now: run.now }) };
