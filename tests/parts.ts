@@ -13,6 +13,9 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/machine/examples_test.ts",
     "tests/node/replica/entry_size_test.ts",
     "tests/node/strategies/distance_test.ts",
+    "tests/node/flow/flow_control_test.ts",
+    "tests/node/replica/many_clients_test.ts",
+    "tests/sim/model_checker/search_test.ts",
   ],
   "faults": [
     "tests/long/documents_test.ts",
@@ -46,6 +49,8 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "containers": ["tests/containers/containers_test.ts"],
   "lab": [
     "tests/long/lab_page_test.ts",
+    "tests/learn/lab/page_test.ts",
+    "tests/cli/demo_test.ts",
     "tests/long/lab_diagram_test.ts",
     "tests/long/lab_live_test.ts",
     "tests/long/lab_site_test.ts",
