@@ -157,3 +157,14 @@ Deno.test("protocol version 5 removes a failed timer, and has neither built-in c
   cluster.restart(NAMES);
   assertEquals(cluster.everywhere(".timers").timers.length, 1);
 });
+
+Deno.test("malformed rows from a restore are reported, and can be cancelled", () => {
+  const cluster = new MachineCluster(Mail);
+  cluster.command("repair");
+  const rows = { ".dropped_timers": "-1", ".timers_failed/1": '{"call":[{"toString":1}],"id":7,"state":"x"}' };
+  const steps = Object.entries(rows).map(([key, value]) => ({ op: "set", key: `_machine/${key}`, value } as const));
+  cluster.write({ value: null, restores: true, steps });
+  cluster.run(2000);
+  assertEquals(statusOf(cluster).timers, { failed: 1, dropped: 0, names: ["(invalid)"], waiting: [] });
+  assertEquals(pages(cluster, ".timers.cancel", { state: "failed" }), [1]);
+});

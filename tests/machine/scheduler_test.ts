@@ -271,3 +271,18 @@ Deno.test("a node without peers answers between the slices of a backlog", () => 
   assert(countOf(cluster, "pages") < 500);
   assert(cluster.runUntil(() => countOf(cluster, "pages") === 500, 6000));
 });
+
+Deno.test("slow queries and timers wait for the retry of a refused write, and then go on", () => {
+  for (const kind of ["query", "timer"]) {
+    const cluster = start(MODES["with a master"]);
+    const master = firstOf(cluster);
+    if (kind === "timer") send(cluster, master, ["plan", [9, 1, "page", 1200]]);
+    else for (let count = 0; count < 9; count++) ask(cluster, master, ["report", [1200, count]]);
+    cluster.runUntil(() => runs === 2);
+    cluster.run(1210);
+    cluster.node(master)[PARTS].scheduler.awaitRetry();
+    cluster.run(1400);
+    assertEquals(runs, 2, kind);
+    assert(cluster.runUntil(() => runs === 9, 15_000), kind);
+  }
+});

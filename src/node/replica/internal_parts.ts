@@ -44,7 +44,7 @@ export function buildInternalParts(
   const scheduler = new classes.Scheduler(node);
   const timeLimit = new TimeLimit(node);
   const upkeep = new Upkeep(node, heartbeats);
-  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep);
+  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep, scheduler);
   return {
     links: null,
     v1Peers: new classes.V1Peers(node, heartbeats),

@@ -23,7 +23,8 @@ const WAITS: Readonly<Record<string, readonly [reason: string, next: string]>> =
   protocol: ["recurring commands need protocol version 6", "upgrade all nodes"],
 };
 
-const shortened = (name: unknown): string => String(name).slice(0, MAX_NAME_LENGTH).toWellFormed();
+const shortened = (name: unknown): string =>
+  typeof name === "string" ? name.slice(0, MAX_NAME_LENGTH).toWellFormed() : "(invalid)";
 
 /** Returns `null` without a keyed machine. `waiting` has the reason for each command whose due timers cannot run. */
 export function timerReport(state: ChainState, waiting: ReadonlyMap<string, string>): TimerReport | null {

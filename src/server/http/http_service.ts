@@ -4,7 +4,7 @@ import { isIpv6, isLoopback, lacksIpv6, literal } from "../../system/net/address
 import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
 import { DirectReads } from "./direct_reads.ts";
-import { callMsOf, type NodeView, refusalsOf } from "./node_view.ts";
+import { awaitRetry, type NodeView, refusalsOf } from "./node_view.ts";
 import { HttpResponse, text } from "./responses.ts";
 import { PauseDetector } from "./pause_detector.ts";
 import { crossSiteRefusal, protectInBrowser } from "./cross_site.ts";
@@ -86,6 +86,7 @@ export class HttpService {
   readonly #store: StoreOptions;
   readonly #handlers: Handlers;
   readonly #pauseDetector: PauseDetector;
+  readonly #onStale = (): void => awaitRetry(this.#options.observed.node);
   readonly #quorumTimer: ReturnType<typeof setInterval>;
   readonly #stopping: AbortController = new AbortController();
 
@@ -110,7 +111,7 @@ export class HttpService {
     const { feed, address, metricsAddress, name, configuration, certificate, tokens, mayWrite, audit } = options;
     const node: NodeView = options.observed.node;
     this.#options = options;
-    this.#pauseDetector = new PauseDetector(options.clocks, () => callMsOf(options.observed.node));
+    this.#pauseDetector = new PauseDetector(options.clocks);
     const addresses = [...address ? [address] : [], ...configuration.nodes.values()];
     this.#hosts = [...addresses.map(({ host }) => host), ...options.hosts ?? []];
     const stopping = this.#stopping.signal;
@@ -226,7 +227,7 @@ export class HttpService {
         from,
         path: url.pathname,
         mayBeStale: this.#pauseDetector.hasStaleRequests,
-        mayBeAbandoned: this.#pauseDetector.hasDelayedRequests,
+        onStale: this.#onStale,
         requester: request,
       };
       return this.#answer(entry, new Access(this.#gate, caller), request, url);

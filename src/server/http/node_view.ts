@@ -46,9 +46,9 @@ export function refusalsOf(node: Node): RecentRefusals {
   return node[PARTS]?.refusals ?? new RecentRefusals(() => node.env.now());
 }
 
-/** Returns how long the node has run the calls of its state machine. */
-export function callMsOf(node: Node): number {
-  return node[PARTS]?.scheduler.usage.totalMs ?? 0;
+/** Keeps the node free of slow queries and timers until a refused client has retried. */
+export function awaitRetry(node: Node): void {
+  node[PARTS]?.scheduler.awaitRetry();
 }
 
 /** Returns `false` if an interrupted step may have left half a command in the state. Ask only outside a step. */

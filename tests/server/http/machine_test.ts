@@ -5,7 +5,7 @@ import { Gate } from "../../../src/server/http/access/gate.ts";
 import { relay } from "../../../src/server/http/access/protocol.ts";
 import { collection, defineMachine } from "../../../src/machine/machine.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "../../assert.ts";
+import { assert, assertEquals, assertStringIncludes } from "../../assert.ts";
 import { systemTest } from "../../permissions.ts";
 import { VirtualCluster } from "../../support/virtual_cluster.ts";
 import { TestTokens } from "./access.ts";
@@ -231,24 +231,4 @@ systemTest("each route charges a call to the caller's token, whichever one the r
   const update = { value: '["add","e"]', session: [1, "s", 1] };
   await ask("POST", "/rpc?node=B", { ...forged, operation: "propose", update });
   assertEquals([...charged], ["a app", "b app", "c app", "d app", "e app"]);
-});
-
-systemTest("a write that has waited for a slow call is sent only if its client is still there", async () => {
-  let nowMs = 0;
-  const clocks = { monotonicMs: () => nowMs, wallMs: () => nowMs };
-  await using cluster = await HttpCluster.start({ createMachine: () => new Notes(), clocks });
-  const { node } = cluster.servers.running.get("A")!;
-  const putAfter = async (gapMs: number, callMs: number) => {
-    nowMs += gapMs;
-    node[PARTS].scheduler.usage.totalMs += callMs;
-    return (await cluster.ask("PUT", "/values/a", { body: "1" }))[0];
-  };
-  assertEquals([await putAfter(3000, 3000), await putAfter(3000, 1000), await putAfter(9000, 9000)], [200, 503, 503]);
-  const gate = new Gate(pollsOf(node), { isLocal: true, isEncrypted: false, mayWrite: true });
-  const connection = new AbortController();
-  const requester = { user: "", signal: connection.signal };
-  const caller = { secret: null, from: null, path: "", mayBeStale: false, mayBeAbandoned: true, requester };
-  const writing = new Access(gate, caller).write([], () => Promise.resolve({ outcome: "chosen" }));
-  connection.abort();
-  await assertRejects(() => writing, Error, "disconnected");
 });

@@ -7,6 +7,7 @@ import type { ClusterTime } from "../cluster_time.ts";
 import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { HOLDS } from "../pending_updates.ts";
+import type { Scheduler } from "./scheduler.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { type Obstacle, TimerQueue } from "./timer_queue.ts";
 import type { Upkeep } from "./upkeep.ts";
@@ -51,6 +52,7 @@ export class DueTimers {
     private readonly time: ClusterTime,
     timeLimit: TimeLimit,
     private readonly upkeep: Upkeep,
+    private readonly scheduler: Scheduler,
   ) {
     this.#queue = new TimerQueue(node, timeLimit);
   }
@@ -58,6 +60,10 @@ export class DueTimers {
   /** The commands that have due timers which cannot run. */
   get waiting(): ReadonlyMap<string, Obstacle> {
     return this.#queue.waiting;
+  }
+
+  get #isHeld(): boolean {
+    return this.node.proposals[HOLDS] !== null || this.scheduler.holdsTimers;
   }
 
   get #runsTimers(): boolean {
@@ -90,7 +96,7 @@ export class DueTimers {
   }
 
   #waitMs(): number {
-    if (this.#nextAt === Infinity || this.node.proposals[HOLDS]) return Infinity;
+    if (this.#nextAt === Infinity || this.#isHeld) return Infinity;
     const { name, promisedEarlier, state: { members } } = this.node;
     if (promisedEarlier) return this.#nextAt - this.time.forQuery;
     const turn = Math.max(members.names.indexOf(name), 0);
@@ -112,7 +118,7 @@ export class DueTimers {
 
   /** Returns the timers for an entry with this time, size limit and number of other updates. */
   due(now: number, maxBytes: number, others: number): readonly Update[] {
-    if (now < this.#nextAt || this.node.proposals[HOLDS]) return [];
+    if (now < this.#nextAt || this.#isHeld) return [];
     if (others > 0) this.#clientSeenAtMs = this.node.env.now();
     const hasClients = this.node.env.now() - this.#clientSeenAtMs < CLIENTS_WITHIN_MS;
     const maxCount = hasClients ? Math.max(MAX_BESIDE_CLIENTS, others) : MAX_PER_ENTRY;

@@ -31,6 +31,8 @@ const RECHECK_MS = 5;
  * Once the cluster decides again, heavy accounts yield for at most this long, so that their clients do not time out.
  */
 const MAX_YIELD_MS = 250;
+/** A client that was told to retry after a second has done so within this time. */
+const RETRY_MS = 1500;
 const MAX_ACCOUNTS = 1000;
 
 export function callOf({ value, timer, token }: Update): Call {
@@ -63,6 +65,7 @@ export class Scheduler {
   #isInGap = false;
   #holdsEntries = false;
   #expectsUntilMs = -Infinity;
+  #awaitsRetryUntilMs = -Infinity;
 
   constructor(private readonly node: Context) {
     this.usage = new TimeUsage(node);
@@ -167,6 +170,20 @@ export class Scheduler {
     this.#expectsUntilMs = Math.max(this.#expectsUntilMs, this.node.env.now() + (withinMs ?? this.node.resendMs));
   }
 
+  /**
+   * Call this when a write is refused because it has waited for too long. It is then waiting at its client, and another
+   * slow call would have the retry refused too.
+   */
+  awaitRetry(): void {
+    this.#awaitsRetryUntilMs = this.node.env.now() + RETRY_MS;
+    this.expectMessages(RETRY_MS);
+  }
+
+  /** Whether the timers must wait for such a retry. */
+  get holdsTimers(): boolean {
+    return this.node.env.now() < this.#awaitsRetryUntilMs && this.#isHeavy("timer");
+  }
+
   /** Call this after each entry. */
   decided(): void {
     if (this.#turns === 0) return;
@@ -186,7 +203,7 @@ export class Scheduler {
   }
 
   #isYielding({ yieldUntilMs }: { yieldUntilMs: number }): boolean {
-    return this.node.env.now() < yieldUntilMs;
+    return this.node.env.now() < Math.max(yieldUntilMs, this.#awaitsRetryUntilMs);
   }
 
   #isHeavy(id: string): boolean {

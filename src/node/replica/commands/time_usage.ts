@@ -23,8 +23,6 @@ interface Use {
  * @internal
  */
 export class TimeUsage {
-  /** The time of all calls so far. */
-  totalMs = 0;
   #window = { untilMs: -Infinity, ms: 0, uses: new Map<string, Use>() };
   /** The latest window in which the node was busy. */
   #busy = this.#window;
@@ -39,7 +37,6 @@ export class TimeUsage {
     if (use === undefined) setBounded(window.uses, account, use = { ms: 0, call, callMs: 0 }, MAX_ACCOUNTS);
     use.ms += tookMs;
     if (tookMs > use.callMs) Object.assign(use, { call, callMs: tookMs });
-    this.totalMs += tookMs;
     window.ms += tookMs;
     if (window.ms >= BUSY_SHARE * WINDOW_MS) this.#busy = window;
   }

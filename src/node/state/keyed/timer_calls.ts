@@ -95,7 +95,7 @@ export function timerOf([key, value]: Item, now: number): Timer {
   const hasFailed = key.startsWith(FAILED_PREFIX);
   const id = key.slice((hasFailed ? FAILED_PREFIX : TIMER_PREFIX).length);
   const at = timeOf(id);
-  const { call, ...failure } = hasFailed ? Object(tryParse(value)) : { call: tryParse(value) };
+  const { call, failed_at, error } = hasFailed ? Object(tryParse(value)) : { call: tryParse(value) };
   const state = hasFailed ? "failed" : at <= now ? "waiting" : "pending";
-  return { id, state, at, call: Array.isArray(call) ? call : [], ...failure };
+  return { id, state, at, call: Array.isArray(call) ? call : [], ...(hasFailed && { failed_at, error }) };
 }

@@ -28,8 +28,8 @@ export interface Caller extends Pick<AuditRecord, "from" | "path"> {
    * overwrite a later one.
    */
   readonly mayBeStale: boolean;
-  /** Whether it may have waited for a slow call. Such a write is sent only if its client is still connected. */
-  readonly mayBeAbandoned?: boolean;
+  /** Called for such a refusal. */
+  readonly onStale?: () => void;
   readonly requester?: Requester;
 }
 
@@ -48,8 +48,6 @@ interface Written {
   readonly revision?: number | undefined;
 }
 
-/** How long it may take to read a disconnection that has already arrived. */
-const DISCONNECT_MS = 20;
 const NO_TARGETS: readonly Target[] = [];
 const NO_KEYS: ReadonlySet<string> = new Set();
 const NEEDS_HTTP_WRITE =
@@ -174,7 +172,12 @@ export class Access {
     for (const target of targets) this.#require("write", target);
     if (write.length === 0) this.forbid("write", describeRights(this.authenticate()), { op: "write" });
     if (this.#caller.mayBeStale) {
-      throw new RequestError("this node was paused, so the request may be stale", 503, TRY_AGAIN);
+      this.#caller.onStale?.();
+      throw new RequestError(
+        "this node was paused, so the request may be stale: send it again",
+        503,
+        TRY_AGAIN,
+      );
     }
   }
 
@@ -188,7 +191,6 @@ export class Access {
     isCall = false,
   ): Promise<T> {
     const describe = isCall ? (step: Step): AuditedStep => ({ ...audited(step), op: "command" }) : audited;
-    if (this.#caller.mayBeAbandoned) await requireConnected(this.#caller.requester?.signal);
     this.#requireKeys(steps);
     let missing: LeaseStep | null = null;
     if (!this.may("write", EVERY_KEY) && steps.some(namesLease)) {
@@ -323,9 +325,4 @@ export class Access {
     const { from, path } = this.#caller;
     this.#gate.rules.audit?.({ token: this.#name, from, outcome, revision, path, steps, ...(update && { update }) });
   }
-}
-
-async function requireConnected(signal: AbortSignal | undefined): Promise<void> {
-  await new Promise((resolve) => setTimeout(resolve, DISCONNECT_MS));
-  if (signal?.aborted) throw new RequestError("the client disconnected", 503);
 }
