@@ -18,6 +18,9 @@ const Notes = defineMachine({
   queries: { keys: ({ notes }) => notes.scan().map(([key]) => key) },
 });
 
+/** A trial begins when this query starts. */
+const SUSPECT = '["keys","suspect"]';
+
 /** Refuses the calls that match, and checks that each one that starts was announced. */
 function guardAgainst(fatal: RegExp) {
   const announced = new Set<string>();
@@ -27,6 +30,7 @@ function guardAgainst(fatal: RegExp) {
     starts(kind, call) {
       assert(announced.has(`${kind} ${call}`), `${call} was not announced`);
       started.push(`${kind} ${call}`);
+      if (call === SUSPECT) Object.assign(this, { isOnTrial: true });
     },
     isOnTrial: false as boolean,
     refusalOf: (kind, call) => fatal.test(`${kind} ${call}`) ? REFUSALS.fatal() : null,
@@ -55,11 +59,11 @@ Deno.test("a fatal command, timer or query is refused without running, and the s
 Deno.test("no call starts during a trial, and the timers of a suspended name wait", () => {
   const { callGuard, started } = guardAgainst(/never/);
   const cluster = new MachineCluster(Notes, {}, { callGuard });
-  callGuard.isOnTrial = true;
+  cluster.get("A", { key: SUSPECT, local: true });
   cluster.submit({ value: '["later",["a"]]' });
   cluster.get("A", { key: '["keys"]', local: true });
   cluster.run(50);
-  assertEquals(started, []);
+  assertEquals(started, [`query ${SUSPECT}`]);
   Object.assign(callGuard, { isOnTrial: false, isSuspended: (_: string, call: string) => call.includes("add") });
   assertEquals(cluster.everywhere("keys"), []);
   callGuard.isSuspended = () => false;
@@ -92,7 +96,8 @@ Deno.test("a node without peers proposes nothing until a trial has ended", () =>
   cluster.start("A", { createMachine: () => new Notes(), callGuard });
   cluster.run(5000);
   const { announce } = callGuard;
-  Object.assign(callGuard, { isOnTrial: true, announce: () => assert(false, "an entry was built") });
+  cluster.get("A", { key: SUSPECT, local: true });
+  Object.assign(callGuard, { announce: () => assert(false, "an entry was built") });
   const answers = cluster.propose("A", '["add","a"]');
   cluster.run(50);
   Object.assign(callGuard, { isOnTrial: false, announce });

@@ -104,7 +104,7 @@ export class Access {
   /** The token to which the nodes should charge the time of a command or query, if they can. */
   get chargedToken(): string | undefined {
     const { node } = this.#gate.store;
-    return node.state.rules.namesTokens && takesCalls(node) ? this.#name ?? undefined : undefined;
+    return this.#name !== null && takesCalls(node) && node.state.rules.namesTokens ? this.#name : undefined;
   }
 
   /**
