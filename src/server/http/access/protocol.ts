@@ -7,7 +7,7 @@ import type {
   ProposeRequest,
 } from "../../../node/protocol/requests.ts";
 import type { SessionTag } from "../../../node/state/entry.ts";
-import { isQuery, MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
+import { isCommand, isQuery, MACHINE_PREFIX } from "../../../node/state/keyed/program.ts";
 import type { Step } from "../../../node/state/store/steps.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Access } from "./access.ts";
@@ -33,7 +33,7 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
       return await propose(access, request, send);
     case "get": {
       const { key = "" } = request;
-      const response = await send(access.get(key), withToken(access, request));
+      const response = await send(access.get(key), withToken(access.chargedToken, request));
       // A lagging node may still run a machine with `initial`, which takes any key for a query. Hide such an answer
       // from a limited token.
       const isComputed = response?.result === "value" && response.value !== null && response.instanceNumber === null;
@@ -60,10 +60,10 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
 
 /** Replaces any token that the caller has named, or it could spend another's share of the time. */
 function withToken<R extends GetRequest | ProposeRequest>(
-  { chargedToken }: Access,
+  token: string | undefined,
   { token: _, ...request }: R,
 ): Omit<R, "token"> {
-  return chargedToken === undefined ? request : { ...request, token: chargedToken };
+  return token === undefined ? request : { ...request, token };
 }
 
 async function propose(access: Access, request: ProposeRequest, send: Send): Promise<ClientResponse | null> {
@@ -75,7 +75,10 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
     const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
-    const response = await send(store, { ...withToken(access, request), update });
+    const response = await send(store, {
+      ...withToken(isCommand(update) ? access.chargedToken : undefined, request),
+      update,
+    });
     const logged = { response, update: `${session[1]}/${session[2]}` };
     if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
     const outcome = response?.result === "refused"
