@@ -286,3 +286,18 @@ Deno.test("slow queries and timers wait for the retry of a refused write, and th
     assert(cluster.runUntil(() => runs === 9, 15_000), kind);
   }
 });
+
+for (const [leaseWindowMs, ms] of [[400, 450], [2000, 3000]] as const) {
+  Deno.test(`a timer that is always due and outlasts the master's lease of ${leaseWindowMs} ms starves no command`, () => {
+    for (let seed = 1; seed <= 3; seed++) {
+      const cluster = new MachineCluster(Shop, {
+        nodeClass: MODES["with a master"],
+        seed,
+        settings: { leaseWindowMs },
+      });
+      cluster.command("plan", [1, 1, "convert", ms]);
+      cluster.run(50 * ms);
+      assertWithin(cluster, 2 * ms + 1000, () => cluster.command("order"));
+    }
+  });
+}

@@ -242,7 +242,7 @@ export class Chain extends Parts {
     this[PARTS].scheduler.decided();
     this[PARTS].execution.applied(entry, this.#results);
     this[PARTS].upkeep.applied(this.#results);
-    this[PARTS].dueTimers.applied(this.#results);
+    this[PARTS].dueTimers.applied(entry, this.#results);
     return { results: this.#results, next };
   }
 

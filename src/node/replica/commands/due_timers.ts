@@ -29,6 +29,11 @@ const MAX_LOGGED = 200;
  * they do not duel.
  */
 const TURN_MS = 50;
+/**
+ * How long a new master leaves its clients to find it. A timer that outlasts the lease causes an election each time,
+ * and would otherwise start again before any of them has arrived.
+ */
+const AFTER_ELECTION_MS = 300;
 const LOG_INTERVAL_MS = 60_000;
 
 /**
@@ -41,8 +46,10 @@ export class DueTimers {
   readonly #queue: TimerQueue;
   /** The cluster time of the next timer. */
   #nextAt = Infinity;
-  /** Until this cluster time, the timers are left to the peer that has run the last ones. */
-  #leftUntil = 0;
+  /** Until then, the timers are left to the peer that has run the last ones. */
+  #leftUntilMs = -Infinity;
+  /** When this node first won an election since a timer last ran. Later ones must not keep postponing the timers. */
+  #electedAtMs: number | null = -Infinity;
   #clientSeenAtMs = -Infinity;
   #loggedAtMs = -Infinity;
 
@@ -98,9 +105,14 @@ export class DueTimers {
   #waitMs(): number {
     if (this.#nextAt === Infinity || this.#isHeld) return Infinity;
     const { name, promisedEarlier, state: { members } } = this.node;
-    if (promisedEarlier) return this.#nextAt - this.time.forQuery;
+    const nowMs = this.node.env.now();
+    const dueMs = Math.max(
+      this.#nextAt - this.time.forQuery,
+      (this.#electedAtMs ?? -Infinity) + AFTER_ELECTION_MS - nowMs,
+    );
+    if (promisedEarlier) return dueMs;
     const turn = Math.max(members.names.indexOf(name), 0);
-    return Math.max(this.#nextAt, this.#leftUntil) + turn * this.#turnMs - this.time.forQuery;
+    return Math.max(dueMs, this.#leftUntilMs - nowMs) + turn * this.#turnMs;
   }
 
   get #turnMs(): number {
@@ -132,8 +144,8 @@ export class DueTimers {
   }
 
   /** Call this after each entry. */
-  applied(results: readonly UpdateResult[]): void {
-    const { env, name, out, paxos } = this.node;
+  applied({ lease }: Entry, results: readonly UpdateResult[]): void {
+    const { env, name, out, paxos, promisedEarlier } = this.node;
     let hasTimers = false;
     for (const result of results) {
       const { timer, value } = result.update;
@@ -144,11 +156,13 @@ export class DueTimers {
       const text = `the timer ${describeText(value ?? "", MAX_LOGGED)} waits for room`;
       out.put({ kind: "trouble", text: `${text}: delete keys, raise the quota, or see paxos doctor` });
     }
+    if (hasTimers) this.#electedAtMs = null;
+    else if (lease?.node === name && !promisedEarlier) this.#electedAtMs ??= env.now();
     if (hasTimers && paxos.learner.chosenId?.node !== name) this.leaveToPeer();
   }
 
   /** Call this when a peer is at work. With overdue timers, every member's turn would otherwise have come. */
   leaveToPeer(): void {
-    this.#leftUntil = this.time.forQuery + this.#turnMs;
+    this.#leftUntilMs = this.node.env.now() + this.#turnMs;
   }
 }

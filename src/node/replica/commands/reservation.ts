@@ -77,9 +77,8 @@ export class Reservation {
   ran(update: Update, tookMs: number): void {
     const name = nameHashOf(update);
     if (this.#isOwn) this.#ownMs = tookMs;
-    // Without a master, a peer proposes a timer as soon as this node is silent.
-    const isSlow = tookMs >= QUICK_MS ||
-      (tookMs >= SLOW_MS && update.timer !== undefined && this.node.leaseStatus().mode !== "master");
+    // Whoever takes over from this node would start the same timer at once, before any client has found it.
+    const isSlow = tookMs >= (update.timer === undefined ? QUICK_MS : SLOW_MS);
     const count = isSlow ? 0 : this.#quickCallsOf(name) + 1;
     if (count <= QUICK_CALLS) setBounded(this.#quickCalls, name, count, MAX_NAMES);
   }
