@@ -8,16 +8,19 @@ const MIN_BUSY_MS = 10;
 const LAST_WORDS = "error: the node kills itself, because a call of its state machine does not end";
 
 /**
- * It counts ticks instead of reading a clock, so a pause of any length is one tick. It is text, so that executables and
- * bundles need no further file. Deno lets a process signal itself without a permission.
+ * It counts processor time, so neither a pause nor a crowded host shortens the countdown. The garbage collector's
+ * threads must not either, so a tick counts at most its length. It is text, so that executables and bundles need no
+ * further file. Deno lets a process signal itself without a permission.
  */
 const THREAD = `
-  const { workerData: ticksLeft } = require("node:worker_threads");
+  const { workerData: leftMs } = require("node:worker_threads");
   let lastUsage = process.cpuUsage();
   setInterval(() => {
-    const isBusy = process.cpuUsage(lastUsage).user / 1000 >= ${MIN_BUSY_MS};
+    const usedMs = Math.min(Math.floor(process.cpuUsage(lastUsage).user / 1000), ${TICK_MS});
     lastUsage = process.cpuUsage();
-    if (!isBusy || Atomics.sub(ticksLeft, 0, 1) !== 1) return;
+    if (usedMs < ${MIN_BUSY_MS} || Atomics.load(leftMs, 0) <= 0) return;
+    const beforeMs = Atomics.sub(leftMs, 0, usedMs);
+    if (beforeMs <= 0 || beforeMs > usedMs) return;
     try {
       require("node:fs").writeSync(2, "${LAST_WORDS}\\n");
     } finally {
@@ -28,12 +31,12 @@ const THREAD = `
 /** Kills the process from a second thread when code outlasts its time limit, because supervisors wait for an exit. */
 export class Watchdog {
   /** Zero or less while the watchdog is disarmed. */
-  readonly #ticksLeft = new Int32Array(new SharedArrayBuffer(4));
-  readonly #thread = new Worker(THREAD, { eval: true, workerData: this.#ticksLeft });
+  readonly #leftMs = new Int32Array(new SharedArrayBuffer(4));
+  readonly #thread = new Worker(THREAD, { eval: true, workerData: this.#leftMs });
 
   /** Starts the countdown anew, or stops it if the limit is `Infinity`. The limit's own timer fires a little late. */
   set(limitMs: number): void {
-    Atomics.store(this.#ticksLeft, 0, limitMs === Infinity ? 0 : (1.1 * limitMs + GRACE_MS) / TICK_MS);
+    Atomics.store(this.#leftMs, 0, limitMs === Infinity ? 0 : Math.min(1.1 * limitMs + GRACE_MS, 2 ** 31 - 1));
   }
 
   close(): void {
