@@ -7,6 +7,7 @@
  *
  * const Stock = defineMachine({
  *   name: "stock",
+ *   migrations: {},
  *   collections: { stock: collection<string, number>() },
  *   commands: {
  *     add({ stock }, { item, count }: { item: string; count: number }) {
@@ -48,6 +49,8 @@ import { type CommandPlace, PLACE, type StateMachine } from "../node/state/state
 import type { Commands, Definition, Edition, MachineClass, Queries } from "./definition.ts";
 import { FunctionMachine, type Functions } from "./functions.ts";
 import type * as keyed from "./keyed/definition.ts";
+import { Declaration } from "./keyed/declaration.ts";
+import { runUpkeep } from "./migrations/migrate.ts";
 import { type KeyedFunctions, KeyedMachine } from "./keyed/keyed_machine.ts";
 import { tieUpgradeToVersion, withOwnUpgrade } from "./own_upgrade.ts";
 import { DUE, Versions } from "./versions.ts";
@@ -55,6 +58,8 @@ import { fromJson } from "../node/state/json.ts";
 
 export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
+export { migrate, type OldData } from "./migrations/migrate.ts";
+export { each, eachTimer, walk } from "./migrations/steps.ts";
 export { type StandardSchema, withSchema } from "./schema.ts";
 export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
 
@@ -65,8 +70,8 @@ export interface ClassDefinition extends Edition {
 }
 
 /** Declares a {@link Collection} with these types of keys and values. */
-export function collection<K extends keyed.Key, Value>(): { readonly type?: keyed.Collection<K, Value> } {
-  return {};
+export function collection<K extends keyed.Key, Value>(): keyed.CollectionDeclaration<K, Value> {
+  return new Declaration() as unknown as keyed.CollectionDeclaration<K, Value>;
 }
 
 /**
@@ -121,6 +126,9 @@ export function defineMachine(
   given: Edition & Functions | KeyedFunctions | ClassDefinition,
 ): new () => StateMachine {
   const definition = tieUpgradeToVersion(given);
+  if ("migrations" in given && given.migrations !== undefined && ("class" in given || "initial" in given)) {
+    throw new Error(`${definition.name} cannot have migrations without collections: use previous and upgrade`);
+  }
   if ("class" in definition) {
     const { class: Custom } = definition;
     return class extends Versions {
@@ -176,11 +184,10 @@ export function defineMachine(
 export function setTime(machine: StateMachine, now: number): void {
   if (!Number.isSafeInteger(now)) throw new Error(`the time is ${now}: use whole Unix milliseconds`);
   if (!(PLACE in machine)) throw new Error("this has no clock: pass an instance of a class from defineMachine");
-  const dueAt = (time: number) => (machine as Partial<Versions>)[DUE]?.(time) ?? [];
   // Recurrences begin before the clock moves, as they would in a cluster that has been running.
-  for (const upkeep of dueAt(-Infinity)) machine.apply(upkeep, (machine[PLACE] as CommandPlace).instanceNumber);
+  if (DUE in machine) runUpkeep(machine as Versions);
   machine[PLACE] = { ...machine[PLACE] as CommandPlace, now };
-  const failures = dueAt(now).flatMap((timer) => {
+  const failures = ((machine as Partial<Versions>)[DUE]?.(now) ?? []).flatMap((timer) => {
     const { instanceNumber } = machine[PLACE] as CommandPlace;
     machine[PLACE] = { instanceNumber: instanceNumber + 1, position: 0, now };
     const { applied, result } = machine.apply(timer, instanceNumber);

@@ -6,6 +6,7 @@ import {
   type CommandPlace,
   PLACE,
   type PlacedMachine,
+  type Policy,
   type StateMachine,
   USUAL_MACHINE,
   type VersionedMachine,
@@ -22,6 +23,22 @@ export const DUE: unique symbol = Symbol.for("paxos.due") as never;
 
 /** The highest allowed `timeLimitMs`, one day. The runtime's timeout must fit in 32 bits. */
 const MAX_TIME_LIMIT_MS = 86_400_000;
+
+/**
+ * With `migrations`, the version is in the data. The chain's version is 1, or what it was before, and never changes.
+ */
+function anyVersion(name: string, policy: Policy): VersionedMachine[typeof VERSIONS] {
+  return {
+    name,
+    oldest: 1,
+    current: 1,
+    get newest() {
+      return this.current;
+    },
+    policyOf: () => policy,
+    upgrade() {},
+  };
+}
 
 /** Delegates to the active version of a machine: the newest, until the node selects another. */
 export class Versions implements VersionedMachine, PlacedMachine {
@@ -69,6 +86,13 @@ export class Versions implements VersionedMachine, PlacedMachine {
       throw new Error(`version ${version} of ${name} needs upgrade(collections, old) to copy the previous state`);
     }
     this.#previous = before;
+    if (programOf(before)?.build !== undefined) {
+      throw new Error(`the previous version of ${name} has migrations, so this one needs them in place of previous`);
+    }
+    if (programOf(own)?.build !== undefined) {
+      this[VERSIONS] = anyVersion(name, policy!);
+      return;
+    }
     let current = version;
     this[VERSIONS] = {
       name,

@@ -86,6 +86,8 @@ for (const [kind, keyOf] of Object.entries(KINDS)) {
             (before === undefined || compare(key, before) < 0)
           );
           assertEquals(items.scan({ prefix, from, after, before, limit }), expected.slice(0, limit));
+          const reversed = items.scan({ prefix, from, after, before, limit, reverse: true });
+          assertEquals(reversed, expected.toReversed().slice(0, limit));
         }
         if (fails) throw new Error("undone");
         committed = model;
@@ -127,7 +129,7 @@ Deno.test("a mistake in a command is named and changes nothing", () => {
     ["2000000 is the limit", (items) => items.set("a", "x".repeat(2e6))],
     ["changes more than 2200000", (items) => [1, 2, 3].map((key) => items.set(key, "x".repeat(1e6)))],
     ["100000 is the limit", () => "é".repeat(50_000)],
-    ["no option reverse", (items) => items.scan({ reverse: true } as Range<Key>)],
+    ["no option descending", (items) => items.scan({ descending: true } as Range<Key>)],
     ["not null", (items) => items.scan({ limit: null! })],
     ["must not be async", () => Promise.reject(new Error("late"))],
     ["stack", recurse],

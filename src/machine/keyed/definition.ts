@@ -22,6 +22,8 @@ export interface Range<K extends Key> {
    * The maximum number of items. A call that touches more than 10 MB is refused, so give one unless the range is small.
    */
   readonly limit?: number | undefined;
+  /** Returns the last key first. The bounds keep their meaning, so `before` selects the next page. */
+  readonly reverse?: boolean | undefined;
 }
 
 /** A value of a collection. It is a copy, so a change takes effect only through `set`. */
@@ -66,6 +68,48 @@ export interface Collection<K extends Key, Value> {
   set(key: K, value: Stored<Value>): void;
   /** Deletes an item, and returns whether it existed. */
   delete(key: K): boolean;
+}
+
+/**
+ * The items of a collection in another order: by the list that the index's function returns, and then by their keys.
+ */
+export interface Index<Parts extends readonly (string | number)[], K extends Key, Value> {
+  /** Returns the items of a {@link Range}. A bound has parts of the index key, optionally followed by an item's key. */
+  scan(
+    range?: Range<readonly [...Parts, ...([K] extends [readonly (string | number)[]] ? K : [K & (string | number)])]>,
+  ): [key: K, value: Stored<Value>][];
+}
+
+/** What `collection` returns. */
+export interface CollectionDeclaration<K extends Key, Value, Indexes = unknown> {
+  /** Exists only for the compiler. */
+  readonly type?: Collection<K, Value> & Indexes;
+  /**
+   * Adds an {@link Index}, which becomes a property of the collection. `keyOf` returns `undefined` to leave an item
+   * out. Adding, changing or removing an index needs a new `version`.
+   *
+   * ```ts
+   * import { collection, defineMachine } from "@paxos/paxos/machine";
+   *
+   * const Shop = defineMachine({
+   *   name: "shop",
+   *   migrations: {},
+   *   collections: { orders: collection<number, { email: string }>().index("byEmail", (order) => [order.email]) },
+   *   commands: { buy: ({ orders }, { id, email }: { id: number; email: string }) => orders.set(id, { email }) },
+   *   queries: {
+   *     latest: ({ orders }, email: string) => orders.byEmail.scan({ prefix: [email], reverse: true, limit: 1 }),
+   *   },
+   * });
+   * const shop = new Shop();
+   * shop.do("buy", { id: 1, email: "ann@example.com" });
+   * shop.do("buy", { id: 2, email: "ann@example.com" });
+   * console.log(shop.ask("latest", "ann@example.com")[0]?.[0]); // 2
+   * ```
+   */
+  index<Name extends string, Parts extends readonly [string | number, ...(string | number)[]]>(
+    name: Name,
+    keyOf: (value: Stored<Value>, key: K) => Parts | undefined | null,
+  ): CollectionDeclaration<K, Value, Indexes & { readonly [_ in Name]: Index<Parts, K, Value> }>;
 }
 
 /**
@@ -116,11 +160,41 @@ export type ReadonlyCollections<S extends Schema> = {
   readonly [Name in keyof S]: Omit<Collections<S>[Name], "set" | "delete">;
 };
 
+/** A collection in a migration. Today's types do not describe its items, so name their type: `get<OldOrder>(7)`. */
+export interface UntypedCollection extends Collection<Key, unknown> {
+  /** Returns the value; `undefined` if there is none. */
+  get<Value>(key: Key): Value | undefined;
+  /** Returns the items of a {@link Range} in key order. */
+  scan<K extends Key, Value>(range?: Range<Key>): [key: K, value: Value][];
+}
+
+/** A step of a migration that runs in pages: see {@link each}, {@link walk} and {@link eachTimer}. */
+export interface PagedStep {
+  /** The function that has made this step. */
+  readonly kind: "each" | "walk" | "eachTimer";
+  /** The name of the collection or command. */
+  readonly target: string;
+  /** Handles one item or timer. */
+  readonly run: (...given: never[]) => unknown;
+}
+
+/** A step of a migration. A plain function runs once, with the limits of a command. */
+export type MigrationStep<Name extends PropertyKey = string> =
+  | PagedStep
+  | ((collections: Readonly<Record<Name, UntypedCollection>>, moment: Moment, timers: Timers) => void);
+
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
 export interface KeyedDefinition<S extends Schema, Calls, Asks, Recurring = Record<string, () => void>>
   extends Omit<Edition, "upgrade">, RunPolicy {
   /** The collections, each declared with `collection`. They start empty. */
   readonly collections: S;
+  /**
+   * For each version, the step or steps that convert the data of the version before it. With this property, even if it
+   * is empty, the machine needs no `previous`, and a new `version` only when its items or indexes change their shape.
+   */
+  readonly migrations?: Readonly<
+    Record<number, MigrationStep<keyof NoInfer<S>> | readonly MigrationStep<keyof NoInfer<S>>[]>
+  >;
   /** The functions that change the collections. One that throws changes nothing. */
   readonly commands: Calls;
   /** The functions that read the collections. */

@@ -1,6 +1,6 @@
 import type { Update } from "../../node/state/entry.ts";
 import { CommandWriter } from "../../node/state/keyed/command_writer.ts";
-import { headerOf, isQuery, type Keys, MACHINE_PREFIX, PROGRAM, type Program } from "../../node/state/keyed/program.ts";
+import { headerOf, isQuery, PROGRAM, type Program } from "../../node/state/keyed/program.ts";
 import { timersIn } from "../../node/state/keyed/timer_rows.ts";
 import { Workspace } from "../../node/state/keyed/workspace.ts";
 import { DEFAULT_QUOTA_BYTES, MAX_KEYED_RESULT_BYTES } from "../../node/state/limits.ts";
@@ -18,46 +18,39 @@ import { revisionAt, type Row } from "../../node/state/store/steps.ts";
 import { Store } from "../../node/state/store/store.ts";
 import { Handlers, momentAt, synchronous } from "../handlers.ts";
 import { timersArgument } from "../timers_argument.ts";
-import { StoredCollection } from "./collection.ts";
+import { Page } from "../migrations/page.ts";
+import { Catalog } from "./catalog.ts";
+import { repair } from "./repair.ts";
 import type { KeyedDefinition, Schema, Timers } from "./definition.ts";
 import { timersOf } from "./timers.ts";
 import { periodsOf } from "./recurring.ts";
-import { recurrenceUpdate } from "../../node/state/keyed/built_ins.ts";
+import { dueWork, unavailable } from "../../node/state/keyed/data_version.ts";
+import { migrationUpdate, recurrenceUpdate } from "../../node/state/keyed/built_ins.ts";
 
 export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
 const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}]/g;
 
 function createProgram(definition: KeyedFunctions): Program {
-  if (!definition.collections) throw new Error(`${definition.name} has no state: give it collections or initial`);
-  const prefixes = Object.keys(definition.collections).map((name) => {
-    // Token permissions use the prefixes `commands` and `queries`, so no collection may have these names.
-    if (/^(?!(commands|queries)$)[a-zA-Z][\w-]*$/.test(name)) return [name, `${MACHINE_PREFIX}${name}/`] as const;
-    throw new Error(
-      `a collection cannot be called ${JSON.stringify(name)}: ` +
-        'use a letter followed by letters, digits, - or _, but not "commands" or "queries"',
-    );
-  });
-  const open = (keys: Keys): Record<string, StoredCollection> => {
-    const collections: Record<string, StoredCollection> = {};
-    for (const [name, prefix] of prefixes) collections[name] = new StoredCollection(keys, prefix);
-    return collections;
-  };
+  const catalog = new Catalog(definition);
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
   return {
+    build: catalog.build,
+    migrate: (keys, place) => new Page(catalog, keys, place).run(),
+    repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
     hasCommand: (name) => Object.hasOwn(definition.commands, name),
     command: (keys, command, place) =>
-      handlers.command(open(keys), command, place, timersOf(keys, definition.commands, place)),
-    query: (keys, key, place) => handlers.query(open(keys), key, place),
+      handlers.command(catalog.open(keys), command, place, timersOf(keys, definition.commands, place)),
+    query: (keys, key, place) => handlers.query(catalog.open(keys), key, place),
     upgrade(keys, old, place) {
       const timers = timersArgument(definition.upgrade, timersOf(keys, definition.commands, place)) as [Timers];
-      synchronous("upgrade", definition.upgrade?.(open(keys), old as never, momentAt(place), ...timers));
+      synchronous("upgrade", definition.upgrade?.(catalog.open(keys), old as never, momentAt(place), ...timers));
     },
     inspect(saved) {
       const { rows } = new Contents();
       rows.load(saved);
-      return open(new Workspace(rows, false, Infinity));
+      return catalog.open(new Workspace(rows, false, Infinity));
     },
   };
 }
@@ -95,11 +88,15 @@ export class KeyedMachine implements PlacedMachine {
         return { ...refusalOf(error), text: describeThrown(error) };
       },
     );
+    if (this[PROGRAM].build !== undefined) this.apply(migrationUpdate(version), 0);
   }
 
-  /** If the recurrences are yet to be scheduled, the update for that comes first, whatever the time. */
+  /** A page of a migration, or else the update that schedules the recurrences, comes first, whatever the time. */
   dueTimers(now: number): Update[] {
-    const { readAtNode, recurring } = this[PROGRAM];
+    const { build, readAtNode, recurring } = this[PROGRAM];
+    const data = this.#writer.dataVersion();
+    if (build !== undefined && dueWork(data) !== null) return [migrationUpdate(build.version)];
+    if (data.hindrance !== null) throw new Error(unavailable(data.hindrance).text);
     const upkeep = readAtNode ? null : recurrenceUpdate(this.#store.rows, recurring);
     const due: Update[] = upkeep === null ? [] : [upkeep];
     for (const [at, update] of timersIn(this.#store.rows)) {

@@ -3,7 +3,7 @@ import { TIME_DIGITS, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts"
 import { MAX_TIMER_BYTES, utf8Bytes } from "../../node/state/limits.ts";
 import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
-import { checkJson } from "./collection.ts";
+import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
 import { REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
@@ -23,13 +23,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
         throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
-      const call = argument === undefined ? [name] : [name, argument];
-      checkJson(call, 0);
-      const value = JSON.stringify(call);
-      parseCommands({ value }, Object.keys(commands), false);
-      if (utf8Bytes(value) > MAX_TIMER_BYTES) {
-        throw new Error(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
-      }
+      const value = timerCall(name, argument, Object.keys(commands));
       const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
       for (;;) {
         const id = `${time}-${padded(revisionAt(instanceNumber, position), 16)}-${padded(count++, 5)}`;
@@ -46,4 +40,12 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
       return isPending;
     },
   };
+}
+
+/** Returns the value of a timer's row. Throws unless it is a valid call of one of these commands. */
+export function timerCall(name: string, argument: unknown, commands: readonly string[]): string {
+  const value = toJson(argument === undefined ? [name] : [name, argument]);
+  parseCommands({ value }, commands, false);
+  if (utf8Bytes(value) <= MAX_TIMER_BYTES) return value;
+  throw new Error(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
 }

@@ -26,6 +26,8 @@ export interface Hello {
   readonly code?: readonly (readonly [version: number, names: number, source: number, upgrade: number])[];
   /** The runtime that has printed that code. Absent for Deno. */
   readonly runtime?: string;
+  /** Set if its machine has `migrations`. `indexes` is a hash of their names. */
+  readonly build?: { readonly version: number; readonly indexes: number; readonly hasMistake?: boolean };
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;
   /** Set if that is a subclass of `Values` without transactions. */

@@ -241,6 +241,7 @@ export class Chain extends Parts {
     lifecycle.auditStateMachine(this, instanceNumber);
     this[PARTS].scheduler.decided();
     this[PARTS].execution.applied(entry, this.#results);
+    this[PARTS].rollout.applied(this.#results);
     this[PARTS].upkeep.applied(this.#results);
     this[PARTS].dueTimers.applied(entry, this.#results);
     return { results: this.#results, next };

@@ -9,6 +9,7 @@ import { EntrySize } from "./entry_size.ts";
 import type { PartClasses } from "./part_classes.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Room } from "./room/room.ts";
+import type { Rollout } from "./versions/rollout.ts";
 import { Upkeep } from "./commands/upkeep.ts";
 
 /**
@@ -26,6 +27,8 @@ export interface InternalParts extends SharedParts {
   readonly scheduler: Scheduler;
   /** Interrupts the state machine's code when it runs for too long. */
   readonly timeLimit: TimeLimit;
+  /** Migrates the data of a machine with `migrations`. */
+  readonly rollout: Rollout;
   /** Keeps the state machine's recurrences and failed timers in order. */
   readonly upkeep: Upkeep;
   /** Proposes the state machine's timers. */
@@ -43,8 +46,9 @@ export function buildInternalParts(
   const room = new classes.Room(node, heartbeats);
   const scheduler = new classes.Scheduler(node);
   const timeLimit = new TimeLimit(node);
+  const rollout = new classes.Rollout(node, heartbeats);
   const upkeep = new Upkeep(node, heartbeats);
-  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep, scheduler);
+  const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep, scheduler, rollout);
   return {
     links: null,
     v1Peers: new classes.V1Peers(node, heartbeats),
@@ -53,8 +57,9 @@ export function buildInternalParts(
     room,
     scheduler,
     timeLimit,
+    rollout,
     upkeep,
     dueTimers,
-    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler),
+    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler, rollout),
   };
 }

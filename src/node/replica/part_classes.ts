@@ -17,6 +17,7 @@ import { Donor } from "./transfer/donor.ts";
 import { Transfer } from "./transfer/transfer.ts";
 import { MachineVersions } from "./versions/machine_versions.ts";
 import { Upgrade } from "./versions/upgrade.ts";
+import { Rollout } from "./versions/rollout.ts";
 import { Room } from "./room/room.ts";
 import { V1Peers } from "./compat/protocol_v1.ts";
 
@@ -30,6 +31,7 @@ export const DEFAULT_CLASSES = {
   Room,
   Scheduler,
   Execution,
+  Rollout,
   Upgrade,
   MachineVersions,
   Bootstrap,

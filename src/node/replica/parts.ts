@@ -135,6 +135,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this[PARTS].room.tell(to),
       ...this.machines.code.tell(),
       ...this[PARTS].upkeep.tell(),
+      ...this[PARTS].rollout.tell(),
       ...this.identity.succession.tell(),
     }),
     hear: (from, hello) => {

@@ -26,6 +26,8 @@ export interface Sizes {
   readonly history: number;
   /** The changes in one answer to a watcher, as JSON. It ends with the revision that reaches this size. */
   readonly answer: number;
+  /** A limit on the number of writes in a page of a migration, which otherwise ends by size and time. */
+  readonly pageWrites?: number;
   /** Set while the disk is nearly full. */
   readonly savesSpace?: boolean;
 }

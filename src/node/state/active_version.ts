@@ -49,7 +49,7 @@ export class ActiveVersion {
   }
 
   isKeyed(version: number = this.versions?.newest ?? 1): boolean {
-    return version >= (this.versions?.keyed?.[0]?.version ?? Infinity);
+    return this.program?.build !== undefined || version >= (this.versions?.keyed?.[0]?.version ?? Infinity);
   }
 
   /** Returns how to run a version's calls; `null` for a class, which runs on every node and has no time limit. */

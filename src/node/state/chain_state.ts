@@ -5,6 +5,7 @@ import { INTERRUPTED_STEP, STEP, type StepStatus } from "./step_status.ts";
 import type { Draft } from "./draft.ts";
 import type { Entry, Output, Update } from "./entry.ts";
 import { CommandWriter } from "./keyed/command_writer.ts";
+import type { DataVersion } from "./keyed/data_version.ts";
 import { isCommand, isQuery } from "./keyed/program.ts";
 import { LeaseClock } from "./store/lease_clock.ts";
 import type { Listing, Selection } from "./store/listing.ts";
@@ -26,6 +27,8 @@ export type { Snapshot };
 export const DEFERS_UPGRADE: unique symbol = Symbol("defers upgrade");
 /** @internal */
 export const DEFERS_COMMANDS: unique symbol = Symbol("defers commands");
+/** @internal */
+export const DATA_VERSION: unique symbol = Symbol("data version");
 /** @internal */
 export const CHANGED_IN: unique symbol = Symbol("changed in");
 
@@ -106,12 +109,14 @@ export class ChainState {
   }
 
   /**
-   * Whether the machine's next version is keyed, and must wait for the store or for the end of a restore.
+   * Whether the machine's next version is keyed, and must wait for the store or for the end of a restore. Once
+   * `migrations` are in use, it waits for ever.
    *
    * @internal
    */
   get [DEFERS_UPGRADE](): boolean {
-    return this.runner.isKeyed(this.runner.version + 1) && (!this.rules.hasTransactions || this[DEFERS_COMMANDS]);
+    return this.runner.isKeyed(this.runner.version + 1) &&
+      (!this.rules.hasTransactions || !!this.#commands?.defersUpgrade);
   }
 
   /**
@@ -120,7 +125,16 @@ export class ChainState {
    * @internal
    */
   get [DEFERS_COMMANDS](): boolean {
-    return !!this.#commands?.isRestoring;
+    return !!this[DATA_VERSION]?.isRestoring;
+  }
+
+  /**
+   * How this node's file relates to the data; `null` without a keyed machine.
+   *
+   * @internal
+   */
+  get [DATA_VERSION](): DataVersion | null {
+    return this.#commands?.dataVersion() ?? null;
   }
 
   /** The protocol version under which the next entry is applied. */

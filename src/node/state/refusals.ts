@@ -19,6 +19,8 @@ const CAUSES = {
   too_large: "too_large",
   sessions_full: "busy",
   results_full: "busy",
+  /** The call awaits a deploy, a migration or an index. */
+  unavailable: "busy",
   /** The call has exceeded its time limit, or is suspended for that. */
   overlong: "refused",
   /** The call has crashed a node. */
@@ -150,6 +152,7 @@ export const REFUSALS = {
     code: "restoring",
     text: "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
   }),
+  unavailable: (text: string) => ({ code: "unavailable", text }),
   reservedKey: (key: string) => ({ code: "machine", text: `no value can be called ${quote(key)}` }),
   noTransactions: () => ({ code: "invalid", text: "this state machine has no transactions" }),
   noReason: () => ({ code: "machine", text: "the state machine has refused it" }),

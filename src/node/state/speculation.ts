@@ -22,7 +22,7 @@ interface Speculation {
   /** The weight of what the commands have read, as it counts towards a full instance. */
   readonly weight: number;
   /** Returns `null` for a timer that has run or was cancelled. */
-  run(update: Update, place: CommandPlace): Output | null;
+  run(update: Update, place: CommandPlace, endsPage?: Workspace["endsPage"]): Output | null;
 }
 
 /** Call `runner.revert` when it has ended. */
@@ -39,20 +39,24 @@ class KeyedSpeculation implements Speculation {
     this.#rows = new Overlay(state.store!.rows);
   }
 
-  run(update: Update, place: CommandPlace): Output | null {
+  run(update: Update, place: CommandPlace, endsPage?: Workspace["endsPage"]): Output | null {
     const { timer } = update;
     if (timer !== undefined && hasEnded(this.#rows, timer)) return null;
     const keys = new Workspace(this.#rows, true);
     const { rules } = this.state;
     keys.hasBuiltIns = rules.hasBuiltIns ?? false;
+    keys.endsPage = endsPage;
+    // A migration or a retry may have changed the timer since it was picked.
+    const value = timer && this.#rows.get(timer)?.[1];
     let output: Output;
     try {
-      output = withinLimit(runCommand(this.program, keys, update, place));
+      output = withinLimit(runCommand(this.program, keys, value ? { ...update, value } : update, place));
     } catch (error) {
       output = refusedOutput(this.state.runner.refusalFor(error));
     }
     this.weight += keys.weight / READS_PER_CHANGE;
-    this.#rows.add(output.writes ?? (timer === undefined ? [] : writesToEnd(this.#rows, timer, place.now, rules)));
+    const endsTimer = timer !== undefined && output.code !== "unavailable";
+    this.#rows.add(output.writes ?? (endsTimer ? writesToEnd(this.#rows, timer, place.now, rules) : []));
     return output;
   }
 }

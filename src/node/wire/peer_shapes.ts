@@ -151,6 +151,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
   code: listOf(tuple([whole(1), whole(), whole(), whole()])),
   runtime: text(16),
   recurring: whole(),
+  build: openRecord({ version: whole(1), indexes: whole() }, { hasMistake: flag }),
   room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
   progress,
   recalls: openRecord({ memory: name, progress: orNull(progress) }),

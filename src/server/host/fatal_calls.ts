@@ -8,7 +8,7 @@
 // - A refusal also ends when the code may have changed. The call stays a suspect, so a mistake costs one death.
 import type { CallGuard, CallKind } from "../../node/replica/commands/call_guard.ts";
 import { nameHashOf, nameOf } from "../../node/replica/commands/call_names.ts";
-import { fnv1a } from "../../node/replica/peers/checksum.ts";
+import { fnv1a } from "../../node/state/hash.ts";
 import { type Refusal, REFUSALS } from "../../node/state/refusals.ts";
 import { anything, flag, listOf, openRecord, orNull, record, text } from "../../node/wire/shapes.ts";
 import { CallMarker } from "../../system/storage/call_marker.ts";

@@ -1,5 +1,5 @@
 import type { Update } from "../../state/entry.ts";
-import { fnv1a } from "../peers/checksum.ts";
+import { fnv1a } from "../../state/hash.ts";
 
 export interface Call {
   readonly kind: "command" | "timer" | "query" | "migration";

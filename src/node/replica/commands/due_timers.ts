@@ -1,12 +1,14 @@
 import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { describeText } from "../../state/entry_text.ts";
+import { isMigration } from "../../state/keyed/built_ins.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { updateBytes } from "../../state/sizes.ts";
 import type { ClusterTime } from "../cluster_time.ts";
 import { type Context, PARTS } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import { HOLDS } from "../pending_updates.ts";
+import type { Rollout } from "../versions/rollout.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { TimeLimit } from "./time_limit.ts";
 import { type Obstacle, TimerQueue } from "./timer_queue.ts";
@@ -51,6 +53,8 @@ export class DueTimers {
   /** When this node first won an election since a timer last ran. Later ones must not keep postponing the timers. */
   #electedAtMs: number | null = -Infinity;
   #clientSeenAtMs = -Infinity;
+  /** A page of a migration can fill an entry, and so can timers, so they take turns at going first. */
+  #pageGoesFirst = true;
   #loggedAtMs = -Infinity;
 
   constructor(
@@ -60,6 +64,7 @@ export class DueTimers {
     timeLimit: TimeLimit,
     private readonly upkeep: Upkeep,
     private readonly scheduler: Scheduler,
+    private readonly rollout: Rollout,
   ) {
     this.#queue = new TimerQueue(node, timeLimit);
   }
@@ -80,9 +85,14 @@ export class DueTimers {
 
   *#timers(now: number): Iterable<Update> {
     if (!this.#runsTimers) return;
-    const upkeep = this.upkeep.next();
-    if (upkeep !== null) yield upkeep;
-    yield* this.#queue.due(now);
+    const page = this.rollout.next();
+    if (page !== null && this.#pageGoesFirst) yield page;
+    if (this.rollout.hindrance === null) {
+      const upkeep = this.upkeep.next();
+      if (upkeep !== null) yield upkeep;
+      yield* this.#queue.due(now);
+    }
+    if (page !== null && !this.#pageGoesFirst) yield page;
   }
 
   /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
@@ -92,6 +102,7 @@ export class DueTimers {
     if (!this.#runsTimers) return void (this.#nextAt = Infinity);
     const now = this.time.forQuery;
     const [next] = this.#timers(now);
+    if (next === undefined && this.rollout.hindrance !== null) return void (this.#nextAt = Infinity);
     // The members' turns count from when a timer can run, which may be long after its time.
     this.#nextAt = next === undefined ? Math.max(queue.searchAt, now) : Math.min(this.#nextAt, now);
     const waitMs = next === undefined ? this.#nextAt - now : this.#waitMs();
@@ -151,7 +162,9 @@ export class DueTimers {
       const { timer, value } = result.update;
       if (timer === undefined) continue;
       hasTimers = true;
-      if (!this.#queue.settle(result) || env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
+      this.#pageGoesFirst = !isMigration(result.update);
+      if (!this.#queue.settle(result) || result.code === "unavailable") continue;
+      if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
       this.#loggedAtMs = env.now();
       const text = `the timer ${describeText(value ?? "", MAX_LOGGED)} waits for room`;
       out.put({ kind: "trouble", text: `${text}: delete keys, raise the quota, or see paxos doctor` });

@@ -22,6 +22,9 @@ import type { CommandRun } from "../../protocol/messages.ts";
 import { runSync } from "../../protocol/sync.ts";
 import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
+import { isMigration } from "../../state/keyed/built_ins.ts";
+import { unavailable } from "../../state/keyed/data_version.ts";
+import { hasEnded } from "../../state/keyed/timer_rows.ts";
 import { isCommand } from "../../state/keyed/program.ts";
 import { excerptOf, FULL_INSTANCE_WEIGHT, MAX_CHANGE_BYTES } from "../../state/limits.ts";
 import { type Refusal, REFUSALS, refusedOutput } from "../../state/refusals.ts";
@@ -31,6 +34,7 @@ import type { UpdateResult } from "../../state/sessions.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Room } from "../room/room.ts";
+import type { Rollout } from "../versions/rollout.ts";
 import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
 import { EntryOrder } from "./entry_order.ts";
@@ -40,6 +44,8 @@ import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
+/** The time for a page of a migration. It leaves the rest of the slice to commands. */
+const PAGE_MS = SLICE_MS / 2;
 
 type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
 
@@ -64,6 +70,7 @@ export class Execution {
     private readonly timers: DueTimers,
     private readonly timeLimit: TimeLimit,
     private readonly scheduler: Scheduler,
+    private readonly rollout: Rollout,
   ) {
     this.#order = new EntryOrder(node, scheduler, (update) => this.#isCommand(update));
     this.reservation = new Reservation(node, (update) => this.#isCommand(update));
@@ -114,14 +121,17 @@ export class Execution {
     if (last === null || last.clusterId !== clusterId) return null;
     if (env.now() >= last.untilMs) return last.instanceNumber === instanceNumber ? last : null;
     const update = last.updates.at(-1)!;
-    const isOpen = update.timer ? store?.rows.get(update.timer) : sessions.resultOf(update, instanceNumber) === null;
+    const isOpen = update.timer
+      ? store && !hasEnded(store.rows, update.timer)
+      : sessions.resultOf(update, instanceNumber) === null;
     return isOpen ? last : null;
   }
 
   #runFor(entry: Entry, entryNow: number, maxBytes: number): CommandRun & { reserves?: boolean } {
     const { instanceNumber, state } = this.node;
-    const waiting = this.#priorityRun;
+    let waiting = this.#priorityRun;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
+    if (waiting !== null && this.rollout.hindranceTo(waiting.updates.at(-1)!) !== null) waiting = null;
     // A peer's timer may not be due by this node's clock.
     const now = Math.max(entryNow, waiting?.now ?? 0);
     const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
@@ -183,6 +193,8 @@ export class Execution {
       let bytes = 0;
       let written = 0;
       let usedMs = 0;
+      const endsPage = (writes: number): boolean =>
+        elapsedMs() - usedMs >= PAGE_MS || writes >= (this.node.sizes.pageWrites ?? Infinity);
       for (const update of entry.updates!) {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;
@@ -200,7 +212,7 @@ export class Execution {
           }
           output = refusal
             ? refusedOutput(refusal)
-            : speculation.run(update, { instanceNumber, position: done.length, now });
+            : speculation.run(update, { instanceNumber, position: done.length, now }, endsPage);
           running = undefined;
           if (output === null) continue;
           // The next timer may end the process too, before this refusal is chosen.
@@ -214,7 +226,8 @@ export class Execution {
         const isFull = bytes >= maxBytes || speculation.weight >= FULL_INSTANCE_WEIGHT ||
           written > Math.max(freeBytes, 0);
         usedMs = elapsedMs();
-        if (isFull || update.restores || usedMs >= SLICE_MS) return;
+        const mayOpen = isMigration(update) && this.rollout.hindrance !== null;
+        if (isFull || update.restores || mayOpen || usedMs >= SLICE_MS) return;
       }
     });
     runner.revert(version);
@@ -239,8 +252,11 @@ export class Execution {
   }
 
   /** Returns why a command must not run; `null` if it is about to. */
-  #refusalOf({ value, timer }: Update): Refusal | null {
+  #refusalOf(update: Update): Refusal | null {
+    const { value, timer } = update;
     if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring();
+    const hindrance = this.rollout.hindranceTo(update);
+    if (hindrance !== null) return unavailable(hindrance);
     if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
     return this.node.options.callGuard?.refusalOf("command", value ?? "") ?? null;
   }

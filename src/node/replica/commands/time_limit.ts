@@ -4,7 +4,7 @@ import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
-import { fnv1a } from "../peers/checksum.ts";
+import { fnv1a } from "../../state/hash.ts";
 import { nameOf } from "./call_names.ts";
 
 /**

@@ -8,7 +8,7 @@ import type { Row } from "../../state/store/steps.ts";
 import type { NodeView } from "../node_view.ts";
 import type { TimeLimit } from "./time_limit.ts";
 
-/** The pause between the retries of two timers that failed because the store was full. */
+/** The pause between the retries of two timers that were deferred, as by a full store. */
 const NEXT_TRY_MS = 100;
 /** The pause before each round of those retries. */
 const NEXT_ROUND_MS = 5000;
@@ -17,20 +17,22 @@ const MAX_SKIPPED = 2000;
 const QUOTED_NAME = /^\[("(?:[^"\\]|\\.)*")/;
 
 /** Why the timers of a command wait. */
-export type Obstacle = "suspended" | "no_room" | "missing";
+export type Obstacle = "suspended" | "no_room" | "unavailable" | "missing";
 
 /** The keys of a command's timers that were set aside. Their rows may have been deleted since. */
 interface Aside {
   readonly untried: Set<string>;
-  /** Those that have found no room, in the order of their retries. */
+  /** Those that have been deferred, in the order of their retries. */
   readonly failed: Set<string>;
+  /** Why the last of those was deferred. */
+  reason: "no_room" | "unavailable";
 }
 
 /** @internal */
 export class TimerQueue {
   /** The cluster time at which to search again, if the last search has found nothing. */
   searchAt = Infinity;
-  /** When the timers that have found no room may be tried again, on the node's clock. */
+  /** When the deferred timers may be tried again, on the node's clock. */
   retryAtMs = Infinity;
   readonly #aside = new Map<string, Aside>();
   /** All timers up to this key were set aside. */
@@ -57,12 +59,12 @@ export class TimerQueue {
     if (contents.onTimerAdded !== this.#rewindFor) this.#cursor = TIMER_PREFIX;
     contents.onTimerAdded = this.#rewindFor;
     this.#prune();
-    if (!this.#hasJustFailed) yield* this.#withoutRoom(now);
+    if (!this.#hasJustFailed) yield* this.#deferred(now);
     for (const [name, { untried }] of this.#aside) {
       if (this.#obstacleOf(name) === null) yield* this.#read(name, untried, now);
     }
     yield* this.#search(now);
-    if (this.#hasJustFailed) yield* this.#withoutRoom(now);
+    if (this.#hasJustFailed) yield* this.#deferred(now);
   }
 
   *#search(now: number): Generator<Update, void> {
@@ -88,9 +90,9 @@ export class TimerQueue {
     this.searchAt = Infinity;
   }
 
-  *#withoutRoom(now: number): Generator<Update, void> {
-    for (const [name, { untried, failed }] of this.#aside) {
-      if (this.#obstacleOf(name) !== "no_room") continue;
+  *#deferred(now: number): Generator<Update, void> {
+    for (const [name, { untried, failed, reason }] of this.#aside) {
+      if (this.#obstacleOf(name) !== reason) continue;
       if (this.node.env.now() >= this.retryAtMs) yield* this.#read(name, failed);
       yield* this.#read(name, untried, now);
     }
@@ -117,11 +119,12 @@ export class TimerQueue {
   #obstacleOf(name: string): Obstacle | null {
     if (this.node.state.runner.program?.hasCommand?.(name) === false) return "missing";
     if (this.timeLimit.isSuspended("command", JSON.stringify([name]))) return "suspended";
-    return this.#aside.get(name)?.failed.size ? "no_room" : null;
+    const aside = this.#aside.get(name);
+    return aside?.failed.size ? aside.reason : null;
   }
 
   #asideOf(name: string): Aside {
-    if (!this.#aside.has(name)) this.#aside.set(name, { untried: new Set(), failed: new Set() });
+    if (!this.#aside.has(name)) this.#aside.set(name, { untried: new Set(), failed: new Set(), reason: "no_room" });
     return this.#aside.get(name)!;
   }
 
@@ -132,8 +135,8 @@ export class TimerQueue {
     if (!aside?.untried.has(key) && !aside?.failed.has(key)) this.#cursor = key.slice(0, -1);
   };
 
-  /** Records the result of a timer. Returns whether it has found no room. */
-  settle({ update, applied }: UpdateResult): boolean {
+  /** Records the result of a timer. Returns whether it must be tried again. */
+  settle({ update, applied, code }: UpdateResult): boolean {
     const { env, state: { store } } = this.node;
     const key = update.timer!;
     this.#hasJustFailed = !applied && store?.rows.get(key) !== undefined;
@@ -143,6 +146,7 @@ export class TimerQueue {
     const isRetry = aside.failed.delete(key);
     aside.untried.delete(key);
     aside.failed.add(key);
+    aside.reason = code === "unavailable" ? code : "no_room";
     // The commands take turns too.
     this.#aside.delete(name);
     this.#aside.set(name, aside);

@@ -1,12 +1,12 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Update } from "../../state/entry.ts";
 import { describeText } from "../../state/entry_text.ts";
-import { recurrenceUpdate, upkeepUpdate } from "../../state/keyed/built_ins.ts";
+import { isMigration, recurrenceUpdate, upkeepUpdate } from "../../state/keyed/built_ins.ts";
 import { excessFailures } from "../../state/keyed/failed_timers.ts";
 import { UPKEEP_TIMER } from "../../state/keyed/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { Context } from "../context.ts";
-import { fnv1a } from "../peers/checksum.ts";
+import { fnv1a } from "../../state/hash.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
 /** The pause after a refusal, so that a lasting one does not fill the chain. */
@@ -62,6 +62,7 @@ export class Upkeep {
     let count = 0;
     for (const { update: { timer, value }, applied, result } of results) {
       if (timer === undefined || applied || result === undefined || store?.rows.get(timer) !== undefined) continue;
+      if (isMigration({ timer, value })) continue;
       if (timer === UPKEEP_TIMER) this.#retryAtMs = env.now() + RETRY_MS;
       if (rules.hasBuiltIns && ++count > MAX_LINES) continue;
       const call = describeText(value ?? "", MAX_LOGGED);

@@ -39,10 +39,3 @@ function withSortedKeys(value: unknown): unknown {
   const fields = Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1);
   return Object.fromEntries(fields.map(([key, field]) => [key, withSortedKeys(field)]));
 }
-
-/** FNV-1a, because this layer has no access to the runtime's hash functions. */
-export function fnv1a(text: string): number {
-  let sum = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x01000193);
-  return sum >>> 0;
-}

@@ -24,7 +24,8 @@ import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import { isSync } from "../../protocol/sync.ts";
 import type { Context } from "../context.ts";
 import type { NodeState } from "../node_state.ts";
-import { checksumText, comparedState, fnv1a } from "./checksum.ts";
+import { checksumText, comparedState } from "./checksum.ts";
+import { fnv1a } from "../../state/hash.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 /** How many instances lie between two checksums at most. */

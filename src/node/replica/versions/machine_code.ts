@@ -1,7 +1,7 @@
 import { type Diagnostic, diagnostic } from "../../protocol/diagnostic.ts";
 import type { Hello } from "../../protocol/messages.ts";
 import type { NodeView } from "../node_view.ts";
-import { fnv1a } from "../peers/checksum.ts";
+import { fnv1a } from "../../state/hash.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
 const DENO = "deno";

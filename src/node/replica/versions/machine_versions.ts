@@ -1,9 +1,9 @@
-import { DEFERS_UPGRADE, type Snapshot } from "../../state/chain_state.ts";
+import { DEFERS_COMMANDS, DEFERS_UPGRADE, type Snapshot } from "../../state/chain_state.ts";
 import type { Entry } from "../../state/entry.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
 import type { StatusResult } from "../../protocol/requests.ts";
-import { headerOf, MACHINE_PREFIX } from "../../state/keyed/program.ts";
+import { isCommand } from "../../state/keyed/program.ts";
 import { rulesOf } from "../../state/rules.ts";
 import { isOther, type MachineIdentity, type RunningMachine, USUAL_MACHINE } from "../../state/state_machine.ts";
 import { isRows } from "../../state/values.ts";
@@ -93,6 +93,9 @@ export class MachineVersions {
     if (version === ALIKE_VERSION && message.type !== "snapshot") {
       mismatch ??= hello && this.#valuesRefusal(from, hello.customValues);
     }
+    if (message.type === "accept" && message.instanceNumber === this.node.instanceNumber) {
+      mismatch ??= this.#outputsRefusal(message.value);
+    }
     if (mismatch !== null) this.#mismatch = mismatch;
     return mismatch === null && this.code.compare(from, this.#current) !== "names";
   }
@@ -129,6 +132,19 @@ export class MachineVersions {
     return this.#otherMachine(text, "start it with the file of the other nodes, and make the change in a new version");
   }
 
+  /**
+   * The code of a machine with `migrations` may differ from the proposer's, so only outputs keep the replicas equal.
+   */
+  #outputsRefusal({ updates, outputs }: Entry): Diagnostic | null {
+    const { runner, store } = this.node.state;
+    if (runner.program?.build === undefined || store === null || outputs || !updates?.some(isCommand)) return null;
+    const text = "the cluster runs commands on every node, and this node's file has migrations";
+    return this.#otherMachine(
+      text,
+      "go back to the old file, upgrade all nodes, and deploy a version without everyNode",
+    );
+  }
+
   #valuesRefusal(peer: string, isCustom = false): Diagnostic | null {
     if (isCustom === this.node.state.hasCustomValues) return null;
     const [custom, plain] = isCustom ? [`node ${peer}`, "this node"] : ["this node", `node ${peer}`];
@@ -138,7 +154,7 @@ export class MachineVersions {
 
   /** Returns why this node cannot take part, or why the machine refuses all calls. */
   get troubles(): Diagnostic[] {
-    const { name, state: { store, runner: { upgradeFailure, program, identity, version } } } = this.node;
+    const { name, state, state: { runner: { upgradeFailure } } } = this.node;
     if (upgradeFailure !== null) {
       // Fixing the file on only some nodes, under the same version number, would make replicas diverge.
       const next = "go back to the old file on all nodes, then bring in a corrected one";
@@ -146,9 +162,7 @@ export class MachineVersions {
       return [{ ...diagnostic("upgrade_failed", name, text), next }];
     }
     if (this.#mismatch !== null && !this.node.hasVote) return [this.#mismatch];
-    const header = program && store?.rows.get(MACHINE_PREFIX);
-    const isOpen = !header || header[1] === headerOf({ name: identity.name, version });
-    if (isOpen) return this.code.troubles;
+    if (!state[DEFERS_COMMANDS]) return this.code.troubles;
     const text = "a restore of the state machine is unfinished";
     return [diagnostic("restoring", null, text, "wait for it, or run paxos restore again")];
   }
@@ -158,6 +172,7 @@ export class MachineVersions {
       const text = `the cluster runs ${describe(runs.name)}, and this node ${describe(name)}`;
       return this.#otherMachine(text, advice(runs.name));
     }
+    if (this.node.state.runner.program?.build !== undefined) return null;
     if (runs.version >= oldest && runs.version <= newest) return null;
     const known = oldest === newest ? `${newest}` : `${oldest} to ${newest}`;
     const machine = describe(runs.name);

@@ -2,6 +2,7 @@
 // each replica runs the commands, so their effects may change only with the protocol version.
 import type { Update } from "../entry.ts";
 import { tryParse } from "../json.ts";
+import { RefusalError, REFUSALS } from "../refusals.ts";
 import { dropFailures } from "./failed_timers.ts";
 import type { Keys, Periods, Program } from "./program.ts";
 import { setRecurrences } from "./recurrences.ts";
@@ -11,15 +12,34 @@ import { type Rows, Workspace } from "./workspace.ts";
 
 type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => unknown;
 
+export const REPAIR = ".repair";
+
 /** Clients call `queries` and `commands`. Only nodes can propose `upkeep`, because it travels as a timer. */
 export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", ReadonlyMap<unknown, BuiltIn>>> = {
   queries: new Map([[".timers", listTimers]]),
-  commands: new Map<string, BuiltIn>([[".timers.cancel", cancelTimers], [".timers.retry", retryTimers]]),
+  commands: new Map<string, BuiltIn>([[".timers.cancel", cancelTimers], [".timers.retry", retryTimers], [
+    REPAIR,
+    repair,
+  ]]),
   upkeep: new Map<string, BuiltIn>([[".timers.drop", dropFailures], [".recurring", setRecurrences]]),
 };
 
+/** `expect` is the text that the item must have, or `null` if it must not exist. */
+function repair(keys: Keys, argument: unknown, _now: number, program: Program): { existed: boolean } {
+  const { key, value, expect } = Object(argument);
+  if (typeof key !== "string" || (typeof value !== "string" && value !== null)) {
+    throw new Error('give the "key" of an item, and its "value" as text, or null to delete it');
+  }
+  if (program.repair === undefined) throw new Error("the machine has a library from before 0.7: bundle it again");
+  const stored = keys.get(key);
+  // This validates the key, so that the refusal below can quote nothing but an item.
+  program.repair(keys, key, value);
+  if (expect !== undefined && expect !== stored) throw new RefusalError(REFUSALS.otherValue(stored, expect));
+  return { existed: stored !== null };
+}
+
 /** Parses only a call whose name starts with a dot, so that the machine's own calls cost next to nothing. */
-function parse(text: string | null): readonly [name?: string, argument?: unknown] {
+export function parseBuiltIn(text: string | null): readonly [name?: string, argument?: unknown] {
   const call = text !== null && /^\s*\[\s*"\./.test(text) ? tryParse(text) as [string] | null : null;
   return call !== null && call.length <= 2 ? call : [];
 }
@@ -29,13 +49,22 @@ export function builtInOf(
   kind: keyof typeof BUILT_INS,
   text: string | null,
 ): ((keys: Keys, now: number, program: Program) => string | undefined) | null {
-  const [name, argument] = parse(text);
+  const [name, argument] = parseBuiltIn(text);
   const run = BUILT_INS[kind].get(name);
   return run === undefined ? null : (keys, now, program) => JSON.stringify(run(keys, argument as never, now, program));
 }
 
 export function upkeepUpdate(name: string, argument: unknown): Update {
   return { value: JSON.stringify([name, argument]), session: [0, "", 0], timer: UPKEEP_TIMER };
+}
+
+/** Returns the update that switches the data to a version, or runs its next page. */
+export function migrationUpdate(version: number): Update {
+  return upkeepUpdate(".migrate", version);
+}
+
+export function isMigration({ timer, value }: Pick<Update, "timer" | "value">): boolean {
+  return timer === UPKEEP_TIMER && parseBuiltIn(value)[0] === ".migrate";
 }
 
 /** Returns the update that makes the stored recurrences match the declared ones; `null` if they do. */

@@ -19,7 +19,9 @@ import { isLong, keepResult } from "./long_results.ts";
 import { Workspace } from "./workspace.ts";
 import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs.ts";
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
-import { builtInOf } from "./built_ins.ts";
+import { builtInOf, isMigration } from "./built_ins.ts";
+import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
+import { LAYOUT_KEY, versionIn } from "./layout.ts";
 import { countDropped, failedRow } from "./failed_timers.ts";
 import { hasEnded, UPKEEP_TIMER } from "./timer_rows.ts";
 
@@ -33,6 +35,7 @@ const MAX_RESULT_SHARE = 0.75;
 export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
+  readonly dataVersion: () => DataVersion;
   #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" = "client";
   #resultGrowth = 0;
   /**
@@ -45,26 +48,37 @@ export class CommandWriter extends DirectWriter {
     store: Store,
     limits: StoreLimits,
     readonly program: Program,
-    private readonly header: string,
+    readonly header: string,
     private readonly refusalFor: (error: unknown, update: Update) => Refusal,
   ) {
     super(store, limits);
+    this.dataVersion = dataVersionReader(store, header, program.build);
   }
 
-  get isRestoring(): boolean {
-    return (this.row(MACHINE_PREFIX)?.[1] ?? this.header) !== this.header;
+  /** Whether a restore or `migrations` has taken the data away from the version that the chain has chosen. */
+  get defersUpgrade(): boolean {
+    return (this.row(MACHINE_PREFIX)?.[1] ?? this.header) !== this.header ||
+      (this.limits.rules.hasBuiltIns === true && this.row(LAYOUT_KEY) !== undefined);
+  }
+
+  /**
+   * Under protocol version 6, the header may have any version, because the proposer has checked it against its file.
+   */
+  #isOpen(header: string | undefined, hasOutput: boolean): boolean {
+    if (header === undefined || header === this.header) return true;
+    if (!hasOutput) return !this.dataVersion().isRestoring;
+    return this.limits.rules.hasBuiltIns === true && versionIn(header) !== null;
   }
 
   /** Runs a command, unless the proposer has. */
   override apply(update: Update, place: CommandPlace, revision: number, given?: Output): Outcome {
     this.#origin = isCommand(update) ? "command" : update.restores ? "restore" : "client";
     if (this.#origin !== "command") return super.apply(update, place, revision);
-    if (this.isRestoring) return refused(REFUSALS.restoring());
-    // Reading the header now is cheap, because the table caches the search that `isRestoring` has just made.
     const header = this.row(MACHINE_PREFIX)?.[1];
+    if (!this.#isOpen(header, given !== undefined)) return refused(REFUSALS.restoring());
     const { timer } = update;
     if (timer !== undefined && hasEnded(this.store.rows, timer)) return { applied: false };
-    if (timer === UPKEEP_TIMER) this.#origin = "upkeep";
+    if (timer === UPKEEP_TIMER && !isMigration(update)) this.#origin = "upkeep";
     const { writes = [], result, refusal, code } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     const outcome = refusal === undefined
@@ -72,7 +86,7 @@ export class CommandWriter extends DirectWriter {
       : { applied: false, result: refusal, ...(code && { code }) };
     if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
     const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
-    if (timer !== undefined && timer !== UPKEEP_TIMER && !lacksRoom) {
+    if (timer !== undefined && timer !== UPKEEP_TIMER && !lacksRoom && code !== "unavailable") {
       // If each node has run the command, their errors may differ, as in a path or a runtime's wording.
       this.#failTimer(timer, given === undefined ? "see the log of a node" : outcome.result ?? "", place, revision);
     }
@@ -96,6 +110,7 @@ export class CommandWriter extends DirectWriter {
   #run(update: Update, place: CommandPlace): Output {
     const keys = this.#workspace();
     try {
+      if (!isMigration(update)) this.#checkVersion();
       return runCommand(this.program, keys, update, place);
     } catch (error) {
       // The stack overflows at a different depth on each node, and all must find the instance equally full.
@@ -104,6 +119,11 @@ export class CommandWriter extends DirectWriter {
     } finally {
       this.store.wastedWeight += keys.weight / READS_PER_CHANGE;
     }
+  }
+
+  #checkVersion(): void {
+    const { hindrance } = this.dataVersion();
+    if (hindrance !== null) throw new RefusalError(unavailable(hindrance));
   }
 
   #workspace(): Workspace {
@@ -128,17 +148,21 @@ export class CommandWriter extends DirectWriter {
   query(key: string, place: CommandPlace): string | null {
     if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
-    if (this.isRestoring) throw new RefusalError(REFUSALS.restoring());
-    return builtInOf("queries", key)?.(keys, place.now, this.program) ?? this.program.query(keys, key, place);
+    if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
+    const builtIn = builtInOf("queries", key);
+    if (builtIn !== null) return builtIn(keys, place.now, this.program) ?? null;
+    this.#checkVersion();
+    return keys.run(() => this.program.query(keys, key, place));
   }
 
   #commit(writes: readonly Write[], header: string | undefined, place: CommandPlace, revision: number): Outcome {
     const steps = writes.map(([key, value]): Step =>
       value === null ? { op: "delete", key } : { op: "set", key, value }
     );
-    if (header === undefined ? steps.some(({ op }) => op === "set") : header !== this.header) {
-      steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
-    }
+    const setsHeader = header === undefined
+      ? steps.some(({ op }) => op === "set") && !writes.some(([key]) => key === MACHINE_PREFIX)
+      : this.#origin === "upgrade";
+    if (setsHeader) steps.push({ op: "set", key: MACHINE_PREFIX, value: this.header });
     this.#isCommitting = true;
     try {
       return super.apply({ value: null, steps }, place, revision);

@@ -7,7 +7,7 @@ import { valueBytes } from "../sizes.ts";
 import type { CommandPlace } from "../state_machine.ts";
 import { POSITIONS } from "../store/steps.ts";
 import { type Rows, Workspace } from "./workspace.ts";
-import { builtInOf } from "./built_ins.ts";
+import { builtInOf, isMigration } from "./built_ins.ts";
 import { endTimer } from "./recurrences.ts";
 import { UPKEEP_TIMER } from "./timer_rows.ts";
 import type { Rules } from "../rules.ts";
@@ -18,6 +18,10 @@ export const READS_PER_CHANGE = 10;
 /** Runs a command, or a timer, which deletes itself and has no client for a result. Throws what the command throws. */
 export function runCommand(program: Program, keys: Workspace, update: Update, place: CommandPlace): Output {
   const { timer, value } = update;
+  if (isMigration(update)) {
+    program.migrate!(keys, place);
+    return { writes: keys.writes };
+  }
   if (timer !== undefined) {
     if (keys.hasBuiltIns) endTimer(keys, timer, place.now);
     else keys.set(timer, null);
@@ -25,7 +29,9 @@ export function runCommand(program: Program, keys: Workspace, update: Update, pl
   // The program refuses a command with a condition, which a built-in one would ignore.
   const mayBeBuiltIn = keys.hasBuiltIns && update.expect === undefined && update.expectInstance === undefined;
   const builtIn = mayBeBuiltIn ? builtInOf(timer === UPKEEP_TIMER ? "upkeep" : "commands", value) : null;
-  const result = builtIn === null ? program.command(keys, update, place) : builtIn(keys, place.now, program);
+  const result = keys.run(() =>
+    builtIn === null ? program.command(keys, update, place) : builtIn(keys, place.now, program)
+  );
   const { writes } = keys;
   return result === undefined || timer !== undefined ? { writes } : { writes, result };
 }

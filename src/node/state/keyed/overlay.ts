@@ -20,12 +20,19 @@ export class Overlay implements Rows {
     return written === undefined ? this.rows.get(key) : exists(written) ? written : undefined;
   }
 
-  *from(start: string): Generator<Item, void> {
-    const written = this.#written.from(start);
+  from(start: string): Iterable<Item> {
+    return this.#merge(this.rows.from(start), this.#written.from(start), isBefore);
+  }
+
+  before(end: string): Iterable<Item> {
+    return this.#merge(this.rows.before(end), this.#written.before(end), (a, b) => isBefore(b, a));
+  }
+
+  *#merge(rows: Iterable<Item>, written: Generator<Write, void>, precedes: typeof isBefore): Generator<Item, void> {
     let next = written.next().value;
-    for (const row of this.rows.from(start)) {
+    for (const row of rows) {
       let isReplaced = false;
-      for (; next && !isBefore(row[0], next[0]); next = written.next().value) {
+      for (; next && !precedes(row[0], next[0]); next = written.next().value) {
         isReplaced = next[0] === row[0];
         if (exists(next)) yield next;
       }

@@ -31,6 +31,33 @@ export interface Keys {
   set(key: string, value: string | null): void;
   /** Returns the items from `start` on, as long as their keys are `within` the range. */
   scan(start: string, within: (key: string) => boolean, limit: number): readonly Item[];
+  /** Like `scan`, for the items before `end`, last first. Nodes before 0.7 lack this and the following methods. */
+  scanBefore(end: string, within: (key: string) => boolean, limit: number): readonly Item[];
+  /** Returns whether a migration must leave the rest of its work to another call. */
+  isPageFull(): boolean;
+  /** Ends the call as `unavailable`. A timer then waits, and does not fail. */
+  defer(reason: string): never;
+}
+
+/** A step of a migration. It is stored until it has finished. */
+export interface PlannedStep {
+  /** Changes if its migration gains, loses or reorders steps. */
+  readonly id: string;
+  readonly version: number;
+  /** `run` is a plain function. `index` is not declared: it brings the indexes of a collection up to date. */
+  readonly kind: "run" | "walk" | "eachTimer" | "each" | "index";
+  /** The name of its collection or command. */
+  readonly target: string;
+}
+
+/** What the file of a machine with `migrations` declares about its data. */
+export interface Build {
+  readonly version: number;
+  /** The oldest version of the data that it can migrate. */
+  readonly oldest: number;
+  /** The hash of each index's source text, by `COLLECTION.INDEX`. */
+  readonly indexes: Readonly<Record<string, number>>;
+  readonly steps: readonly PlannedStep[];
 }
 
 /** The property that has a machine's `Program` while a keyed version is active. */
@@ -47,6 +74,12 @@ export interface Program {
   readonly recurring?: Periods;
   /** Absent in the same case. */
   hasCommand?(name: string): boolean;
+  /** Absent in the same case. Replaces or deletes one item, by its key in the store. */
+  repair?(keys: Keys, key: string, value: string | null): void;
+  /** Present if the machine has `migrations`. */
+  readonly build?: Build | undefined;
+  /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
+  migrate?(keys: Keys, place: CommandPlace): void;
   command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;
   query(keys: Keys, key: string, place: CommandPlace): string | null;
   /** `old` is the state of a previous version that was not keyed. */

@@ -11,7 +11,12 @@ export interface Rows {
   get(key: string): Item | undefined;
   /** Returns the items at and after a key, in key order. */
   from(key: string): Iterable<Item>;
+  /** Returns the items before a key, last first. */
+  before(key: string): Iterable<Item>;
 }
+
+/** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
+const PAGE = { writtenWeight: 60_000, weight: 1_000_000 };
 
 /**
  * Collects the writes of one call as a transaction. User code never changes the store itself, so neither a stack
@@ -23,6 +28,10 @@ export class Workspace implements Keys {
   lacksTimers = false;
   /** See `Rules`. */
   hasBuiltIns = false;
+  /** Lets the node end a page of a migration sooner. */
+  endsPage: ((writes: number) => boolean) | undefined;
+  #writtenWeight = 0;
+  #deferral: RefusalError | undefined;
   readonly #written = new Map<string, string | null>();
   /** The written items that exist. Only scans need them in order. */
   #sorted: SortedMap<Item> | undefined;
@@ -56,31 +65,61 @@ export class Workspace implements Keys {
     if (problem !== null) throw new Error(problem);
     this.#count(key, value);
     this.#written.set(key, value);
+    this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;
     if (value === null) this.#sorted?.delete(key);
     else this.#sorted?.set(key, [key, value]);
   }
 
   scan(start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
+    return this.#scan("from", start, within, limit);
+  }
+
+  scanBefore(end: string, within: (key: string) => boolean, limit: number): readonly Item[] {
+    return this.#scan("before", end, within, limit);
+  }
+
+  #scan(direction: "from" | "before", start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
     const items: Item[] = [];
     this.#count(start, null);
-    for (const row of this.rows.from(this.#skips?.get(start) ?? start)) {
+    for (const row of this.rows[direction](this.#skips?.get(direction + start) ?? start)) {
       if (items.length >= limit || !within(row[0])) break;
       const isReplaced = this.#written.has(row[0]);
       this.#count(row[0], isReplaced ? null : row[1]);
       if (!isReplaced) items.push(row);
-      else if (items.length === 0) (this.#skips ??= new Map()).set(start, row[0]);
+      else if (items.length === 0) (this.#skips ??= new Map()).set(direction + start, row[0]);
     }
     if (this.#sorted === undefined) {
       this.#sorted = new SortedMap(() => 0);
       for (const [key, value] of this.#written) if (value !== null) this.#sorted.set(key, [key, value]);
     }
     const stored = items.length;
-    for (const item of this.#sorted.from(start)) {
+    for (const item of this.#sorted[direction](start)) {
       if (items.length - stored >= limit || !within(item[0])) break;
       this.#count(item[0], item[1]);
       items.push(item);
     }
-    return items.length === stored ? items : items.sort(([a], [b]) => compareKeys(a, b)).slice(0, limit);
+    if (items.length === stored) return items;
+    return items.sort(([a], [b]) => direction === "from" ? compareKeys(a, b) : compareKeys(b, a)).slice(0, limit);
+  }
+
+  isPageFull(): boolean {
+    return this.#writtenWeight >= PAGE.writtenWeight || this.weight >= PAGE.weight ||
+      (this.endsPage?.(this.#written.size) ?? false);
+  }
+
+  defer(reason: string): never {
+    throw this.#deferral = new RefusalError(REFUSALS.unavailable(reason));
+  }
+
+  /** Runs a call. If that was deferred, it throws so, even if the machine has caught the error. */
+  run<T>(call: () => T): T {
+    try {
+      const result = call();
+      if (this.#deferral === undefined) return result;
+    } catch (error) {
+      if (this.#deferral === undefined) throw error;
+    }
+    throw this.#deferral;
   }
 
   #count(key: string, value: string | null): void {

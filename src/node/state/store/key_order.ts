@@ -14,6 +14,15 @@ export function compareKeys(a: string, b: string): number {
   return at === a.length || at === b.length ? a.length - b.length : rank(a.charCodeAt(at)) - rank(b.charCodeAt(at));
 }
 
+/** Returns the lowest text above all that start with a prefix. The prefix must start with an ASCII character. */
+export function endOfPrefix(prefix: string): string {
+  let at = prefix.length - 1;
+  // Surrogates sort above all other units, so 0xdfff is the highest.
+  while (prefix.charCodeAt(at) === 0xdfff) at--;
+  const unit = prefix.charCodeAt(at);
+  return prefix.slice(0, at) + String.fromCharCode(unit === 0xd7ff ? 0xe000 : unit === 0xffff ? 0xd800 : unit + 1);
+}
+
 export function isBefore(a: string, b: string): boolean {
   return HIGH_UNIT.test(b) ? compareKeys(a, b) < 0 : a < b;
 }

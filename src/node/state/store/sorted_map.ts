@@ -94,6 +94,16 @@ export class SortedMap<Item> {
     }
   }
 
+  /** Yields the items before a key, last first. The map must not change meanwhile. */
+  *before(key: string): Generator<Item, void> {
+    const { keys } = this.#find(key);
+    let count = keys[this.#count - 1] === key ? this.#count - 1 : this.#count;
+    for (let leaf = this.#leaf; leaf >= 0; leaf--, count = Infinity) {
+      const { items } = this.#leaves[leaf]!;
+      for (let index = Math.min(count, items.length) - 1; index >= 0; index--) yield items[index]!;
+    }
+  }
+
   toArray(): Item[] {
     const all: Item[] = [];
     for (const { items } of this.#leaves) all.push(...items);

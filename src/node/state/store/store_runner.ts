@@ -17,8 +17,8 @@ export function storeRunnerFor(
   if (current instanceof SubclassWriter) return current;
   const { runner, runner: { machine, program } } = state;
   if (program !== null) {
-    if (current instanceof CommandWriter && current.program === program) return current;
     const header = headerOf({ name: runner.identity.name, version: runner.version });
+    if (current instanceof CommandWriter && current.program === program && current.header === header) return current;
     return new CommandWriter(backendOf(machine)!.store, state, program, header, (error) => runner.refusalFor(error));
   }
   if (isPlain(machine)) return current ?? new DirectWriter(backendOf(machine)!.store, state);

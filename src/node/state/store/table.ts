@@ -42,6 +42,9 @@ export abstract class Table<Item> {
   /** Returns the items at and after a key, in key order. The table must not change while they are read. */
   abstract from(key: string): Iterable<Item>;
 
+  /** Like `from`, for the items before a key, last first. */
+  abstract before(key: string): Iterable<Item>;
+
   /** Returns the items whose keys have this prefix, in the table's own order. */
   abstract withPrefix(prefix: string): Iterable<Item>;
 
@@ -124,6 +127,10 @@ export class SortedTable<Item> extends Table<Item> {
     return this.#items.from(key);
   }
 
+  before(key: string): Iterable<Item> {
+    return this.#items.before(key);
+  }
+
   *withPrefix(prefix: string): Iterable<Item> {
     for (const item of this.#items.from(prefix)) {
       if (!this.keyOf(item).startsWith(prefix)) return;
@@ -168,6 +175,10 @@ export class InsertionOrderTable<Item> extends Table<Item> {
     const { keyOf } = this;
     const items = this.list.filter((item) => compareKeys(keyOf(item), key) >= 0);
     return items.sort((a, b) => compareKeys(keyOf(a), keyOf(b)));
+  }
+
+  before(key: string): Iterable<Item> {
+    return [...this.from("")].filter((item) => compareKeys(this.keyOf(item), key) < 0).reverse();
   }
 
   withPrefix(prefix: string): Iterable<Item> {

@@ -1,0 +1,29 @@
+import type { Item, Keys } from "../../node/state/keyed/program.ts";
+import { endOfPrefix, isBefore } from "../../node/state/store/key_order.ts";
+import type { Key, Range } from "./definition.ts";
+import { encodeKey, encodeSuccessor } from "./key_encoding.ts";
+
+/**
+ * Returns the rows of a range among the keys that start with `base`. An option of `null` counts as absent, because that
+ * is how an `undefined` argument arrives.
+ */
+export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonly Item[] {
+  const { prefix, from, after = null, before = null, limit = Infinity, reverse = null, ...rest } = range ?? {};
+  for (const name in rest) {
+    throw new Error(`scan has no option ${name}: use prefix, from, after, before, limit or reverse`);
+  }
+  if (!(limit >= 0 && Math.floor(limit) === limit)) {
+    throw new Error(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
+  }
+  if (reverse !== null && typeof reverse !== "boolean") {
+    throw new Error(`reverse must be true or false, not ${JSON.stringify(reverse)}`);
+  }
+  const bound = (key: unknown): string => base + encodeKey(key ?? "", true);
+  const common = bound(prefix);
+  const end = before === null ? null : bound(before);
+  const start = [common, bound(from), after === null ? "" : base + encodeSuccessor(after)]
+    .reduce((latest, key) => isBefore(latest, key) ? key : latest);
+  if (!reverse) return keys.scan(start, (key) => key.startsWith(common) && (end === null || isBefore(key, end)), limit);
+  const beyond = endOfPrefix(common);
+  return keys.scanBefore(end !== null && isBefore(end, beyond) ? end : beyond, (key) => !isBefore(key, start), limit);
+}

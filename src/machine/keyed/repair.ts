@@ -1,0 +1,56 @@
+import { fromJson } from "../../node/state/json.ts";
+import { hindranceOf, LAYOUT_KEY, versionIn } from "../../node/state/keyed/layout.ts";
+import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
+import { quote } from "../../node/state/refusals.ts";
+import { ConvertingItems } from "../migrations/converting_items.ts";
+import { withUnfilled } from "../migrations/plan.ts";
+import type { Catalog } from "./catalog.ts";
+import { Indexes } from "./indexes.ts";
+import { Items } from "./items.ts";
+import { decodeKey, encodeKey } from "./key_encoding.ts";
+import { toJson } from "./plain_json.ts";
+
+/** Replaces or deletes an item. The value has the shape of the stored one, so a halted migration still converts it. */
+export function repair(catalog: Catalog, keys: Keys, key: string, value: string | null): void {
+  const { build, collections } = catalog;
+  const [, name = "", id = ""] = /^([a-zA-Z][\w-]*)\/(.*)$/s.exec(key.slice(MACHINE_PREFIX.length)) ?? [];
+  // The items of a collection that the file no longer declares can still be deleted.
+  if (!key.startsWith(MACHINE_PREFIX) || name === "" || (value !== null && !(collections.has(name) && isEncoded(id)))) {
+    throw new Error(
+      `${quote(key)} is not the key of an item: copy one from paxos kv list ${MACHINE_PREFIX}COLLECTION/`,
+    );
+  }
+  const text = value === null ? null : normalized(value);
+  if (build === undefined) return new Items(keys, name).write(id, text);
+  const layout = catalog.layoutIn(keys);
+  const items = new ConvertingItems(keys, name, build, layout.steps);
+  if (text === null) return new Indexes(items).write(id, null);
+  const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
+  if (hindranceOf(build, version, layout) !== null) {
+    // This build's index functions do not fit the item yet.
+    const next = withUnfilled(layout, version, name);
+    if (next.unfilled.length > 0) keys.set(LAYOUT_KEY, JSON.stringify(next));
+    return keys.set(key, text);
+  }
+  try {
+    if (items.stored(id) === null) items.write(id, text);
+    else keys.set(key, text);
+    new Indexes(items, collections.get(name)).refresh(id, items.converted(id, text));
+  } catch (error) {
+    throw new Error(`the value cannot be converted or indexed, so give it the stored shape: ${describeThrown(error)}`);
+  }
+}
+
+function isEncoded(id: string): boolean {
+  const key = decodeKey(id);
+  return [key].flat().every((part) => typeof part === "string" || Number.isSafeInteger(part)) && encodeKey(key) === id;
+}
+
+function normalized(value: string): string {
+  try {
+    return toJson(fromJson(value));
+  } catch {
+    throw new Error(`an item must be plain JSON, and ${quote(value)} is not: put text in double quotes`);
+  }
+}

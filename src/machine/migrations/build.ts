@@ -1,0 +1,57 @@
+// Validates the `migrations` of a definition.
+import type { Build, PlannedStep } from "../../node/state/keyed/program.ts";
+import type { KeyedDefinition, Schema } from "../keyed/definition.ts";
+import type { DeclaredIndex } from "../keyed/indexes.ts";
+
+type Definition = KeyedDefinition<Schema, object, object>;
+
+export type DeclaredStep = PlannedStep & { readonly run: (...given: unknown[]) => unknown };
+
+export interface DeclaredBuild extends Build {
+  readonly steps: readonly DeclaredStep[];
+}
+
+/** Returns `undefined` for a definition without `migrations`. */
+export function buildOf(definition: Definition, indexes: readonly DeclaredIndex[]): DeclaredBuild | undefined {
+  const { name, version = 1, migrations } = definition;
+  if (migrations === undefined) {
+    if (indexes.length === 0) return undefined;
+    throw new Error(`the index ${indexes[0]!.fullName} needs migrations: add migrations: {} to ${name}`);
+  }
+  for (const other of ["previous", "upgrade", "everyNode"] as const) {
+    if (definition[other]) throw new Error(`${name} cannot have both migrations and ${other}: remove ${other}`);
+  }
+  if (typeof migrations !== "object" || migrations === null || Array.isArray(migrations)) {
+    throw new Error(`the migrations of ${name} must be an object with versions as keys, such as { 2: each(...) }`);
+  }
+  const versions = Object.keys(migrations);
+  for (const key of versions) {
+    if (/^\d+$/.test(key) && Number(key) >= 2 && Number(key) <= version) continue;
+    throw new Error(
+      `${name} has version ${version}, so it cannot have migration ${key}: ` +
+        "number migrations from 2, and set version to the last one",
+    );
+  }
+  const oldest = version - versions.length;
+  const steps = versions.flatMap((_, count) => stepsOf(definition, oldest + 1 + count));
+  return { version, oldest, steps, indexes: Object.fromEntries(indexes.map(({ fullName, hash }) => [fullName, hash])) };
+}
+
+function stepsOf(definition: Definition, version: number): DeclaredStep[] {
+  const { name, migrations, collections, commands } = definition;
+  const subject = `migration ${version} of ${name}`;
+  const given = migrations![version];
+  if (given === undefined) throw new Error(`${subject} is missing: add it; it can be [] if no item changes`);
+  return [given].flat().map((step, position, { length }) => {
+    const { kind, target, run } = typeof step === "function" ? { kind: "run", target: "", run: step } : Object(step);
+    if (typeof run !== "function" || !["run", "each", "walk", "eachTimer"].includes(kind)) {
+      throw new Error(`${subject} is invalid: use each, walk or eachTimer with a name and a function, or a function`);
+    }
+    // A misspelled name would convert nothing, and leave old data to new code.
+    if (kind !== "run" && !Object.hasOwn(kind === "eachTimer" ? commands : collections, target)) {
+      const what = kind === "eachTimer" ? "command" : "collection";
+      throw new Error(`${subject} needs the ${what} ${JSON.stringify(target)}: correct the name, or declare it again`);
+    }
+    return { id: `${version} ${position + 1}/${length} ${kind} ${target}`, version, kind, target, run };
+  });
+}

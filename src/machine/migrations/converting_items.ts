@@ -1,0 +1,90 @@
+// A step of `each` has yet to convert the items after its cursor, up to its last key. The exception is an item that a
+// command has written meanwhile: that has a marker with the command's version, and steps up to that version skip it.
+// Revisions could not tell the two apart, because a restore changes them.
+import { fromJson } from "../../node/state/json.ts";
+import type { PendingStep } from "../../node/state/keyed/layout.ts";
+import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { describeThrown } from "../../node/state/machine_errors.ts";
+import { isBefore } from "../../node/state/store/key_order.ts";
+import { synchronous } from "../handlers.ts";
+import { Items } from "../keyed/items.ts";
+import { decodeKey } from "../keyed/key_encoding.ts";
+import { toJson } from "../keyed/plain_json.ts";
+import type { DeclaredBuild } from "./build.ts";
+
+const MARKER_PREFIX = `${MACHINE_PREFIX}.converted/`;
+
+/** Shows the items of a collection as they will be once its pending conversions have finished. */
+export class ConvertingItems extends Items {
+  readonly #steps: readonly PendingStep[];
+
+  constructor(keys: Keys, name: string, private readonly build: DeclaredBuild, steps: readonly PendingStep[]) {
+    super(keys, name);
+    this.#steps = steps.filter(({ kind, target }) => kind === "each" && target === name);
+  }
+
+  override current(id: string, text: string): string {
+    const steps = this.#stepsFor(id);
+    try {
+      return this.#convert(steps, id, text);
+    } catch (error) {
+      return this.keys.defer(`${this.keyOf(id)} cannot be migrated, see paxos status: ${describeThrown(error)}`);
+    }
+  }
+
+  /** Like `current`, but throws what the conversion has thrown. */
+  converted(id: string, text: string): string {
+    return this.#convert(this.#stepsFor(id), id, text);
+  }
+
+  override write(id: string, text: string | null): void {
+    const isAhead = this.#steps.some((step) => covers(step, id));
+    super.write(id, text);
+    if (isAhead) this.keys.set(this.#markerKey(id), text === null ? null : String(this.build.version));
+  }
+
+  /** Runs the first step on the item after its cursor. Returns the text that is then stored. */
+  advance(id: string, text: string, checksPurity: boolean): string {
+    const [step, ...later] = this.#steps;
+    const written = this.#markerOf(id);
+    if (written >= step!.version) {
+      const isNeeded = later.some((other) => other.version <= written && covers(other, id));
+      if (!isNeeded) this.keys.set(this.#markerKey(id), null);
+      return text;
+    }
+    const converted = this.#convert([step!], id, text);
+    if (checksPurity && this.#convert([step!], id, text) !== converted) {
+      throw new Error("the conversion gives another value each time: let it depend only on the item, or use walk");
+    }
+    if (converted !== text) super.write(id, converted);
+    return converted;
+  }
+
+  #stepsFor(id: string): readonly PendingStep[] {
+    const steps = this.#steps.filter((step) => covers(step, id));
+    const written = steps.length === 0 ? 0 : this.#markerOf(id);
+    return steps.filter(({ version }) => version > written);
+  }
+
+  #convert(steps: readonly PendingStep[], id: string, stored: string): string {
+    return steps.reduce((text, step) => {
+      const { run } = this.build.steps.find((declared) => declared.id === step.id)!;
+      const value = synchronous("the conversion", run(fromJson(text), decodeKey(id)), "migration");
+      if (value === undefined) throw new Error("the conversion has returned nothing: return the new value");
+      return toJson(value);
+    }, stored);
+  }
+
+  #markerKey(id: string): string {
+    return [MARKER_PREFIX, this.name, "/", id].join("");
+  }
+
+  #markerOf(id: string): number {
+    return Number(this.keys.get(this.#markerKey(id)));
+  }
+}
+
+/** Returns whether a step has yet to reach this key. */
+export function covers({ after, last }: PendingStep, id: string): boolean {
+  return (after === undefined || isBefore(after, id)) && (last === undefined || !isBefore(last, id));
+}

@@ -1,0 +1,52 @@
+import { headerOf, MACHINE_PREFIX, programOf } from "../../node/state/keyed/program.ts";
+import { TIME_DIGITS, TIMER_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+import { PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
+import type { Key } from "../keyed/definition.ts";
+import { encodeKey } from "../keyed/key_encoding.ts";
+import { toJson } from "../keyed/plain_json.ts";
+import { DUE, type Versions } from "../versions.ts";
+
+/** The data of an earlier version, for {@link migrate}. */
+export interface OldData {
+  /** The version that has written it. */
+  readonly version: number;
+  /** The items of each collection, as `scan` returns them. */
+  readonly items?: Readonly<Record<string, Iterable<readonly [key: Key, value: unknown]>>>;
+  /** The waiting timers, each with the arguments of `schedule`. */
+  readonly timers?: readonly (readonly [at: number, name: string, argument?: unknown])[];
+}
+
+/**
+ * Gives old data to a machine without a cluster, runs its migrations, and returns it. {@link each} has an example.
+ *
+ * @throws {Error} If a migration fails or is missing.
+ */
+export function migrate<M extends StateMachine>(machine: M, { version, items = {}, timers = [] }: OldData): M {
+  if (programOf(machine)?.build === undefined) throw new Error("pass an instance of a machine with migrations");
+  if (!Number.isSafeInteger(version) || version < 1) throw new Error(`the old version is ${version}: use 1 or higher`);
+  const versions = machine as StateMachine as Versions & { readonly definition: { readonly collections: object } };
+  const rows = new Map([[MACHINE_PREFIX, headerOf({ name: versions[VERSIONS].name, version })]]);
+  for (const [name, pairs] of Object.entries(items)) {
+    if (!Object.hasOwn(versions.definition.collections, name)) throw new Error(`the machine has no collection ${name}`);
+    for (const [key, value] of pairs) rows.set(`${MACHINE_PREFIX}${name}/${encodeKey(key)}`, toJson(value));
+  }
+  for (const [at, ...call] of timers) {
+    rows.set(
+      TIMER_PREFIX + [at, rows.size].map((part) => String(part).padStart(TIME_DIGITS, "0")).join("-"),
+      toJson(call),
+    );
+  }
+  machine.restore([...rows].map(([key, value]) => [key, value, 0]));
+  runUpkeep(versions);
+  return machine;
+}
+
+/** Runs what nodes propose by themselves: the pages of migrations, and the start of recurrences. */
+export function runUpkeep(machine: Versions): void {
+  for (let [update] = machine[DUE](-Infinity); update !== undefined; [update] = machine[DUE](-Infinity)) {
+    const { instanceNumber } = machine[PLACE];
+    machine[PLACE] = { ...machine[PLACE], instanceNumber: instanceNumber + 1 };
+    const { applied, result } = machine.apply(update, instanceNumber);
+    if (!applied) throw new Error(result);
+  }
+}

@@ -1,0 +1,37 @@
+// The order of the pending steps: those up to the last one that closes the machine, then the indexes, then the
+// remaining conversions. An index is computed from the items as they will be, so it can serve before they have been
+// rewritten.
+import { closesMachine, type Layout, type PendingStep } from "../../node/state/keyed/layout.ts";
+import type { Build } from "../../node/state/keyed/program.ts";
+
+export function collectionOf(index: string): string {
+  return index.slice(0, index.indexOf("."));
+}
+
+/** Returns the layout with which a build takes over the data of an older version. */
+export function switched(layout: Layout, from: number, { version, indexes, steps: declared }: Build): Layout {
+  const added = declared.filter((step) => step.version > from)
+    .map(({ id, version, kind, target }) => ({ id, version, kind, target }));
+  const unfilled = Object.keys(indexes).filter((name) =>
+    layout.indexes[name] !== indexes[name] || layout.unfilled.includes(name) ||
+    added.some(({ kind, target }) => kind === "each" && target === collectionOf(name))
+  );
+  // All indexes are checked, because the text of a function does not show a change in the functions that it calls.
+  const collections = Object.keys({ ...indexes, ...layout.indexes }).map(collectionOf);
+  return withIndexSteps({ indexes, unfilled, steps: [...layout.steps, ...added] }, version, collections);
+}
+
+/** Returns the layout after items of a collection were written without their index entries. */
+export function withUnfilled(layout: Layout, version: number, collection: string): Layout {
+  const names = Object.keys(layout.indexes).filter((name) => collectionOf(name) === collection);
+  return withIndexSteps({ ...layout, unfilled: [...new Set([...layout.unfilled, ...names])] }, version, []);
+}
+
+/** Starts the index steps afresh. Those that calls are waiting for go first. */
+function withIndexSteps(layout: Layout, version: number, collections: readonly string[]): Layout {
+  const unfinished = layout.steps.filter(({ kind }) => kind === "index").map(({ target }) => target);
+  const targets = new Set([...layout.unfilled.map(collectionOf), ...unfinished, ...collections]);
+  const added = [...targets].map((target): PendingStep => ({ id: `index ${target}`, version, kind: "index", target }));
+  const others = layout.steps.filter(({ kind }) => kind !== "index");
+  return { ...layout, steps: others.toSpliced(others.findLastIndex(closesMachine) + 1, 0, ...added) };
+}

@@ -1,0 +1,50 @@
+// The steps of a migration that run in pages.
+import type { Moment } from "../definition.ts";
+import type { Key, PagedStep, Timers, UntypedCollection } from "../keyed/definition.ts";
+
+/**
+ * Converts each item of a collection, while the machine keeps serving. Calls convert what they read until the migration
+ * has reached it, so `convert` must always give the same value for the same item.
+ *
+ * ```ts
+ * import { collection, defineMachine, each, migrate } from "@paxos/paxos/machine";
+ *
+ * const Shop = defineMachine({
+ *   name: "shop",
+ *   version: 2,
+ *   migrations: { 2: each("prices", (euros: number) => Math.round(euros * 100)) },
+ *   collections: { prices: collection<string, number>() },
+ *   commands: {},
+ *   queries: { cents: ({ prices }, item: string) => prices.get(item) },
+ * });
+ * const shop = migrate(new Shop(), { version: 1, items: { prices: [["tea", 2.5]] } });
+ * console.log(shop.ask("cents", "tea")); // 250
+ * ```
+ */
+export function each<Old, K extends Key = Key>(
+  collection: string,
+  convert: (value: Old, key: K) => unknown,
+): PagedStep {
+  return { kind: "each", target: collection, run: convert };
+}
+
+/**
+ * Visits each item of a collection once, to move, delete or sum up items. `visit` may change that item and any other
+ * collection. Calls are unavailable meanwhile.
+ */
+export function walk<Old, K extends Key = Key>(
+  collection: string,
+  visit: (
+    collections: Readonly<Record<string, UntypedCollection>>,
+    item: [key: K, value: Old],
+    moment: Moment,
+    timers: Timers,
+  ) => void,
+): PagedStep {
+  return { kind: "walk", target: collection, run: visit };
+}
+
+/** Converts the argument of each waiting or failed timer of a command. Calls are unavailable meanwhile. */
+export function eachTimer<Old>(command: string, convert: (argument: Old) => unknown): PagedStep {
+  return { kind: "eachTimer", target: command, run: convert };
+}

@@ -1,0 +1,126 @@
+import type { Hello } from "../../protocol/messages.ts";
+import { DATA_VERSION } from "../../state/chain_state.ts";
+import type { Update } from "../../state/entry.ts";
+import { fnv1a } from "../../state/hash.ts";
+import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../../state/keyed/built_ins.ts";
+import { dueWork } from "../../state/keyed/data_version.ts";
+import type { Hindrance } from "../../state/keyed/layout.ts";
+import type { Build } from "../../state/keyed/program.ts";
+import type { UpdateResult } from "../../state/sessions.ts";
+import type { Context } from "../context.ts";
+import type { Heartbeats } from "../peers/heartbeats.ts";
+
+/** The pause before a failed page is tried again. */
+const RETRY_MS = 5000;
+/** The same for a page that has kept its node busy until the time limit. */
+const OVERLONG_RETRY_MS = 60_000;
+/** The highest version that a heartbeat can name. */
+const ANY_VERSION = 2 ** 52;
+
+const MIGRATING: Hindrance = {
+  kind: "closed",
+  text: "a migration is running, and may convert the item at any time",
+  next: "repair it once that has finished or failed, and see paxos status",
+};
+
+/** A refused switch or page. It has changed nothing, so a restarted node learns of it from the next attempt. */
+export interface MigrationFailure {
+  readonly text: string;
+  readonly code: string | undefined;
+  readonly retryAtMs: number;
+  /** The position of the migration. A snapshot or a restore can change it, and the failure is then obsolete. */
+  readonly at: object | null;
+}
+
+/**
+ * Decides when a machine with `migrations` switches its version and runs its pages, and which calls this node can run.
+ *
+ * @internal
+ */
+export class Rollout {
+  #failure: MigrationFailure | null = null;
+
+  constructor(protected readonly node: Context, private readonly heartbeats: Heartbeats) {}
+
+  get #build(): Build | undefined {
+    return this.node.state.runner.program?.build;
+  }
+
+  get hindrance(): Hindrance | null {
+    return this.node.state[DATA_VERSION]?.hindrance ?? null;
+  }
+
+  /** The last failure of a build with this node's version. */
+  get failure(): MigrationFailure | null {
+    return this.#failure?.at === this.node.state[DATA_VERSION] ? this.#failure : null;
+  }
+
+  tell(): Pick<Hello, "build" | "machine"> {
+    const build = this.#build;
+    if (build === undefined) return {};
+    const indexes = fnv1a(Object.keys(build.indexes).sort().join());
+    return {
+      // It can replicate whichever version the chain has chosen.
+      machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
+      build: { version: build.version, indexes, ...(this.hindrance?.kind === "mistake" && { hasMistake: true }) },
+    };
+  }
+
+  /** The peers that are not known to have this node's version and indexes. */
+  get lacking(): readonly string[] {
+    const { name: self, state: { members } } = this.node;
+    const own = this.tell().build;
+    return members.names.filter((name) => {
+      const theirs = this.heartbeats.of(name)?.build;
+      return name !== self &&
+        (theirs?.version !== own?.version || theirs?.indexes !== own?.indexes || theirs?.hasMistake);
+    });
+  }
+
+  /** What this node has to do. A switch waits for a majority, so that every quorum has a node that can run calls. */
+  get work(): "switch" | "page" | null {
+    const { state, state: { members, rules } } = this.node;
+    if (this.#build === undefined || !rules.hasBuiltIns) return null;
+    const work = dueWork(state[DATA_VERSION]!);
+    if (work !== "switch") return work;
+    const { lacking } = this;
+    return members.hasQuorum((name) => !lacking.includes(name)) ? work : null;
+  }
+
+  /** Returns the update for that work, unless it has just failed. */
+  next(): Update | null {
+    if (this.work === null || this.node.env.now() < (this.failure?.retryAtMs ?? -Infinity)) return null;
+    return migrationUpdate(this.#build!.version);
+  }
+
+  /** Returns why this node must not run a command or timer now. */
+  hindranceTo(update: Update): Hindrance | null {
+    const { hindrance } = this;
+    if (isMigration(update)) return this.next()?.value === update.value ? null : hindrance ?? MIGRATING;
+    const [name] = parseBuiltIn(update.value);
+    // These two are the means to get a failed migration going again.
+    if (name === ".timers.cancel") return null;
+    if (name !== REPAIR) return hindrance;
+    if (this.failure !== null) return null;
+    const isConverting = this.node.state[DATA_VERSION]?.layout.steps.some(({ kind }) => kind !== "index");
+    return hindrance ?? (isConverting ? MIGRATING : null);
+  }
+
+  /** Call this after each entry. */
+  applied(results: readonly UpdateResult[]): void {
+    const { env, out, state } = this.node;
+    const build = this.#build;
+    if (build === undefined) return;
+    for (const { update, applied, code, result: text = "" } of results) {
+      if (applied) {
+        if (this.#failure !== null && parseBuiltIn(update.value)[0] === REPAIR) this.#failure = null;
+      } else if (isMigration(update) && update.value === migrationUpdate(build.version).value) {
+        if (text !== this.failure?.text) {
+          out.put({ kind: "trouble", text: `version ${build.version} has halted: ${text}` });
+        }
+        const retryAtMs = env.now() + (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);
+        this.#failure = { text, code, retryAtMs, at: state[DATA_VERSION] };
+      }
+    }
+  }
+}

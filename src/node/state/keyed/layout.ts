@@ -1,0 +1,82 @@
+// The shape of a machine's data is itself data: the header has its version, and one row has the indexes and the pending
+// steps. Replicas apply writes to these as to any row, so they agree whatever their files declare (C12 in safety.md).
+import { tryParse } from "../json.ts";
+import { type Build, MACHINE_PREFIX, type PlannedStep } from "./program.ts";
+
+/** Absent until a machine with `migrations` has started empty or changed the version. */
+export const LAYOUT_KEY = `${MACHINE_PREFIX}.layout`;
+
+export interface PendingStep extends PlannedStep {
+  /** The last key that it has handled, without the prefix of its target. */
+  readonly after?: string;
+  /** The last key that it must handle. Later ones were written by its version. Absent while the machine is closed. */
+  readonly last?: string;
+  /** How many keys it has handled. */
+  readonly done?: number;
+}
+
+export interface Layout {
+  readonly indexes: Build["indexes"];
+  /** The indexes that may be incomplete. */
+  readonly unfilled: readonly string[];
+  /** They run in this order. */
+  readonly steps: readonly PendingStep[];
+}
+
+/** Why a build cannot run the machine's calls. */
+export interface Hindrance {
+  /**
+   * Whether the build is `older` or `newer` than the data, has a `mistake`, or a migration has `closed` the machine.
+   */
+  readonly kind: "older" | "newer" | "mistake" | "closed";
+  readonly text: string;
+  readonly next: string;
+}
+
+const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
+
+/** Accepts any text, because a restore can write one. The indexes are then unknown, and a new version rebuilds them. */
+export function parseLayout(text: string | null | undefined): Layout {
+  const { indexes, unfilled, steps } = Object(text && tryParse(text));
+  const isValid = indexes instanceof Object && Array.isArray(unfilled) && Array.isArray(steps) &&
+    steps.every((step) => typeof step?.target === "string" && Number.isSafeInteger(step.version));
+  return isValid ? { indexes, unfilled, steps } : NO_LAYOUT;
+}
+
+/** Returns the version in a header; `null` if there is no header, or a restore has replaced it. */
+export function versionIn(header: string | null | undefined): number | null {
+  const match = /^\{"name":.*,"version":([1-9]\d*)\}$/s.exec(header ?? "");
+  return match && Number(match[1]);
+}
+
+/** Returns whether calls must wait for this step, because its effect on an item cannot be computed from that item. */
+export function closesMachine({ kind }: PlannedStep): boolean {
+  return kind !== "each" && kind !== "index";
+}
+
+export function hindranceOf(build: Build, version: number, { indexes, steps }: Layout): Hindrance | null {
+  const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
+  if (build.version < version) {
+    return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };
+  }
+  if (version < build.oldest) {
+    const next = `add migration ${build.oldest} to migrations; it can be [] if no item changes`;
+    return { kind: "mistake", text: `${versions}, but a migration is missing`, next };
+  }
+  const lost = steps.find(({ id, kind }) => kind !== "index" && !build.steps.some((step) => step.id === id));
+  if (lost !== undefined) {
+    const text = `migration ${lost.version} is unfinished, and the file lacks it or has other steps for it`;
+    return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
+  }
+  if (build.version > version) {
+    return { kind: "newer", text: versions, next: "wait until a majority has the new file, and see paxos status" };
+  }
+  for (const name in { ...indexes, ...build.indexes }) {
+    if (name in indexes && name in build.indexes) continue;
+    const text = `the index ${name} was ${name in indexes ? "removed" : "added"} without a new version`;
+    return { kind: "mistake", text, next: `set version to ${version + 1}, and add ${version + 1}: [] to migrations` };
+  }
+  if (!steps.some(closesMachine)) return null;
+  const text = `the state machine is migrating to version ${version}`;
+  return { kind: "closed", text, next: "try again later, and see paxos status" };
+}
