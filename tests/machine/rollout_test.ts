@@ -23,3 +23,10 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals([cluster.everywhere("dearest"), cluster.everywhere("of", "ann")], [5, [5]]);
   });
 }
+
+Deno.test("an idle cluster with migrations decides nothing", () => {
+  const cluster = new MachineCluster(ByPrice);
+  const { instanceNumber } = cluster.nodes[0]!;
+  cluster.run(20_000);
+  assertEquals([cluster.nodes[0]!.instanceNumber, versions(cluster)], [instanceNumber, [3, 3, 3]]);
+});

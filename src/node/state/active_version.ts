@@ -49,7 +49,7 @@ export class ActiveVersion {
   }
 
   isKeyed(version: number = this.versions?.newest ?? 1): boolean {
-    return this.program?.build !== undefined || version >= (this.versions?.keyed?.[0]?.version ?? Infinity);
+    return version >= (this.program?.build === undefined ? this.versions?.keyed?.[0]?.version ?? Infinity : 1);
   }
 
   /** Returns how to run a version's calls; `null` for a class, which runs on every node and has no time limit. */
