@@ -192,7 +192,15 @@ export interface StatusResult extends Result<"status"> {
   /** Its secrets, if it has any. Absent from protocol version 1 nodes. */
   readonly secrets?: SecretsReport;
   /** The state machine's name and version. Absent for the default, `Values`. */
-  readonly machine?: VersionReport & { readonly name: string };
+  readonly machine?: VersionReport & {
+    /** Its name. */
+    readonly name: string;
+    /**
+     * The version of a file with `migrations`, and the oldest data that it can convert. `next` then needs only a majority.
+     * Absent before protocol version 6.
+     */
+    readonly file?: { readonly version: number; readonly oldest: number };
+  };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */
   readonly usage?: StoreUsage;
   /**

@@ -11,6 +11,7 @@ import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
+import { machineReport } from "./rollout_report.ts";
 import { partsOf } from "./service_parts.ts";
 import { OVERLONG_ADVICE } from "../state/refusals.ts";
 import { timerReport } from "./timer_findings.ts";
@@ -142,7 +143,7 @@ export class Health {
       troubles: this.#diagnostics(),
       rules: node.upgrade.report,
       ...(programs.length > 0 && { programs }),
-      ...node.machines.report,
+      ...machineReport(node),
       ...this.size,
       ...(timers !== null && { timers }),
       ...(noQuota !== null && { noQuota }),
