@@ -1,13 +1,15 @@
+import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
+import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
-import { assertEquals } from "../assert.ts";
-import { MachineCluster, MODES } from "./machine_cluster.ts";
-import { ByPrice, Euros } from "./shops.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { ByPrice, Cents, Euros } from "./shops.ts";
 
 const versions = (cluster: MachineCluster) => cluster.nodes.map(({ state }) => state[DATA_VERSION]!.version);
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
   cluster.Machine = Machine;
-  for (const name of names) cluster.restart([name]);
+  for (const name of names) cluster.restart([name], { sizes: { ...DEFAULT_SIZES, pageWrites: 4 } });
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
@@ -30,3 +32,88 @@ Deno.test("an idle cluster with migrations decides nothing", () => {
   cluster.run(20_000);
   assertEquals([cluster.nodes[0]!.instanceNumber, versions(cluster)], [instanceNumber, [3, 3, 3]]);
 });
+
+const repair = (cluster: MachineCluster, id: string, order: object) =>
+  cluster.command(".repair", { key: `_machine/orders/${id}`, value: JSON.stringify(order) }).outcome;
+
+Deno.test("a switch that fails changes nothing, and goes on after a repair", () => {
+  const cluster = new MachineCluster(Euros);
+  cluster.command("put", [0, "ann", -100]);
+  const before = cluster.nodes[0]!.state.store!.rows.list;
+  deploy(cluster, Cents, ...NAMES);
+  assertEquals(cluster.nodes[0]!.state.store!.rows.list, before);
+  assertEquals(repair(cluster, "#a0", { email: "bob", euros: 3 }), "chosen");
+  assertEquals([cluster.everywhere("cents"), cluster.everywhere("of", "bob"), cluster.everywhere("of", "ann")], [300, [
+    0,
+  ], []]);
+});
+
+const Mail = defineMachine({
+  name: "mail",
+  timeLimitMs: 1000,
+  collections: { texts: collection<number, string>() },
+  commands: {
+    put: ({ texts }, [id, text]: [number, string]) => texts.set(id, text),
+    later: (_, [ms, name, argument]: [number, string, unknown], { now }, timers) =>
+      timers.schedule(now + ms, name, argument),
+    copy({ texts }, id: number) {
+      try {
+        texts.set(id + 100, texts.get(id)!);
+      } catch {
+        texts.set(id + 100, "lost");
+      }
+    },
+  },
+  queries: { text: ({ texts }, id: number) => texts.get(id) },
+});
+const Mail2 = defineMachine({ ...Mail.definition, version: 2, previous: Mail });
+const mail3 = (steps: NonNullable<typeof Mail.definition.migrations>[number]) =>
+  defineMachine({ ...Mail.definition, version: 3, migrations: { 3: steps } });
+
+Deno.test("a halted conversion serves the other items, and a timer that needs the failed one waits for a fix", () => {
+  const cluster = new MachineCluster(Mail2);
+  for (let id = 0; id < 10; id++) cluster.command("put", [id, `${id}`]);
+  deploy(cluster, mail3(each("texts", (text: string) => text === "8" ? undefined : `${text}!`)), ...NAMES);
+  assert(cluster.logged("_machine/texts/#a8 has failed").length > 0);
+  assertEquals([cluster.command("copy", 8).code, cluster.command("copy", 9).outcome], ["unavailable", "chosen"]);
+  cluster.command("later", [1, "copy", 8]);
+  assertEquals(cluster.everywhere("text", 108), null);
+  deploy(cluster, mail3(each("texts", (text: string) => `${text}!`)), ...NAMES);
+  assertEquals([0, 108, 109].map((id) => cluster.everywhere("text", id)), ["0!", "8!", "9!"]);
+});
+
+Deno.test("a migration converts the arguments of waiting and failed timers", () => {
+  const cluster = new MachineCluster(Mail2);
+  cluster.command("later", [1, "put", 1]);
+  cluster.command("later", [12_000, "put", 2]);
+  deploy(cluster, mail3(eachTimer("put", (id: number) => [id, "new"])), ...NAMES);
+  cluster.command(".timers.retry", { state: "failed" });
+  assertEquals([1, 2].map((id) => cluster.everywhere("text", id)), ["new", "new"]);
+});
+
+Deno.test("a machine with previous can move to migrations and back, but not after a switch", () => {
+  const cluster = new MachineCluster(Mail2);
+  for (const Machine of [Mail2, defineMachine({ ...Mail.definition, version: 2, migrations: {} }), Mail2]) {
+    deploy(cluster, Machine, ...NAMES);
+    assertEquals(cluster.command("put", [1, "a"]).outcome, "chosen");
+  }
+  deploy(cluster, mail3([]), ...NAMES);
+  deploy(
+    cluster,
+    defineMachine({ ...Mail.definition, version: 3, previous: Mail2, upgrade: ({ texts }) => texts.delete(1) }),
+    ...NAMES,
+  );
+  assertEquals(cluster.command("put", [1, "b"]).code, "unavailable");
+  assertEquals(cluster.nodes[0]!.state.read("_machine/texts/#a1"), '"a"');
+});
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a migration that outlasts the lease takes effect once, ${mode}`, () => {
+    const cluster = new MachineCluster(Mail2, { nodeClass });
+    cluster.command("put", [1, "a"]);
+    const Slow = mail3(({ texts }) => (spend(4000), texts.set(1, `${texts.get(1)}!`)));
+    deploy(cluster, defineMachine({ ...Slow.definition, timeLimitMs: 5000 }), ...NAMES);
+    cluster.run(10_000);
+    assertEquals(cluster.everywhere("text", 1), "a!");
+  });
+}

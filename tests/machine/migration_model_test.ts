@@ -1,0 +1,128 @@
+// Runs commands, pages of migrations and deploys in random order, beside a model that converts everything at once.
+import { collection, defineMachine, each, type MigrationStep, walk } from "../../src/machine/machine.ts";
+import { Random } from "../../src/machine/random.ts";
+import { closesMachine, LAYOUT_KEY, parseLayout } from "../../src/node/state/keyed/layout.ts";
+import { Overlay } from "../../src/node/state/keyed/overlay.ts";
+import { programOf } from "../../src/node/state/keyed/program.ts";
+import { Workspace } from "../../src/node/state/keyed/workspace.ts";
+import { RefusalError } from "../../src/node/state/refusals.ts";
+import { Contents } from "../../src/node/state/store/contents.ts";
+import { assert, assertEquals } from "../assert.ts";
+
+const NAMES = ["a", "b"] as const;
+type Name = typeof NAMES[number];
+const PLACE = { instanceNumber: 1, position: 0, now: 0 };
+
+/** A value lists the steps that have converted it, so a missed, repeated or reordered step shows. */
+const groupOf = (value: string) => value.length % 4;
+
+function build(migrations: Record<number, MigrationStep[]>, index: string | null) {
+  const plain = collection<number, string>();
+  const items = plain.index((index ?? "none") as "by", (value) => groupOf(value) === 0 ? undefined : [groupOf(value)]);
+  const declared = index === null ? plain as never : items;
+  const Machine = defineMachine({
+    name: "model",
+    version: Object.keys(migrations).length + 1,
+    migrations,
+    collections: { a: declared, b: declared },
+    commands: {
+      set: (db, [name, id, value]: [Name, number, string]) => db[name].set(id, value),
+      remove: (db, [name, id]: [Name, number]) => db[name].delete(id),
+    },
+    queries: {
+      all: (db, name: Name) => db[name].scan(),
+      indexed: (db, name: Name) => db[name][index as "by"].scan({ reverse: true }),
+    },
+  });
+  return programOf(new Machine())!;
+}
+
+function play(random: Random, seen: Set<string>) {
+  const rows = new Overlay(new Contents().rows);
+  const model = { a: new Map<number, string>(), b: new Map<number, string>() };
+  const migrations: Record<number, MigrationStep[]> = {};
+  let index: string | null = "first";
+  let program = build(migrations, index);
+  const layout = () => parseLayout(rows.get(LAYOUT_KEY)?.[1]);
+  const commit = (call: (keys: Workspace) => void) => {
+    const keys = new Workspace(rows, true);
+    keys.endsPage = () => random.chance(0.3);
+    call(keys);
+    rows.add(keys.writes);
+  };
+  const page = () => commit((keys) => program.migrate!(keys, PLACE));
+  const ask = (...call: unknown[]) =>
+    JSON.parse(program.query(new Workspace(rows, false), JSON.stringify(call), PLACE)!);
+  const step = (): MigrationStep => {
+    const name = random.pick(NAMES);
+    const mark = String(random.below(1000));
+    const walks = random.chance(0.15);
+    for (const [id, value] of model[name]) model[name].set(id, value + mark);
+    if (!walks) return each(name, (value: string) => value + mark);
+    model[name].delete(3);
+    return walk<string>(name, (db, [id, value]) => id === 3 ? db[name]!.delete(id) : db[name]!.set(id, value + mark));
+  };
+  const check = (name: Name) => {
+    const all = [...model[name]].sort(([a], [b]) => a - b);
+    assertEquals(ask("all", name), all);
+    if (index === null) return 0;
+    const indexed = all.filter(([, value]) => groupOf(value) > 0).sort(([, a], [, b]) => groupOf(a) - groupOf(b));
+    try {
+      assertEquals(ask("indexed", name), indexed.reverse());
+      if (layout().steps[0]?.kind === "each") seen.add("an index during a conversion");
+    } catch (error) {
+      if (RefusalError.codeOf(error) !== "unavailable" || !layout().unfilled.includes(`${name}.${index}`)) throw error;
+    }
+    return indexed.length;
+  };
+  page();
+  for (let turn = 0; turn < 200; turn++) {
+    if (random.chance(0.03)) {
+      if (rows.from("_machine/.converted/")[Symbol.iterator]().next().value?.[0].includes(".converted")) {
+        seen.add("a switch with markers");
+      }
+      do migrations[Object.keys(migrations).length + 2] = Array.from({ length: random.below(3) }, step); while (
+        random.chance(0.3)
+      );
+      index = random.pick([index, index, "first", "second", null]);
+      program = build(migrations, index);
+      page();
+    }
+    if (random.chance(0.4)) page();
+    if (layout().steps.some(closesMachine)) continue;
+    const name = random.pick(NAMES);
+    const id = random.below(20);
+    const value = random.chance(0.25) ? null : "x".repeat(random.below(4));
+    const call = JSON.stringify([value === null ? "remove" : "set", [name, id, value]]);
+    commit((keys) => program.command(keys, { value: call }, PLACE));
+    if (value === null) model[name].delete(id);
+    else model[name].set(id, value);
+    check(name);
+  }
+  for (let pages = 0; layout().steps.length > 0; page()) assert(pages++ < 1000, "the migration does not end");
+  assertEquals(layout().unfilled, []);
+  const expected = 2 + model.a.size + model.b.size + 2 * (check("a") + check("b"));
+  assertEquals([...rows.from("")].length, expected, "markers or index rows are left");
+}
+
+Deno.test("calls see each item converted exactly once and complete indexes, whenever pages and deploys happen", () => {
+  const seen = new Set<string>();
+  for (let seed = 1; seed <= 40; seed++) play(new Random(seed), seen);
+  assertEquals([...seen].sort(), ["a switch with markers", "an index during a conversion"]);
+});
+
+Deno.test("an overlay yields the same rows backwards as forwards", () => {
+  const random = new Random(1);
+  const { rows } = new Contents(true);
+  const keyOf = (number: number) => `${number}${["", "\uffff", "😀"][number % 3]}`;
+  rows.load(Array.from({ length: 1500 }, (_, number) => [keyOf(2 * number), "old", 0]));
+  const overlay = new Overlay(rows);
+  for (let turn = 0; turn < 30; turn++) {
+    overlay.add(Array.from({ length: 50 }, () => [keyOf(random.below(3000)), random.pick(["new", null])]));
+    const key = keyOf(random.below(3000));
+    assertEquals(
+      [...overlay.before(key)].reverse().concat([...overlay.from(key)]).join(),
+      [...overlay.from("")].join(),
+    );
+  }
+});

@@ -1,0 +1,121 @@
+import { collection, defineMachine, each, eachTimer, migrate, setTime, walk } from "../../src/machine/machine.ts";
+import { assertEquals, assertThrows } from "../assert.ts";
+import { ByPrice, Cents, Euros } from "./shops.ts";
+
+const old = (count: number) => ({
+  version: 1,
+  items: { orders: Array.from({ length: count }, (_, id) => [id, { email: `${id % 500}`, euros: id }] as const) },
+});
+const variant = (changes: object) => new (defineMachine({ ...Cents.definition, ...changes }))();
+
+Deno.test("a unit test migrates old items through several versions and pages, and fills the indexes", () => {
+  const shop = migrate(new ByPrice(), old(1000));
+  assertEquals([shop.ask("cents"), shop.ask("dearest"), shop.ask("of", "7")], [49_950_000, 999, [7, 507]]);
+});
+
+Deno.test("functions, walk and eachTimer run in order, and timers wait for them", () => {
+  const Machine = defineMachine({
+    name: "shop",
+    version: 2,
+    migrations: {
+      2: [
+        ({ totals }) => totals.set("euros", 5),
+        walk<{ euros: number }>("orders", ({ orders, totals }, [id, { euros }]) => {
+          totals!.set("euros", totals!.get<number>("euros")! + euros);
+          orders!.delete(id);
+        }),
+        eachTimer("add", (euros: number) => ({ euros })),
+      ],
+    },
+    collections: { orders: collection<number, never>(), totals: collection<string, number>() },
+    commands: { add: ({ totals }, { euros }: { euros: number }) => totals.set("euros", totals.get("euros")! + euros) },
+    queries: { all: ({ orders, totals }) => [orders.scan().length, totals.get("euros")] },
+  });
+  const shop = migrate(new Machine(), { ...old(1000), timers: [[0, "add", 20]] });
+  setTime(shop, 1);
+  assertEquals(shop.ask("all"), [0, 499_525]);
+});
+
+Deno.test("a mistake in a definition with migrations is named", () => {
+  const mistakes: [string, object][] = [
+    ["migration 3 of shop is missing", { version: 3 }],
+    ["migration 3 of shop is missing", { version: 4, migrations: { 2: [], 4: [] } }],
+    ["cannot have migration 2", { version: 1 }],
+    ["cannot have migration two", { migrations: { two: [] } }],
+    ["must be an object", { migrations: [] }],
+    ["is invalid", { migrations: { 2: null } }],
+    ['needs the collection "order"', { migrations: { 2: each("order", (order) => order) } }],
+    ['needs the command "send"', { migrations: { 2: eachTimer("send", (mail) => mail) } }],
+    ["remove previous", { previous: Euros }],
+    ["remove everyNode", { everyNode: true }],
+    ["remove upgrade", { upgrade() {} }],
+    ["without collections", { initial: {} }],
+    ["orders.byEmail needs migrations", { migrations: undefined }],
+    ["in place of previous", { migrations: undefined, collections: {}, previous: Euros }],
+  ];
+  for (const [text, changes] of mistakes) assertThrows(() => variant(changes), Error, text);
+  assertThrows(() => collection().index("scan", () => [1]), Error, "an index cannot be called");
+});
+
+Deno.test("a migration that fails names the item and the reason", () => {
+  let calls = 0;
+  const failures: [string, unknown][] = [
+    ["_machine/orders/#a0 has failed: the conversion has returned nothing", each("orders", () => {})],
+    ["cannot store NaN", each("orders", () => ({ email: "", cents: NaN }))],
+    ["must not be async", each("orders", (order) => Promise.resolve(order))],
+    ["another value each time", each("orders", () => ({ email: "", cents: calls++ }))],
+    ["the index orders.byEmail must return a list", each("orders", () => ({}))],
+    ["walk cannot set other keys", walk("orders", ({ orders }, [, order]) => orders!.set(9, order))],
+    ["migration 2 has failed: SyntaxError", () => JSON.parse("{")],
+  ];
+  for (const [text, step] of failures) {
+    assertThrows(() => migrate(variant({ migrations: { 2: step } }), old(3)), Error, text);
+  }
+  assertThrows(() => migrate(variant({ migrations: {} }), old(3)), Error, "add migration 2");
+});
+
+Deno.test("code that does not fit the data is refused, and changes nothing", () => {
+  const saved = migrate(new Cents(), old(3)).save();
+  const orders = collection<number, { email: string }>();
+  const builds: [string, object][] = [
+    ["file has version 1, and its data has version 2", { version: 1, migrations: {} }],
+    ["orders.byPrice was added without a new version", { collections: ByPrice.definition.collections }],
+    ["orders.byEmail was removed without a new version", { collections: { orders } }],
+    ["orders.byEmail has changed", { collections: { orders: orders.index("byEmail", ({ email }) => [`${email}.`]) } }],
+  ];
+  for (const [text, changes] of builds) {
+    const shop = variant(changes);
+    shop.restore(saved);
+    assertThrows(() => shop.do("put", [9, "ann", 1]), Error, text);
+    assertThrows(() => shop.ask("of", "1"), Error, text);
+    assertEquals(shop.save(), saved);
+  }
+  const minified = variant({ collections: { orders: orders.index("byEmail", (o) => [o.email]) } });
+  minified.restore(saved);
+  assertEquals(minified.ask("of", "1"), [1]);
+});
+
+Deno.test("an index is read in pages among equal keys, with inferred types", () => {
+  const Machine = defineMachine({
+    name: "carts",
+    migrations: {},
+    collections: { lines: collection<[string, number], { item: string }>().index("byItem", ({ item }) => [item]) },
+    commands: { add: ({ lines }, key: [string, number]) => lines.set(key, { item: key[1] > 0 ? "tea" : "teapot" }) },
+    queries: {
+      page: ({ lines }, last?: [string, number]) =>
+        lines.byItem.scan({ prefix: ["tea"], reverse: true, before: last && ["tea", ...last], limit: 2 }).map(([key]) =>
+          key
+        ),
+      after: ({ lines }) => lines.byItem.scan({ after: ["tea", "ann", 2] }).map(([key]) => key[1]),
+      // @ts-expect-error A bound is a list.
+      bare: ({ lines }) => lines.byItem.scan({ prefix: "tea" }),
+      // @ts-expect-error The first part is text.
+      wrong: ({ lines }) => lines.byItem.scan({ prefix: [1] }),
+    },
+  });
+  const carts = new Machine();
+  for (const line of [0, 1, 2, 10]) carts.do("add", ["ann", line]);
+  assertEquals([carts.ask("page"), carts.ask("page", ["ann", 2])], [[["ann", 10], ["ann", 2]], [["ann", 1]]]);
+  assertEquals(carts.ask("after"), [10, 0]);
+  assertThrows(() => carts.ask("bare"), Error, 'scan it with ["tea"]');
+});
