@@ -137,10 +137,20 @@ Deno.test("built-in commands refuse unclear selections, and clients cannot call 
   for (const [name, argument, reason] of refusals) assertStringIncludes(cluster.command(name, argument).text!, reason);
 });
 
-Deno.test("built-in calls need the right to the timers, and a redirection also the right to its command", () => {
+Deno.test("calls on timers need the right to the timers, and a redirection also the right to its command", () => {
   assertEquals(keysOfCalls("queries", '[".timers"]'), ["_machine/.timers"]);
   assertEquals(keysOfCalls("commands", ' [ ".timers.c\\u0061ncel"]'), ["_machine/.timers"]);
   assertEquals(keysOfCalls("commands", '[".timers.retry",{"as":"a"}]'), ["_machine/.timers", "_machine/commands/a/"]);
+});
+
+Deno.test("a repair needs the right to the whole machine, however it is spelled", () => {
+  const calls = [
+    ".repair",
+    '\n[ ".rep\\u0061ir",{}]',
+    '[["a"],["\\u002erepair"]]',
+    '[".timers.retry",{"as":".repair"}]',
+  ];
+  for (const call of calls) assertEquals(keysOfCalls("commands", call).at(-1), "_machine/", call);
 });
 
 Deno.test("protocol version 5 removes a failed timer, and has neither built-in commands nor recurrences", () => {

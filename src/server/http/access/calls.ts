@@ -19,7 +19,8 @@ export function takesCalls({ state: { runner, machine } }: NodeView): boolean {
  * needs the right to all.
  */
 export function keyOfCall(kind: Kind, name: unknown): string {
-  if (BUILT_INS[kind].has(name)) return ALL_TIMERS;
+  // Only a prefix of all the machine's keys covers its header, so any other built-in call needs what a restore needs.
+  if (BUILT_INS[kind].has(name)) return String(name).startsWith(".timers") ? ALL_TIMERS : MACHINE_PREFIX;
   const isName = typeof name === "string" && name.length < MAX_KEY_UNITS;
   return `${MACHINE_PREFIX}${kind}/${isName ? `${name.replace(/[%/]/g, encodeURIComponent)}/` : ""}`;
 }
