@@ -245,6 +245,8 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
 
 systemTest("a cluster of both runtimes upgrades a machine that they print differently", async () => {
   await using project = await Project.create();
+  // Only without migrations does an upgrade compare the text.
+  project.edit("seats.ts", "migrations: {},", "");
   // Deno drops these parentheses together with the type, and Node.js keeps them.
   project.edit("seats.ts", "seats.set(seat, guest)", "seats.set((seat as string).trim(), guest)");
   const startAll = async () => {

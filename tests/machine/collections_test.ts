@@ -181,6 +181,10 @@ Deno.test("a test can set the time of a single-object machine", () => {
 Deno.test("a definition that would lose or hide state is refused", () => {
   const create = (definition: object) => () => new (defineMachine(definition as typeof Queue.definition))();
   assertThrows(create({ ...Queue.definition, collections: { "a/b": {} } }), Error, 'cannot be called "a/b"');
-  assertThrows(create({ ...Queue.definition, version: 2, previous: Jobs }), Error, "needs upgrade");
+  assertThrows(
+    create({ ...Queue.definition, migrations: undefined, version: 2, previous: Jobs }),
+    Error,
+    "needs upgrade",
+  );
   assertThrows(create({ ...Jobs.definition, version: 2, previous: Queue }), Error, "needs collections");
 });

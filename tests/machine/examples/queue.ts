@@ -8,6 +8,7 @@ const NONE = { added: 0, finished: 0, failed: 0 };
 
 export default defineMachine({
   name: "queue",
+  migrations: {},
   timeLimitMs: 1000,
   collections: {
     jobs: collection<Receipt, { task: string; attempts: number }>(),

@@ -2,6 +2,7 @@ import { collection, defineMachine } from "@paxos/paxos/machine";
 
 export default defineMachine({
   name: "seats",
+  migrations: {},
   timeLimitMs: 1000,
   collections: { seats: collection<string, { guest: string; ticket?: string; timer?: string }>() },
   commands: {

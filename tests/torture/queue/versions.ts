@@ -2,14 +2,18 @@
 import { collection, defineMachine } from "@paxos/paxos/machine";
 import Queue from "../../machine/examples/queue.ts";
 
-const { collections, commands, queries } = Queue.definition;
+// This covers upgrades with `previous`; `deno task fault deploys` covers migrations.
+const { migrations: _, ...definition } = Queue.definition;
+export const first = defineMachine(definition);
+
+const { collections, commands, queries } = definition;
 const isAffected = (id: number) => id % 500 === 7;
 
 function secondVersion(changed: Partial<typeof commands>) {
   return defineMachine({
     name: "queue",
     version: 2,
-    previous: Queue,
+    previous: first,
     collections: { ...collections, counters: collection<"upgrades", number>() },
     commands: { ...commands, ...changed },
     queries: { ...queries!, upgrades: ({ counters }) => counters.get("upgrades") },
