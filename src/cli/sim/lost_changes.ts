@@ -84,16 +84,20 @@ function watch(items: Items, snapshots: Map<object, unknown[]>): () => Pick<Lost
   };
   // Each call of the machine gets new collections, so nothing needs to be restored.
   const real: Items = Object.getPrototypeOf(items);
+  // Its only own properties so far are its indexes.
+  for (const source of [items, ...Object.values(items)] as Pick<Items, "scan">[]) {
+    const { scan } = source;
+    source.scan = function (range) {
+      const pairs = scan.call(this, range);
+      const origin = new Error();
+      for (const [key, value] of pairs) remember(key, value, origin);
+      return pairs;
+    };
+  }
   items.get = function (key) {
     const value = real.get.call(this, key);
     remember(key, value, new Error());
     return value;
-  };
-  items.scan = function (range) {
-    const pairs = real.scan.call(this, range);
-    const origin = new Error();
-    for (const [key, value] of pairs) remember(key, value, origin);
-    return pairs;
   };
   items.set = function (key, value) {
     real.set.call(this, key, value);

@@ -3,7 +3,7 @@ import { DUE, type Versions } from "../../machine/versions.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
 import type { Update } from "../../node/state/entry.ts";
-import { PROGRAM } from "../../node/state/keyed/program.ts";
+import { PROGRAM, programOf } from "../../node/state/keyed/program.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
 import { OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
@@ -53,6 +53,18 @@ export interface Failure {
 /** Keeps the error behind a refusal, of which a node keeps only the text. */
 class Replica extends MachineRunner {
   thrown: unknown;
+  readonly #hasMigrations: boolean;
+
+  /** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
+  constructor(machine: StateMachine) {
+    const hasMigrations = programOf(machine)?.build !== undefined;
+    super(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
+    this.#hasMigrations = hasMigrations;
+  }
+
+  override isKeyed(version?: number): boolean {
+    return this.#hasMigrations || super.isKeyed(version);
+  }
 
   override refusalFor(error: unknown): ReturnType<MachineRunner["refusalFor"]> {
     this.thrown = error;
@@ -60,14 +72,9 @@ class Replica extends MachineRunner {
   }
 }
 
-/** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
-function runnerWithOwnStore(machine: StateMachine): Replica {
-  return new Replica(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
-}
-
 /** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
 export function upgraded(machine: StateMachine): MachineRunner {
-  const runner = runnerWithOwnStore(machine);
+  const runner = new Replica(machine);
   if (runner.isKeyed()) return runner;
   while (runner.version < runner.identity.newest && runner.upgradeFailure === null) runner.upgrade(NO_RESTORE);
   return runner;
@@ -124,7 +131,7 @@ export class ReplicaPair {
   }
 
   #restarted(state: string, version: number): Replica {
-    const runner = runnerWithOwnStore(this.createMachine());
+    const runner = new Replica(this.createMachine());
     runner.restore(fromJson(state), version);
     return runner;
   }

@@ -5,6 +5,9 @@ import type { Row } from "../../node/state/store/steps.ts";
 import { Values } from "../../node/state/values.ts";
 import type { Subject } from "./subject.ts";
 
+/** The header, and the rows of indexes and migrations. */
+const BOOKKEEPING = new RegExp(`^${MACHINE_PREFIX}($|\\.(layout$|index/|indexed/|converted/))`);
+
 /** Returns whether the newest version of the subject's state machine keeps its state in the store. */
 export function isKeyed({ createMachine }: Subject): boolean {
   return programOf(createMachine?.() ?? null) !== null;
@@ -18,11 +21,13 @@ export function machineView({ createMachine }: Subject): MachineView {
   const initial = runner.machine.save();
   return (saved = initial, version = runner.identity.oldest) => {
     runner.select(version);
-    return [runner.program?.inspect(saved as Row[]) ?? fromJson(JSON.stringify(saved)), version];
+    const { program } = runner;
+    if (program === null) return [fromJson(JSON.stringify(saved)), version];
+    return [program.inspect(saved as Row[]), program.build?.version ?? version];
   };
 }
 
 export function describeItems(rows: readonly Row[]): string {
-  const items = rows.filter(([key]) => key !== MACHINE_PREFIX);
+  const items = rows.filter(([key]) => !BOOKKEEPING.test(key));
   return items.map(([key, value]) => `${key.replace(MACHINE_PREFIX, "")} = ${value}`).join(", ") || "no items";
 }
