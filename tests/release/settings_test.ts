@@ -6,7 +6,7 @@ import { systemTest } from "../permissions.ts";
 import { read } from "../support/documents.ts";
 import { tokensOf } from "../support/source.ts";
 
-systemTest("an executable may read exactly the environment variables that the program looks up", () => {
+systemTest("besides NODE_ENV, an executable may read exactly the variables that the program looks up", () => {
   const named = new Set<string>();
   const visit = (folder: URL): void => {
     for (const { name, isDirectory } of Deno.readDirSync(folder)) {

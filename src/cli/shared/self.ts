@@ -15,8 +15,8 @@ export const ENVIRONMENT_VARIABLES = {
 
 export const ENVIRONMENT: readonly string[] = Object.keys(ENVIRONMENT_VARIABLES);
 
-/** The wildcard adds the variables whose names derive from settings and options. */
-export const ALLOW_ENV: string = `--allow-env=${ENVIRONMENT.join(",").replace("PAXOS_CONFIG", "PAXOS_*")}`;
+/** The wildcard adds the variables whose names derive from settings and options. Many packages read NODE_ENV. */
+export const ALLOW_ENV: string = `--allow-env=${ENVIRONMENT.join(",").replace("PAXOS_CONFIG", "PAXOS_*")},NODE_ENV`;
 
 /** What a node asks the operating system, to warn if it cannot hold the quota. It also runs without this permission. */
 export const HOST_LIMITS = "statfs,systemMemoryInfo";

@@ -1,5 +1,7 @@
 // Translates Deno's messages about a module that cannot be loaded. The executable's differ from those of `deno run`.
+import { normalize, parse } from "node:path";
 import { stripVTControlCharacters } from "node:util";
+import { quoted } from "../../system/platform/shell.ts";
 import { relativeImports } from "../host/source_hash.ts";
 import { linesOf, type Place, placeAt } from "./user_sources.ts";
 
@@ -12,7 +14,10 @@ export interface LoadMessage {
 }
 
 const IMPORTS_THAT_WORK = "The executable can import only relative files, node: modules and @paxos/paxos with its " +
-  "entry points. To use a package, bundle your file with `deno bundle`.";
+  "entry points. To use a package, bundle your file with `deno bundle`, and use the bundle instead.";
+
+const HOW_TO_INSTALL = "Install the package in the file's project, or add it to the imports of its deno.json. " +
+  "A relative path must start with ./ and end with .ts.";
 
 /** A string in the format of Rust's `Debug`, which the executable uses for syntax errors. */
 const RUST_STRING = String.raw`"((?:[^"\\]|\\.)*)"`;
@@ -20,8 +25,22 @@ const RUST_STRING = String.raw`"((?:[^"\\]|\\.)*)"`;
 const MISSING_PACKAGE = [
   /^Module not found: (?:jsr|npm):\/?(@?[^@\s]+)/,
   /^Could not find constraint '(@?[^@']+)/,
-  /^Import "([^"]+)" not a dependency/,
+  /^(?:Error: )?Import "([^"]+)" not a dependency/,
 ];
+
+/** Returns the name of the package that a message reports as missing, if any. */
+export function missingPackage(message: string): string | undefined {
+  return MISSING_PACKAGE.map((pattern) => pattern.exec(message)?.[1]).find((name) => name !== undefined);
+}
+
+/** Returns the command that bundles a file with all its imports, except those that the executable provides. */
+export function bundleCommand(path: string): string {
+  const external = ["@paxos/paxos", "@paxos/paxos/*", "@paxos/client/machine"].map((name) => `--external=${name}`);
+  const { dir, name, base } = parse(normalize(path));
+  const command = ["deno", "bundle", ...external, "-o", `${name}.bundle.mjs`, base].map(quoted).join(" ");
+  // The bundler looks for the project from its working directory.
+  return dir === "" ? command : `(cd ${quoted(dir)} && ${command})`;
+}
 
 /** Returns the plain form of a message. One that is not recognized is returned as it is. */
 export function readLoadMessage(message: string, isExecutable: boolean = Deno.build.standalone): LoadMessage {
@@ -34,10 +53,9 @@ export function readLoadMessage(message: string, isExecutable: boolean = Deno.bu
 
 function explain(text: string, isExecutable: boolean): Omit<LoadMessage, "place"> {
   if (text.startsWith("SyntaxError: ")) return { reason: syntaxError(text.split("\n")[0]!.slice(13)) };
-  const name = MISSING_PACKAGE.map((pattern) => pattern.exec(text)?.[1]).find((name) => name !== undefined);
+  const name = missingPackage(text);
   if (name !== undefined) {
-    const advice = isExecutable ? IMPORTS_THAT_WORK : "A relative path must start with ./ and end with .ts; " +
-      "a package needs its npm: or jsr: prefix. For the imports of your deno.json, start paxos with `deno run -A @paxos/paxos/cli`.";
+    const advice = isExecutable ? IMPORTS_THAT_WORK : HOW_TO_INSTALL;
     const isCulprit = (line: string) => /\b(from|import)\b/.test(line) && line.includes(name);
     return { reason: `cannot import "${name}". ${advice}`, isCulprit };
   }

@@ -1,7 +1,7 @@
 // Loads a file that the user wrote, and reports its mistakes as `FILE:LINE: reason`.
 import { pathToFileURL } from "node:url";
 import { ConfigurationError, isNamed, osReason, ReportedError } from "../../system/platform/errors.ts";
-import { readLoadMessage } from "./load_messages.ts";
+import { bundleCommand, missingPackage, readLoadMessage } from "./load_messages.ts";
 import { TIMERS, withStubbedGlobals, withStubbedTimers } from "./stubbed_globals.ts";
 import { findInSources, formatPlace, hasOurFrame, type Place, sourceLine, userFrame } from "./user_sources.ts";
 
@@ -20,9 +20,19 @@ export async function importUserFile(path: string): Promise<Record<string, unkno
   const engine = Error as { stackTraceLimit?: number };
   engine.stackTraceLimit = Math.max(engine.stackTraceLimit ?? 0, STACK_FRAMES);
   try {
-    return await import(pathToFileURL(path).href);
+    return await importWithPackages(pathToFileURL(path).href);
   } catch (error) {
     throw loadError(error, path);
+  }
+}
+
+/** Leaves a file to Deno alone if possible. An unknown static import fails before any of the user's code has run. */
+async function importWithPackages(url: string): Promise<Record<string, unknown>> {
+  try {
+    return await import(url);
+  } catch (error) {
+    if (Deno.build.standalone || missingPackage(messageOf(error)) === undefined) throw error;
+    return await (await import("./project_imports.ts")).importInProject(url);
   }
 }
 
@@ -32,7 +42,8 @@ export function loadError(error: unknown, path: string): UserFileError {
   if (problem !== null) return new UserFileError(oneLine(`${path}: ${problem}`), { cause: error });
   const { reason, place, isCulprit } = readLoadMessage(reasonOf(error));
   const found = place ?? (isCulprit && findInSources(path, isCulprit)) ?? placeOf(error, path);
-  return quotingError(reason, found, path, error);
+  const needsBundle = Deno.build.standalone && missingPackage(messageOf(error)) !== undefined;
+  return quotingError(needsBundle ? `${reason} Run: ${bundleCommand(path)}` : reason, found, path, error);
 }
 
 /** Converts an error thrown by the user's code, or by our code called from it, to one that quotes the user's line. */
