@@ -22,7 +22,8 @@ export const restore: Command = command({
     "touch keys that already have the right value, or the keys of elections and locks. You can repeat it after an " +
     "interruption.",
     "A state machine's keys, under _machine/, are restored as a whole, and the machine refuses commands until that is finished. " +
-    "If its items differ from those in the backup, replacing them needs both --overwrite and --delete.",
+    "If its items differ from those in the backup, replacing them needs both --overwrite and --delete. " +
+    "A machine with migrations also takes the backup of an older version, and then migrates it.",
     LOAD_EXIT_CODES,
   ],
   examples: {

@@ -1,11 +1,9 @@
-import { collection, defineMachine, type StateMachine } from "@paxos/paxos/machine";
-import { MachineRestore } from "../../src/client/backup/machine_restore.ts";
+import { collection, defineMachine } from "@paxos/paxos/machine";
 import { planWrites } from "../../src/client/backup/plan.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { Servers } from "../support/servers.ts";
-import { FakeTerminal, paxos } from "./fake_terminal.ts";
+import { fileOf, start } from "./backup_cluster.ts";
 
 const collections = { ids: collection<string, string>() };
 const First = defineMachine({
@@ -34,53 +32,6 @@ const Second = defineMachine({
 const RUNS = { name: "log", version: 1 };
 const HEADER = { key: "_machine/", value: JSON.stringify(RUNS) };
 const REPLACE = ["--overwrite", "--delete"];
-
-/** Starts a cluster, or recovers one from a backup. */
-async function start(Machine?: new () => StateMachine, from?: string) {
-  const servers = new Servers();
-  const { directory, cluster, nodes } = servers;
-  const config = `${directory}/paxos.json`;
-  Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, join: true, stateDir: directory }));
-  async function run(code: number, args: string[], input = ""): Promise<string> {
-    const all = args[0] === "verify" ? args : [...args, "--config", config];
-    const found = await paxos(all, new FakeTerminal(new TextEncoder().encode(input)));
-    const text = [...found.printed, ...found.noted].join("\n");
-    assertEquals(found.code, code, text);
-    return text;
-  }
-  const options = { ...(Machine && { createMachine: () => new Machine() }) };
-  async function recover(...args: string[]): Promise<void> {
-    await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
-    await run(0, ["recover", "A", "--state-dir", directory, ...args]);
-    for (const name of "ABC") await servers.start(name, { ...options, join: true });
-  }
-  if (from === undefined) await Promise.all([..."ABC"].map((name) => servers.start(name, options)));
-  else {
-    Deno.writeTextFileSync(`${directory}/from.json`, from);
-    await recover("--from", `${directory}/from.json`);
-  }
-  await servers.until(
-    "all have upgraded",
-    () =>
-      servers.running.values().every(({ node: { state: { quota, runner } } }) =>
-        quota && runner.version === runner.identity.newest
-      ),
-  );
-  const client = await servers.client();
-  const backup = () => run(0, ["backup", "-"]);
-  return {
-    ...{ servers, client, run, backup, recover },
-    restore: (code: number, input: string, ...flags: string[]) => run(code, ["restore", "-", ...flags], input),
-    call: async (...call: string[]) => (await client.propose(JSON.stringify(call))).outcome,
-    values: async (): Promise<Record<string, string>> => JSON.parse(await backup()).values,
-    restorer: () => new MachineRestore(client, {}, false, () => {}),
-    [Symbol.asyncDispose]: () => servers[Symbol.asyncDispose](),
-  };
-}
-
-function fileOf(values: object, fields: object = {}): string {
-  return JSON.stringify({ cluster: "old", instance: 5000, ...fields, value: null, values });
-}
 
 const SAVED = { "_machine/": HEADER.value, "_machine/ids/a": '"4998.0"', "_machine/ids/b": '"4999.0"', plain: "1" };
 const BACKUP = fileOf(SAVED, { backup_machine: "log" });

@@ -1,5 +1,6 @@
 // The header of a keyed machine's items names the machine, unless a restore has closed it.
 import { headerOf, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { LAYOUT_KEY, parseClosedHeader } from "../../node/state/keyed/layout.ts";
 import type { RunningMachine } from "../../node/state/state_machine.ts";
 import { tryParse } from "../../node/state/json.ts";
 import type { Backup, Item, Items } from "./item.ts";
@@ -13,7 +14,7 @@ export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
 
 /** Returns whether nodes write this key by themselves, so that a machine may have it before any client has called. */
 export function isBookkeeping(key: string): boolean {
-  return isRecurrenceKey(key) || key.startsWith(FAILED_PREFIX) || key === DROPPED_KEY;
+  return isRecurrenceKey(key) || key.startsWith(FAILED_PREFIX) || key === DROPPED_KEY || key === LAYOUT_KEY;
 }
 
 /** Returns the machine that a header names; `null` for any other item. */
@@ -27,7 +28,7 @@ export function machineOf(item: Item | undefined): RunningMachine | null {
 
 /** Returns why a copy has no usable state of its machine, if so. Earlier releases save no `backup_machine`. */
 export function headerProblem({ backup_machine: name }: Backup["origin"], first: Item | undefined): string | null {
-  if (first?.key === MACHINE_PREFIX && /^(comparing|restoring) [\da-f]{8} +$/.test(first.value)) {
+  if (first?.key === MACHINE_PREFIX && parseClosedHeader(first.value) !== null) {
     return "the state machine's keys were read during an unfinished restore";
   }
   return name === undefined || machineOf(first)?.name === name

@@ -1,17 +1,32 @@
 // Keeps a keyed machine closed while its items are compared and written.
 //
-// While it is closed, its header is `comparing ID` until the first write, and `restoring ID` after that. Only in the
-// first phase may it be reopened without finishing. Each transaction requires the header to have its ID, so a later
-// restore stops an earlier one.
+// While it is closed, its header is `comparing ID VERSION` until the first write, and `restoring ID VERSION` after
+// that. Only in the first phase may it be reopened without finishing, and then with VERSION, which it had before. A
+// finished restore opens it with the source's header, from which the nodes migrate. Each transaction requires the
+// header to have its ID, so a later restore stops an earlier one.
 import type { CallOptions, KvStep, KvWriteOutcome, PaxosClient } from "../client.ts";
 import { RESTORES } from "../calls/writes.ts";
 import { headerOf, MACHINE_PREFIX as key } from "../../node/state/keyed/program.ts";
 import { valueBytes } from "../../node/state/sizes.ts";
-import type { RunningMachine } from "../../node/state/state_machine.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
+import {
+  closesMachine,
+  hindranceOf,
+  LAYOUT_KEY,
+  NO_LAYOUT,
+  parseClosedHeader,
+  parseLayout,
+  plainBuild,
+  versionIn,
+} from "../../node/state/keyed/layout.ts";
+import { timerOf } from "../../node/state/keyed/timer_calls.ts";
+import { FAILED_PREFIX } from "../../node/state/keyed/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
 import { headerProblem, isBookkeeping, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
 import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
+
+type Running = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
 
 const NO_MERGE = "the state machine has other items, and two states cannot be merged: to replace all of them, " +
   `use paxos restore with --overwrite --delete. With --prefix ${key}, that leaves other keys alone`;
@@ -21,9 +36,17 @@ export class MachineRestore implements AsyncDisposable {
   isPartial = false;
   /** Whether this restore may have closed the machine, and has not opened it. */
   isClosed = false;
-  /** The stored rows of recurrences that the source lacks. Beside its own, they would cause a second run. */
-  staleRecurrences: StoredItem[] = [];
+  /**
+   * The stored bookkeeping that the source lacks, and that must go: a recurrence would run twice, and a layout would
+   * describe other items.
+   */
+  staleRows: StoredItem[] = [];
+  #running: Running = { name: "", version: 0 };
+  /** The source's header and layout. */
   #header = "";
+  #layout: string | undefined;
+  /** The version of the stored items when the machine was last open; 0 if it had no header. */
+  #formerVersion = 0;
   #stored: string | null = null;
   readonly #id = crypto.randomUUID().slice(0, 8);
 
@@ -35,10 +58,12 @@ export class MachineRestore implements AsyncDisposable {
     private readonly beforeClosing?: () => void,
   ) {}
 
-  /** Throws a `ReadError` unless the source's first item under the prefix is the running machine's header. */
-  check(running: RunningMachine, first: Item): void {
-    this.#header = headerOf(running);
-    const reason = headerProblem({}, first) ?? mismatch(first, running);
+  /** Throws a `ReadError` unless the running machine can use a source with this first item under the prefix. */
+  check(running: Running, first: Item, layout?: string): void {
+    this.#running = running;
+    this.#header = first.value;
+    this.#layout = layout;
+    const reason = headerProblem({}, first) ?? mismatch(first, layout, running);
     if (reason !== null) throw new ReadError({ outcome: "refused", cause: "refused", reason });
   }
 
@@ -49,9 +74,11 @@ export class MachineRestore implements AsyncDisposable {
   async close(added?: Items): Promise<void> {
     this.#stored = orThrow(await this.client.kv.get(key, this.call)).entry?.text ?? null;
     this.isPartial = this.#stored?.startsWith("restoring") ?? false;
+    const recorded = versionIn(this.#stored) ?? parseClosedHeader(this.#stored)?.version;
+    this.#formerVersion = this.#stored === null ? 0 : recorded ?? this.#running.version;
     // Check a running machine before closing it, so that a refusal does not stop it. One that a killed restore left in
     // `comparing` is checked later.
-    if (added && (this.isDryRun || this.#stored === this.#header)) await this.#refuseMerge(added);
+    if (added && (this.isDryRun || versionIn(this.#stored) !== null)) await this.#refuseMerge(added);
     if (this.isDryRun) return;
     this.beforeClosing?.();
     const sent = await this.#send([], this.#closedHeader(this.isPartial ? "restoring" : "comparing"));
@@ -69,13 +96,27 @@ export class MachineRestore implements AsyncDisposable {
   }
 
   async open(): Promise<KvWriteOutcome> {
-    const sent = await this.#send([], this.#header);
+    const sent = await this.#openWith(this.#header);
+    const saved = versionIn(this.#header)!;
+    const { version = saved } = this.#running.file ?? {};
+    if (!this.isClosed && version > saved) {
+      this.warn(`the nodes will migrate the items from version ${saved} to ${version}: see paxos status`);
+    }
+    return sent;
+  }
+
+  get #formerHeader(): string {
+    return headerOf({ name: this.#running.name, version: this.#formerVersion });
+  }
+
+  async #openWith(header: string | null): Promise<KvWriteOutcome> {
+    const sent = await this.#send([], header);
     this.isClosed = sent.outcome !== "chosen";
     return sent;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.isClosed && !this.isPartial) await this.open();
+    if (this.isClosed && !this.isPartial) await this.#openWith(this.#formerVersion === 0 ? null : this.#formerHeader);
     if (this.isClosed) this.warn("the state machine refuses commands and queries until a restore of it has finished");
   }
 
@@ -84,11 +125,14 @@ export class MachineRestore implements AsyncDisposable {
    * has written.
    */
   async #refuseMerge(source: Items): Promise<void> {
-    this.staleRecurrences = [];
+    this.staleRows = [];
+    const mayConvertTimers = this.#header !== this.#formerHeader || parseLayout(this.#layout).steps.some(closesMachine);
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
-      if (isRecurrenceKey(old.key) && item === undefined) this.staleRecurrences.push(old);
+      if (item === undefined && (isRecurrenceKey(old.key) || old.key === LAYOUT_KEY)) this.staleRows.push(old);
+      // A migration would take the argument of this timer for one of the source's version.
+      if (item === undefined && mayConvertTimers && isFailureWithArgument(old)) throw refusal;
       if (isBookkeeping(old.key)) continue;
       if (old.key !== key && old.value !== item?.value) throw refusal;
       stored++;
@@ -103,26 +147,44 @@ export class MachineRestore implements AsyncDisposable {
    * closed and opened.
    */
   #closedHeader(phase: "comparing" | "restoring"): string {
-    return `${phase} ${this.#id}`.padEnd(valueBytes(this.#header) - valueBytes(""));
+    return `${phase} ${this.#id} ${this.#formerVersion}`.padEnd(valueBytes(this.#formerHeader) - valueBytes(""));
   }
 
-  async #send(steps: readonly KvStep[], value: string): Promise<KvWriteOutcome> {
+  async #send(steps: readonly KvStep[], value: string | null): Promise<KvWriteOutcome> {
     const condition = this.#stored === null ? { ifExists: false } : { ifValue: this.#stored };
     const options = { ...this.call, [RESTORES]: true };
-    const sent = await this.client.kv.txn([{ op: "set", key, value, ...condition }, ...steps], options);
+    const step = value === null ? { op: "delete", key } as const : { op: "set", key, value } as const;
+    const sent = await this.client.kv.txn([{ ...step, ...condition }, ...steps], options);
     if (sent.outcome === "chosen") this.#stored = value;
     const isFenced = sent.outcome === "not_chosen" && sent.cause === "condition" && sent.failedStep === 0;
     return isFenced ? { ...sent, reason: `another restore or the state machine has changed ${key} meanwhile` } : sent;
   }
 }
 
-function mismatch(first: Item, { name, version }: RunningMachine): string | null {
+function isFailureWithArgument({ key, value }: Item): boolean {
+  return key.startsWith(FAILED_PREFIX) && timerOf([key, value], 0).call.length > 1;
+}
+
+function mismatch(
+  first: Item,
+  layoutText: string | undefined,
+  { name, version: current, file }: Running,
+): string | null {
+  const build = file ?? plainBuild(current);
+  const { version } = build;
   const saved = machineOf(first);
   if (saved === null) {
     return `${first.key} belongs to the state machine ${name}, whose keys are restored only as a whole: ` +
       `load all of ${key} from a backup of that machine, or leave those keys out`;
   }
-  if (first.value === headerOf({ name, version })) return null;
+  if (saved.name === name && saved.version <= version && (saved.version === version || file !== undefined)) {
+    const layout = parseLayout(layoutText);
+    if (layoutText !== undefined && layout === NO_LAYOUT) return `its key ${LAYOUT_KEY} is damaged: use another backup`;
+    const hindrance = hindranceOf(build, saved.version, layout);
+    return hindrance?.kind === "mistake"
+      ? `the nodes could not use it, because ${hindrance.text}: ${hindrance.next}`
+      : null;
+  }
   const advice = saved.name === name && saved.version > version
     ? "upgrade the machine first"
     : "restore it into a new cluster that runs that version, or use paxos recover --from";

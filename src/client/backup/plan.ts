@@ -16,6 +16,7 @@ import { type Item, type Items, type OnProgress, quotaFor, stepBytes } from "./i
 import { firstOfMachine, isBookkeeping } from "./machine_header.ts";
 import type { MachineRestore } from "./machine_restore.ts";
 import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { LAYOUT_KEY } from "../../node/state/keyed/layout.ts";
 import { Spool } from "./spool.ts";
 import {
   describeStore,
@@ -127,13 +128,14 @@ export async function planWrites(
   let { usage, machine } = await describeStore(client, first, options);
   const header = machine && firstOfMachine(source);
   if (machine && header && restore) {
-    restore.check(machine, header);
+    const layout = Iterator.from(source.items()).find(({ key }) => key === LAYOUT_KEY)?.value;
+    restore.check(machine, header, layout);
     const replaces = overwrite && deletePrefix !== undefined && MACHINE_PREFIX.startsWith(deletePrefix);
     await restore.close(replaces ? undefined : source);
     // Commands or an upgrade may have run since the first read.
     ({ first, lookup } = await lookUp(client, source.items(), options, deletePrefix));
     ({ usage, machine = machine } = await describeStore(client, first, options));
-    restore.check(machine, header);
+    restore.check(machine, header, layout);
   }
   const before = usage ?? { bytes: first.items.reduce((sum, item) => sum + sizeOf(item), 0), keys: first.items.length };
   let bytes = before.bytes;
@@ -150,7 +152,7 @@ export async function planWrites(
     bytes += sizeOf(item) - (old === undefined ? 0 : sizeOf(old));
     plan.problem ??= problemWith(item, first.hasTransactions, usage?.quota !== undefined);
   }
-  for (const old of restore?.staleRecurrences ?? []) {
+  for (const old of restore?.staleRows ?? []) {
     if (deletePrefix !== undefined && old.key.startsWith(deletePrefix)) continue;
     plan.add(["delete", { key: old.key, value: "" }, old.revision], old.value);
     bytes -= sizeOf(old);

@@ -196,10 +196,16 @@ export interface StatusResult extends Result<"status"> {
     /** Its name. */
     readonly name: string;
     /**
-     * The version of a file with `migrations`, and the oldest data that it can convert. `next` then needs only a majority.
-     * Absent before protocol version 6.
+     * The version of a file with `migrations`, the oldest data that it can convert, its indexes and its steps. `next`
+     * then needs only a majority. Another file is described only if the data has left its version. Absent before
+     * protocol version 6.
      */
-    readonly file?: { readonly version: number; readonly oldest: number };
+    readonly file?: {
+      readonly version: number;
+      readonly oldest: number;
+      readonly indexes: Readonly<Record<string, number>>;
+      readonly steps: readonly { readonly id: string }[];
+    };
   };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */
   readonly usage?: StoreUsage;

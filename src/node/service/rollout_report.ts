@@ -1,6 +1,7 @@
 // Reports how a node's file relates to the data of its state machine.
 import type { StatusResult } from "../protocol/requests.ts";
 import { DATA_VERSION } from "../state/chain_state.ts";
+import { plainBuild } from "../state/keyed/layout.ts";
 import type { ChainView } from "./chain_view.ts";
 import { partsOf } from "./service_parts.ts";
 
@@ -11,14 +12,16 @@ export function machineReport(node: ChainView): Pick<StatusResult, "machine"> {
   if (report.machine === undefined || data === null) return report;
   const { version } = data;
   const machine = { ...report.machine, version, next: null, lacking: [] };
-  const build = state.runner.program?.build;
-  if (build === undefined) return version === report.machine.version ? report : { machine };
+  const chosen = report.machine.version;
+  const declared = state.runner.program?.build;
+  if (declared === undefined && version === chosen) return report;
+  const build = declared ?? plainBuild(chosen);
   const isWaiting = data.hindrance?.kind === "newer" && build.version > version;
   return {
     machine: {
       ...machine,
       ...(isWaiting && { next: build.version, lacking: partsOf(node).rollout.lacking }),
-      ...(state.rules.hasBuiltIns && { file: { version: build.version, oldest: build.oldest } }),
+      ...(state.rules.hasBuiltIns && { file: { ...build, steps: build.steps.map(({ id }) => ({ id })) } }),
     },
   };
 }

@@ -152,6 +152,10 @@ export const REFUSALS = {
     code: "restoring",
     text: "a restore of the state machine is unfinished: wait for it, or run paxos restore again",
   }),
+  outdatedRestore: () => ({
+    code: "machine",
+    text: "migrations have changed the state machine's version: restore it with paxos 0.7 or later",
+  }),
   unavailable: (text: string) => ({ code: "unavailable", text }),
   reservedKey: (key: string) => ({ code: "machine", text: `no value can be called ${quote(key)}` }),
   noTransactions: () => ({ code: "invalid", text: "this state machine has no transactions" }),

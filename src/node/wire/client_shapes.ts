@@ -94,7 +94,12 @@ const diagnostic = recordOf<Diagnostic>("remove", { kind: text(), about: orNull(
 const versions = { version: whole(1), next: orNull(whole()), lacking: listOf(name) };
 const rules = recordOf<VersionReport>("remove", versions);
 const machine = openRecord({ name: text(100), ...versions }, {
-  file: openRecord({ version: whole(1), oldest: whole(1) }),
+  file: openRecord({
+    version: whole(1),
+    oldest: whole(1),
+    indexes: record({}, {}, "keep"),
+    steps: listOf(openRecord({ id: text() })),
+  }),
 });
 const staleKeyClient = recordOf<StaleKeyClient>("remove", {
   host: text(),

@@ -25,6 +25,11 @@ const examples = (
   callTooLarge: [[1], "too_large", "the call touches more than 1 bytes of items: limit its scans, or split it"],
   machineKey: [[x], "refused", 'the key "x" belongs to the state machine: change it with a command'],
   machinePrefix: [[x], "refused", "the prefix includes the state machine's keys in x: delete narrower prefixes"],
+  outdatedRestore: [
+    [],
+    "refused",
+    "migrations have changed the state machine's version: restore it with paxos 0.7 or later",
+  ],
   restoring: [[], "refused", "a restore of the state machine is unfinished: wait for it, or run paxos restore again"],
   reservedKey: [[x], "refused", 'no value can be called "x"'],
   noTransactions: [[], "refused", "this state machine has no transactions"],

@@ -21,7 +21,7 @@ import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
 import { builtInOf, isMigration } from "./built_ins.ts";
 import { type DataVersion, dataVersionReader, unavailable } from "./data_version.ts";
-import { LAYOUT_KEY, versionIn } from "./layout.ts";
+import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
 import { countDropped, failedRow } from "./failed_timers.ts";
 import { hasEnded, UPKEEP_TIMER } from "./timer_rows.ts";
 
@@ -181,7 +181,17 @@ export class CommandWriter extends DirectWriter {
     return super.keys(prefix);
   }
 
+  /**
+   * A restore from before 0.7 closes the machine without recording the data's version. It would then reopen it with the
+   * chain's, and the items would be migrated again.
+   */
+  #losesVersion({ key, value }: Command): boolean {
+    const closed = key === MACHINE_PREFIX && this.limits.rules.hasBuiltIns ? parseClosedHeader(value) : null;
+    return closed !== null && closed.version === undefined && this.dataVersion().version !== versionIn(this.header);
+  }
+
   override refusal(command: Command): Refusal | null {
+    if (this.#origin === "restore" && this.#losesVersion(command)) return REFUSALS.outdatedRestore();
     const isGuarded = this.#origin === "client" && command.key?.startsWith(MACHINE_PREFIX);
     return isGuarded ? REFUSALS.machineKey(command.key!) : super.refusal(command);
   }

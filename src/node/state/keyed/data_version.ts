@@ -1,10 +1,23 @@
 import { type Refusal, REFUSALS } from "../refusals.ts";
 import type { Store } from "../store/store.ts";
-import { type Hindrance, hindranceOf, type Layout, LAYOUT_KEY, parseLayout, versionIn } from "./layout.ts";
+import {
+  type Hindrance,
+  hindranceOf,
+  type Layout,
+  LAYOUT_KEY,
+  parseClosedHeader,
+  parseLayout,
+  plainBuild,
+  versionIn,
+} from "./layout.ts";
 import { type Build, MACHINE_PREFIX } from "./program.ts";
 
-/** How this node's file relates to the stored data. It differs between nodes, so applying an output must not use it. */
+/**
+ * How this node's file relates to the stored data. It differs between nodes, so applying an output may use only
+ * `version`.
+ */
 export interface DataVersion {
+  /** The same on every replica. During a restore, it is the version from before. */
   readonly version: number;
   readonly layout: Layout;
   /** Whether the machine has never written anything. It then takes any version without a migration. */
@@ -32,11 +45,11 @@ export function dataVersionReader(store: Store, ownHeader: string, build: Build 
     if (known !== undefined && known.header === header && known.row === row) return known.data;
     const chosen = versionIn(ownHeader)!;
     const isEmpty = header === undefined;
-    const version = versionIn(header) ?? chosen;
+    const version = versionIn(header) ?? (parseClosedHeader(header)?.version || chosen);
     const mayDiffer = versionIn(header) !== null && (build ?? row) !== undefined;
     const isRestoring = !isEmpty && header !== ownHeader && !mayDiffer;
     const layout = parseLayout(row);
-    const file = build ?? { version: chosen, oldest: chosen, indexes: {}, steps: [] };
+    const file = build ?? plainBuild(chosen);
     const found = isRestoring ? null : hindranceOf(file, version, layout);
     const hindrance = found !== null && isEmpty ? STARTING : found;
     known = { header, row, data: { version, layout, isEmpty, isRestoring, hindrance } };

@@ -33,7 +33,10 @@ export interface Hindrance {
   readonly next: string;
 }
 
-const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
+/** The part of a build that decides which data it can use. */
+type Declared = Omit<Build, "steps"> & { readonly steps: readonly Pick<PlannedStep, "id">[] };
+
+export const NO_LAYOUT: Layout = { indexes: {}, unfilled: [], steps: [] };
 
 /** Accepts any text, because a restore can write one. The indexes are then unknown, and a new version rebuilds them. */
 export function parseLayout(text: string | null | undefined): Layout {
@@ -49,12 +52,26 @@ export function versionIn(header: string | null | undefined): number | null {
   return match && Number(match[1]);
 }
 
+/**
+ * Parses the header of a machine that a restore has closed; `null` for any other. `version` is the one that the data
+ * had before: 0 if it had no header, and absent if the restore is from before 0.7.
+ */
+export function parseClosedHeader(header: string | null | undefined): { readonly version?: number } | null {
+  const match = /^(?:comparing|restoring) [\da-f]{8} (\d*) *$/.exec(header ?? "");
+  return match && (match[1] ? { version: Number(match[1]) } : {});
+}
+
 /** Returns whether calls must wait for this step, because its effect on an item cannot be computed from that item. */
 export function closesMachine({ kind }: PlannedStep): boolean {
   return kind !== "each" && kind !== "index";
 }
 
-export function hindranceOf(build: Build, version: number, { indexes, steps }: Layout): Hindrance | null {
+/** Returns what a file without `migrations` can use. */
+export function plainBuild(version: number): Build {
+  return { version, oldest: version, indexes: {}, steps: [] };
+}
+
+export function hindranceOf(build: Declared, version: number, { indexes, steps }: Layout): Hindrance | null {
   const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
   if (build.version < version) {
     return { kind: "older", text: versions, next: "deploy the newer file, or restore an older backup" };

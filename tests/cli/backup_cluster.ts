@@ -1,0 +1,52 @@
+import type { StateMachine } from "@paxos/paxos/machine";
+import { MachineRestore } from "../../src/client/backup/machine_restore.ts";
+import { assertEquals } from "../assert.ts";
+import { Servers } from "../support/servers.ts";
+import { FakeTerminal, paxos } from "./fake_terminal.ts";
+
+/** Starts a cluster, or recovers one from a backup. */
+export async function start(Machine?: new () => StateMachine, from?: string) {
+  const servers = new Servers();
+  const { directory, cluster, nodes } = servers;
+  const config = `${directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster, nodes, join: true, stateDir: directory }));
+  async function run(code: number, args: string[], input = ""): Promise<string> {
+    const all = args[0] === "verify" ? args : [...args, "--config", config];
+    const found = await paxos(all, new FakeTerminal(new TextEncoder().encode(input)));
+    const text = [...found.printed, ...found.noted].join("\n");
+    assertEquals(found.code, code, text);
+    return text;
+  }
+  const options = { ...(Machine && { createMachine: () => new Machine() }) };
+  async function recover(...args: string[]): Promise<void> {
+    await Promise.all([...servers.running.keys()].map((name) => servers.stop(name)));
+    await run(0, ["recover", "A", "--state-dir", directory, ...args]);
+    for (const name of "ABC") await servers.start(name, { ...options, join: true });
+  }
+  if (from === undefined) await Promise.all([..."ABC"].map((name) => servers.start(name, options)));
+  else {
+    Deno.writeTextFileSync(`${directory}/from.json`, from);
+    await recover("--from", `${directory}/from.json`);
+  }
+  await servers.until(
+    "all have upgraded",
+    () =>
+      servers.running.values().every(({ node: { state: { quota, runner } } }) =>
+        quota && (runner.program?.build || runner.version === runner.identity.newest)
+      ),
+  );
+  const client = await servers.client();
+  const backup = () => run(0, ["backup", "-"]);
+  return {
+    ...{ servers, client, run, backup, recover },
+    restore: (code: number, input: string, ...flags: string[]) => run(code, ["restore", "-", ...flags], input),
+    call: async (...call: string[]) => (await client.propose(JSON.stringify(call))).outcome,
+    values: async (): Promise<Record<string, string>> => JSON.parse(await backup()).values,
+    restorer: () => new MachineRestore(client, {}, false, () => {}),
+    [Symbol.asyncDispose]: () => servers[Symbol.asyncDispose](),
+  };
+}
+
+export function fileOf(values: object, fields: object = {}): string {
+  return JSON.stringify({ cluster: "old", instance: 5000, ...fields, value: null, values });
+}
