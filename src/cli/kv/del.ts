@@ -17,6 +17,7 @@ export const del: Command = command({
   options: {
     prefix: "delete all keys that begin with KEY",
     all: "instead of KEY: delete every key, and the unnamed value",
+    repair: "delete an item of a state machine, under _machine/; its indexes follow",
     ...CONDITIONS,
     "dry-run": "list the keys that it would delete, and delete nothing",
     ...NODE,
@@ -34,6 +35,10 @@ export const del: Command = command({
   if (given.all && given.KEY !== undefined) throw new UsageError("use only one of KEY and --all");
   if (!given.all && given.KEY === undefined) throw new UsageError("KEY is missing");
   const key = given.KEY === undefined ? "" : checkKey(given.KEY);
+  if (given.repair) {
+    const { repairOf } = await import("./repair.ts");
+    return await write(given, terminal, repairOf(key, given)(null));
+  }
   const conditions = conditionsOf(given);
   const isPrefix = given.prefix || given.all;
   if (isPrefix && Object.keys(conditions).length > 0) {

@@ -28,6 +28,7 @@ export const put: Command = command({
     ...EXPIRY,
     ...LITERAL,
     binary: "store standard input as bytes if it is too large as text",
+    repair: "set an item of a state machine, under _machine/, to this JSON; its indexes follow",
     ...CONDITIONS,
     ...EXPECT_NONE,
     ...NODE,
@@ -47,11 +48,13 @@ export const put: Command = command({
   const key = checkKey(given.KEY);
   refuseGarbled({ value: given.VALUE, key });
   refuseSeveral({ "--keep-lease": given["keep-lease"], "--expect-none": given["expect-none"] });
+  const repair = given.repair ? (await import("./repair.ts")).repairOf(key, given) : null;
   const options = { ...conditionsOf(given), ...expiryOf(given), ...nodeOf(given) };
   const isInput = given.VALUE === "-" && !given.literal;
   const input = isInput ? await readInput(terminal, "a value", MAX_UPDATE_BYTES) : given.VALUE;
   const value = given.binary || typeof input === "string" ? input : textIfAny(input);
   if (!given.literal) hintFile(given.VALUE, terminal);
+  if (repair !== null) return await write(given, terminal, repair(value));
   const send: Send = async (client, { timeoutMs }) => {
     await checkSmallStore(client, { key, bytes: input.length }, timeoutMs);
     return withLease(await client.kv.put(key, value, { ...options, ...writeTimeout(given.timeout) }), options.lease);

@@ -44,6 +44,9 @@ export function write(
     terminal.print(
       given.json ? writeJson(outcome) : isChosen ? `chosen revision ${outcome.revision}` : failureText(outcome),
     );
+    if (outcome.outcome === "not_chosen" && outcome.code === "machine_key") {
+      terminal.note("to correct or delete a single item, use kv put or kv del with --repair");
+    }
     return (isChosen ? await then(outcome, client) : undefined) ?? WRITE_EXIT[outcome.outcome];
   }, isLongTask ? { taskTimeoutMs: call.timeoutMs } : {});
 }

@@ -1,0 +1,51 @@
+// `kv put --repair` and `kv del --repair`, which send a keyed machine's built-in command.
+import { tryParse } from "../../node/state/json.ts";
+import { REPAIR } from "../../node/state/keyed/built_ins.ts";
+import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { NEWEST_VERSION, rulesOf } from "../../node/state/rules.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { refuseSeveral } from "../shared/arguments.ts";
+import type { Send } from "./writes.ts";
+
+const UNSUPPORTED = [
+  "ttl",
+  "keep-alive",
+  "lease",
+  "keep-lease",
+  "binary",
+  "expect-revision",
+  "prefix",
+  "all",
+  "dry-run",
+] as const;
+const NEEDS_MACHINE = "--repair needs a state machine with collections, and protocol version 6: see paxos status";
+
+type Options = Partial<Record<typeof UNSUPPORTED[number] | "expect" | "expect-none", string | boolean | undefined>>;
+
+/** Checks the options, so that a mistake is reported before standard input is read. A value of `null` deletes. */
+export function repairOf(key: string, given: Options): (value: string | Uint8Array | null) => Send {
+  for (const name of UNSUPPORTED) refuseSeveral({ "--repair": true, [`--${name}`]: given[name] });
+  refuseSeveral({ "--expect": given.expect, "--expect-none": given["expect-none"] });
+  if (!key.startsWith(MACHINE_PREFIX)) throw new UsageError(`--repair is only for keys under ${MACHINE_PREFIX}`);
+  const expect = given["expect-none"] ? null : given.expect;
+  return (value) => async (client, call) => {
+    if (value instanceof Uint8Array) throw new UsageError("standard input is not UTF-8 text: an item must be JSON");
+    // Any other cluster could store the call as its unnamed value. The read finds a node that is up to date.
+    const found = await client.get({ ...call, key: MACHINE_PREFIX });
+    if (found.outcome !== "value") {
+      return { outcome: found.outcome === "refused" ? "not_chosen" : "unknown", reason: found.reason, node: null };
+    }
+    const { node } = found;
+    const status = await client.status(node, call);
+    if (status === null) return { outcome: "unknown", reason: `node ${node} has stopped answering`, node };
+    const { hasBuiltIns } = rulesOf(Math.min(status.rules?.version ?? 1, NEWEST_VERSION));
+    if (!hasBuiltIns || !status.machine || !status.usage?.quota) {
+      return { outcome: "not_chosen", reason: NEEDS_MACHINE, node };
+    }
+    const outcome = await client.propose(JSON.stringify([REPAIR, { key, value, expect }]), call);
+    if (outcome.outcome !== "chosen") return outcome;
+    const wasMissing = value === null && Object(tryParse(outcome.result ?? "")).existed === false;
+    if (wasMissing) return { outcome: "not_chosen", reason: `there is no key ${key}`, node: outcome.node };
+    return { ...outcome, revision: outcome.revision! };
+  };
+}

@@ -1,0 +1,119 @@
+import { defineMachine } from "@paxos/paxos/machine";
+import { RESTORES } from "../../src/client/calls/writes.ts";
+import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
+import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
+import { ByPrice } from "../machine/shops.ts";
+import { systemTest } from "../permissions.ts";
+import { fileOf, start } from "./backup_cluster.ts";
+import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
+
+const REPLACE = ["--overwrite", "--delete"];
+const headerOf = (version: number) => JSON.stringify({ name: "shop", version });
+const keyOf = (id: number) => `_machine/orders/${encodeKey(id)}`;
+const backupOf = (version: number, values: object) =>
+  fileOf({ "_machine/": headerOf(version), ...values }, { backup_machine: "shop" });
+const layoutOf = (step: object) => ({
+  "_machine/.layout": JSON.stringify({ indexes: {}, unfilled: [], steps: [step] }),
+});
+
+const ORDERS = { [keyOf(1)]: '{"email":"ann","euros":1}', [keyOf(2)]: '{"email":"bob","euros":2}' };
+const STEP = { id: "2 1/1 each orders", version: 2, kind: "each", target: "orders" };
+
+systemTest("a machine with migrations is restored and repaired in place", async (t) => {
+  await using cluster = await start(ByPrice);
+  const { servers, client, run, restore, restorer } = cluster;
+  const read = async (key: string) => Object(await client.get({ key })).value;
+  const ask = async (...call: unknown[]) => JSON.parse(await read(JSON.stringify(call)));
+  const revision = async () => Object(await client.kv.list("")).revision;
+  const running = async () => (await client.status("A"))!.machine!;
+  const migrated = () =>
+    servers.until("the migration has ended", () =>
+      servers.running.values().every(({ node: { state } }) => {
+        const { version, layout, isRestoring } = state[DATA_VERSION]!;
+        return version === 3 && !isRestoring && layout.steps.length === 0 && !state.store!.rows.get(timer);
+      }));
+  const timer = "_machine/.timers/000000000000001-1-1";
+  await migrated();
+
+  await t.step("a failed timer of today's version is not merged with older items", async () => {
+    const { "_machine/.layout": layout } = await cluster.values();
+    await restore(0, backupOf(3, { "_machine/.layout": layout, "_machine/.timers_failed/1": '{"call":["remove",1]}' }));
+    assertStringIncludes(await restore(1, backupOf(1, ORDERS)), "cannot be merged");
+    await run(0, ["propose", '[".timers.cancel",{"state":"failed"}]']);
+  });
+
+  await t.step("a fresh machine takes an old backup, and converts it before an overdue timer runs", async () => {
+    const printed = await restore(0, backupOf(1, { ...ORDERS, [timer]: '["put",[3,"ann",50]]' }));
+    assertStringIncludes(printed, "deleted _machine/.layout");
+    await migrated();
+    assertEquals([await ask("cents"), await ask("of", "ann"), await ask("dearest")], [350, [1, 3], 2]);
+  });
+
+  await t.step("a backup that was taken halfway continues at its cursor", async () => {
+    const layout = layoutOf({ ...STEP, after: encodeKey(1), last: encodeKey(2) });
+    await restore(0, backupOf(2, { ...ORDERS, [keyOf(1)]: '{"email":"ann","cents":700}', ...layout }), ...REPLACE);
+    await migrated();
+    assertEquals([await ask("cents"), await ask("of", "ann"), await ask("dearest")], [900, [1], 1]);
+  });
+
+  await t.step("a backup that the file cannot use is refused before any change", async () => {
+    const before = await revision();
+    const refusals = {
+      "upgrade the machine first": backupOf(4, {}),
+      "was added without a new version": backupOf(3, {}),
+      "migration 2 is unfinished": backupOf(2, layoutOf({ ...STEP, id: "2 1/2 each orders" })),
+      "is damaged": backupOf(2, { "_machine/.layout": "{" }),
+    };
+    for (const [reason, file] of Object.entries(refusals)) {
+      assertStringIncludes(await restore(1, file, ...REPLACE), reason);
+    }
+    assertStringIncludes(await restore(1, backupOf(1, ORDERS)), "cannot be merged");
+    const check = running().then((machine) =>
+      restorer().check({ ...machine, file: { ...machine.file!, oldest: 2 } }, { key: "_machine/", value: headerOf(1) })
+    );
+    await assertRejects(() => check, Error, "a migration is missing");
+    assertEquals(await revision(), before);
+  });
+
+  await t.step("neither a switch, a killed restore nor one of 0.6 changes the version of the items", async () => {
+    const closeAsBefore = async () => {
+      const options = { timeoutMs: 5000, [RESTORES]: true };
+      const sent = await client.kv.txn([{ op: "set", key: "_machine/", value: "comparing 0123abcd   " }], options);
+      assertStringIncludes(Object(sent).reason, "0.7 or later");
+    };
+    await closeAsBefore();
+    const killed = restorer();
+    killed.check({ ...await running(), version: 2 }, { key: "_machine/", value: headerOf(1) });
+    await killed.close();
+    await closeAsBefore();
+    await restore(1, backupOf(1, ORDERS));
+    assertEquals([await read("_machine/"), await ask("cents")], [headerOf(3), 900]);
+  });
+
+  await t.step("--repair sets and deletes an item, with a condition, and the indexes follow", async () => {
+    const put = ["kv", "put", keyOf(2), '{"email":"ann","cents":800}'];
+    assertStringIncludes(await run(1, put), "--repair");
+    for (const options of [["--expect", "1"], ["--expect-none"]]) await run(1, [...put, "--repair", ...options]);
+    for (const option of ["--ttl", "--expect-revision"]) await run(2, [...put, "--repair", option, "1"]);
+    await run(2, ["kv", "del", keyOf(1), "--repair", "--dry-run"]);
+    await run(0, [...put, "--repair", "--expect", await read(keyOf(2))]);
+    for (const code of [0, 1]) await run(code, ["kv", "del", keyOf(1), "--repair"]);
+    assertEquals([await ask("cents"), await ask("of", "ann"), await ask("of", "bob")], [800, [2], []]);
+  });
+
+  await t.step("a file without migrations gets its own backup back after a switch", async () => {
+    const Old = defineMachine({ name: "shop", collections: {}, commands: {}, queries: { one: () => 1 } });
+    for (const name of "ABC") {
+      await servers.stop(name);
+      await servers.start(name, { createMachine: () => new Old() });
+    }
+    await restore(0, backupOf(1, ORDERS), ...REPLACE);
+    assertEquals([await ask("one"), await cluster.values()], [1, { "_machine/": headerOf(1), ...ORDERS }]);
+  });
+});
+
+systemTest("--repair writes nothing to a cluster without a state machine", async () => {
+  await using cluster = await start();
+  assertStringIncludes(await cluster.run(1, ["kv", "put", "--repair", keyOf(1), "1"]), "needs a state machine");
+  assertEquals(Object(await cluster.client.kv.list("")).entries, []);
+});
