@@ -31,11 +31,20 @@ export type KeyedFunctions = KeyedDefinition<Schema, object, object>;
 
 const COMMENTS_AND_LAYOUT = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}]/g;
 
+function sourceOf(functions: object = {}): string {
+  return Object.entries(functions).sort(([a], [b]) => a < b ? -1 : 1).join("\n").replace(COMMENTS_AND_LAYOUT, "");
+}
+
 function createProgram(definition: KeyedFunctions): Program {
   const catalog = new Catalog(definition);
   const handlers = new Handlers(definition, MAX_KEYED_RESULT_BYTES, false);
   return {
     build: catalog.build,
+    code: {
+      commands: Object.keys(definition.commands).sort(),
+      queries: Object.keys(definition.queries ?? {}).sort(),
+      source: sourceOf(definition.commands) + sourceOf(definition.queries),
+    },
     migrate: (keys, place) => new Page(catalog, keys, place).run(),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
@@ -71,10 +80,9 @@ export class KeyedMachine implements PlacedMachine {
     const limits = { rules: rulesOf(NEWEST_VERSION), quota: DEFAULT_QUOTA_BYTES };
     this.#store.sort();
     this[PROGRAM] = createProgram(definition);
-    const commands = Object.entries(definition.commands).sort(([a], [b]) => a < b ? -1 : 1);
     this.code = {
-      names: JSON.stringify([Object.keys(definition.collections).sort(), commands.map(([name]) => name)]),
-      source: commands.join("\n").replace(COMMENTS_AND_LAYOUT, ""),
+      names: JSON.stringify([Object.keys(definition.collections).sort(), Object.keys(definition.commands).sort()]),
+      source: sourceOf(definition.commands),
       upgrade: String(definition.upgrade).replace(COMMENTS_AND_LAYOUT, ""),
     };
     this.#writer = new CommandWriter(

@@ -27,7 +27,14 @@ export interface Hello {
   /** The runtime that has printed that code. Absent for Deno. */
   readonly runtime?: string;
   /** Set if its machine has `migrations`. `indexes` is a hash of their names. */
-  readonly build?: { readonly version: number; readonly indexes: number; readonly hasMistake?: boolean };
+  readonly build?: Readonly<{ version: number; indexes: number; hasMistake?: boolean; wantsLease?: boolean }>;
+  /**
+   * Hashes of a keyed machine's file. `shape` covers all that decides which calls it can run, and `source` the text of
+   * its calls. `calls` has their names, unless the receiver is known to have the same shape.
+   */
+  readonly file?: Readonly<
+    { shape: number; source: number; calls?: Record<"commands" | "queries", readonly number[]> }
+  >;
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;
   /** Set if that is a subclass of `Values` without transactions. */

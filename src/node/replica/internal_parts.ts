@@ -9,6 +9,7 @@ import { EntrySize } from "./entry_size.ts";
 import type { PartClasses } from "./part_classes.ts";
 import type { Heartbeats } from "./peers/heartbeats.ts";
 import type { Room } from "./room/room.ts";
+import { CallRouting } from "./versions/call_routing.ts";
 import type { Rollout } from "./versions/rollout.ts";
 import { Upkeep } from "./commands/upkeep.ts";
 
@@ -29,6 +30,8 @@ export interface InternalParts extends SharedParts {
   readonly timeLimit: TimeLimit;
   /** Migrates the data of a machine with `migrations`. */
   readonly rollout: Rollout;
+  /** Finds the members that can run a call. */
+  readonly routing: CallRouting;
   /** Keeps the state machine's recurrences and failed timers in order. */
   readonly upkeep: Upkeep;
   /** Proposes the state machine's timers. */
@@ -47,6 +50,7 @@ export function buildInternalParts(
   const scheduler = new classes.Scheduler(node);
   const timeLimit = new TimeLimit(node);
   const rollout = new classes.Rollout(node, heartbeats);
+  const routing = new CallRouting(node, heartbeats, rollout);
   const upkeep = new Upkeep(node, heartbeats);
   const dueTimers = new DueTimers(node, heartbeats, time, timeLimit, upkeep, scheduler, rollout);
   return {
@@ -58,8 +62,9 @@ export function buildInternalParts(
     scheduler,
     timeLimit,
     rollout,
+    routing,
     upkeep,
     dueTimers,
-    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler, rollout),
+    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler, rollout, routing),
   };
 }

@@ -4,6 +4,7 @@ import type { Entry } from "../state/entry.ts";
 import { Members } from "../state/members.ts";
 import type { ClusterTime } from "./cluster_time.ts";
 import { type Context, PARTS, type Verdict } from "./context.ts";
+import { TIMER_DUE } from "./commands/due_timers.ts";
 import { Decisions } from "./decisions.ts";
 import { IdleSessions } from "./idle_sessions.ts";
 import { InstanceSkip } from "./instance_skip.ts";
@@ -136,6 +137,7 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       ...this.machines.code.tell(),
       ...this[PARTS].upkeep.tell(),
       ...this[PARTS].rollout.tell(),
+      ...this[PARTS].routing.tell(known),
       ...this.identity.succession.tell(),
     }),
     hear: (from, hello) => {
@@ -143,6 +145,9 @@ export abstract class Parts extends BaseChain<Entry, Snapshot> {
       this.identity.succession.hear(from, hello);
       this.rollbackDetector.hear(from, hello);
       this.stateChecksums.compare(from);
+      this[PARTS].routing.heard(from);
+      // This heartbeat may have completed the majority.
+      if (this[PARTS].rollout.work === "switch") this.#node.out.setTimer(TIMER_DUE, 0);
     },
   });
   /** Tracks whether a majority is reachable. */

@@ -60,6 +60,22 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
   );
 }
 
+/** A query may have failed only because of this node's file, or only for now. */
+function answerFailedQuery(
+  node: ChainView,
+  asker: Asker,
+  key: string,
+  read: ValueResult["read"],
+  error: unknown,
+): void {
+  const { routing } = partsOf(node);
+  const redirect = read === "local" ? null : redirection(node, routing.peerForQuery(key));
+  if (redirect !== null) return respond(node, asker, redirect);
+  const { code, text } = routing.refusalOfName("queries", key) ?? refusalOf(error);
+  if (code === "unavailable") refuse(node, asker, "busy", text, code);
+  else refuseUnreadable(node, asker, key, error);
+}
+
 /** Responds with the local value of a key. A query may have to wait for its turn, until the deadline. */
 export function respondValue(
   node: ChainView,
@@ -104,7 +120,8 @@ function respondWith(
     value = answer();
     decidedBy = state.machine.decidedBy?.(key) ?? null;
   } catch (error) {
-    return refuseUnreadable(node, asker, key, error);
+    if (state.runner.program === null || !isQuery(key)) return refuseUnreadable(node, asker, key, error);
+    return answerFailedQuery(node, asker, key, read, error);
   }
   if (!budget.spend(value?.length ?? 0)) {
     budget.refusedKeys.add(key);

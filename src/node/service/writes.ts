@@ -39,6 +39,9 @@ const TIMED_OUT = "no quorum has answered in time; the value may still be chosen
 /** Minimum interval between scans of a long queue for expired updates. */
 const SWEEP_MS = 50;
 
+/** How full the retries of `unavailable` commands may make the table of sessions. */
+const MAX_RETRY_FULLNESS = 1 / 4;
+
 /** Truncation limit for a result that exceeds a datagram. JSON escaping can expand it sixfold. */
 const EXCERPT = { maxResultBytes: 9_000 };
 
@@ -79,7 +82,7 @@ export class Writes {
     if (reason !== null) return refuse(node, asker, "too_large", reason);
     const known = node.state.sessions.resultOf(update, node.instanceNumber);
     if (known !== null) return respond(this.node, asker, this.outcomeOf(known));
-    const redirect = redirection(node, node.delegate);
+    const redirect = redirection(node, node.delegate ?? partsOf(node).routing.peerForCommand(update, node));
     if (redirect !== null) return respond(this.node, asker, redirect);
     // A refusal is final, so it must not answer the retry of an update that waits here.
     if (update.quota !== undefined && !node.proposals.all.some((other) => other.asker.requestId === asker.requestId)) {
@@ -126,6 +129,19 @@ export class Writes {
       this.node.out.respond(address, response);
     }
     this.#administration.review();
+    this.#redirectCommands();
+  }
+
+  /** Hands over the waiting commands that only a peer can run, as after a switch of the version. */
+  #redirectCommands(): void {
+    const { node, node: { proposals, instanceNumber } } = this;
+    const { routing } = partsOf(node);
+    if (proposals.size === 0 || !routing.isMixed) return;
+    for (const { update, asker } of proposals.all) {
+      const redirect = redirection(node, routing.peerForCommand(update, node));
+      const unapplied = { update, instanceNumber, applied: false, expired: false, isNew: false };
+      if (redirect !== null && proposals.settle(unapplied)) respond(node, asker, redirect);
+    }
   }
 
   /** Responds to the clients whose updates are included in a newly installed snapshot. */
@@ -176,8 +192,13 @@ export class Writes {
     }
     if (applied) return { result: "proposed", outcome: "chosen", instanceNumber, text };
     const code = storedCode ?? codeOfResult(text ?? "");
-    const cause = causeOfCode(code);
-    if (cause === "busy") noteLack(this.node, code === "sessions_full" ? "sessions" : "results");
+    // After `busy`, a client of 0.6 opens a new session, so its retries could fill the table. Later ones go by the
+    // code.
+    const sparesSessions = code === "unavailable" && this.node.state.sessions.fullness >= MAX_RETRY_FULLNESS;
+    const cause = sparesSessions ? "refused" : causeOfCode(code);
+    if (cause === "busy" && code !== "unavailable") {
+      noteLack(this.node, code === "sessions_full" ? "sessions" : "results");
+    }
     return {
       result: "proposed",
       outcome: "not_chosen",

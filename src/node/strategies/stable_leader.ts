@@ -10,8 +10,8 @@
 //
 // Transitions:
 //
-// - Proposing to following: a peer's prepare or accept has the highest ID so far, or is for a later instance. That sets
-//   `#leader`, but `forwardsTo` decides each time whether forwarding is worth it.
+// - Proposing to following: a peer's prepare or accept has the highest ID so far, or is for a later instance, or a
+//   peer with another file prepares. That sets `#leader`, but `forwardsTo` decides each time whether to forward.
 // - Following to waiting: the node forwards something, or would otherwise start phase 1.
 // - Waiting to following: one of its updates is chosen, an instance is decided while it has nothing pending, or the
 //   timer expires while no decision is needed.
@@ -31,6 +31,7 @@ import { invariant } from "../../paxos/chain/invariant.ts";
 import type { AcceptMessage, PaxosMessage } from "../../paxos/instance/messages.ts";
 import { compareProposalIds } from "../../paxos/instance/proposal_id.ts";
 import type { Chain } from "../replica/chain.ts";
+import { PARTS } from "../replica/context.ts";
 import type { Outbox, TimerName } from "../replica/outbox.ts";
 import type { Entry, Update } from "../state/entry.ts";
 import { isCommand } from "../state/keyed/program.ts";
@@ -133,9 +134,19 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const leader = this.#leader;
       if (leader === null || !this.#mayHaveLeader) return null;
       if (!this.voters.includes(leader) || this.heartbeats.saveTimes.isSlow(leader)) return null;
+      if (this.#hasWorkBeyond(leader)) return null;
       if (this.isUnderLoad()) return leader;
       // Without load there is no duel to avoid, so forwarding must be faster than both phases.
       return this.heartbeats.roundTrips.isNear(leader) && !this.#hasTimedOut && !this.#hasCommands ? leader : null;
+    }
+
+    /** Returns whether this node has a command or timer that it can run, and that the leader's file cannot. */
+    #hasWorkBeyond(leader: string): boolean {
+      const { dueTimers, routing } = this[PARTS];
+      if (!routing.differsFrom(leader)) return false;
+      return [dueTimers.first, ...this.proposals.all.map(({ update }) => update)].some((update) =>
+        update !== undefined && routing.mustKeepFrom(leader, update)
+      );
     }
 
     /** A command that loops would stop the leader, and then this node as it takes over. */
@@ -269,7 +280,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       const isHighest = compareProposalIds(message.proposalId, acceptor.promisedId) >= 0;
       // A peer that is ahead is succeeding whatever its ID, and this node's prepares would always come too late.
       const isAhead = message.instanceNumber > this.instanceNumber;
-      if (isAhead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
+      // A peer with another file may have work that only it can do. Under load, its prepares can all come too late.
+      const mayNeedLead = message.type === "prepare" && this.#leader === null && this[PARTS].routing.differsFrom(from);
+      if (isAhead || mayNeedLead || (isHighest && message.instanceNumber === this.instanceNumber)) this.#follow(from);
     }
 
     /**
@@ -295,7 +308,9 @@ export function StableLeader<B extends Constructor<Chain & Resolving>>(Base: B):
       // The sender's instance number is usually stale, which is no reason to send it a snapshot.
       for (const update of updates) {
         const isNew = this.state.sessions.resultOf(update, this.instanceNumber) === null;
-        if (isNew) this.proposals.addForwarded(update, untilMs);
+        if (isNew && this[PARTS].routing.peerForCommand(update, this) === null) {
+          this.proposals.addForwarded(update, untilMs);
+        }
       }
       if (skipTo !== undefined) this.instanceSkip.request(skipTo, untilMs);
       const change = removal && { kind: "remove", name: removal.name, instead: removal.instead } as const;

@@ -151,7 +151,10 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
   code: listOf(tuple([whole(1), whole(), whole(), whole()])),
   runtime: text(16),
   recurring: whole(),
-  build: openRecord({ version: whole(1), indexes: whole() }, { hasMistake: flag }),
+  build: openRecord({ version: whole(1), indexes: whole() }, { hasMistake: flag, wantsLease: flag }),
+  file: openRecord({ shape: whole(), source: whole() }, {
+    calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),
+  }),
   room: openRecord({ resource: text(16), ceiling: whole(), weight: whole() }, { entryBytes: whole() }),
   progress,
   recalls: openRecord({ memory: name, progress: orNull(progress) }),

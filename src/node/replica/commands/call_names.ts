@@ -18,13 +18,17 @@ export function nameHashOf({ value }: Pick<Update, "value">): number {
 }
 
 /** Returns the name in a call, or the names in a list of them. */
-export function nameOf(call: string): string {
-  let names = [call];
+export function namesIn(call: string): readonly string[] {
   try {
     const json: unknown = JSON.parse(call);
-    if (Array.isArray(json)) names = (json.every(Array.isArray) ? json : [json]).map(([name]) => String(name));
+    if (Array.isArray(json)) return (json.every(Array.isArray) ? json : [json]).map(([name]) => String(name));
   } catch {
     // A call without an argument may be a bare name.
   }
-  return [...new Set(names)].join(", ").slice(0, 100).toWellFormed();
+  return [call];
+}
+
+/** Returns those names as a short text. */
+export function nameOf(call: string): string {
+  return [...new Set(namesIn(call))].join(", ").slice(0, 100).toWellFormed();
 }

@@ -74,6 +74,12 @@ export class DueTimers {
     return this.#queue.waiting;
   }
 
+  /** The timer or page that this node would run next, if one is due. */
+  get first(): Update | undefined {
+    const [next] = this.#timers(this.time.forQuery);
+    return next;
+  }
+
   get #isHeld(): boolean {
     return this.node.proposals[HOLDS] !== null || this.scheduler.holdsTimers;
   }
@@ -135,7 +141,7 @@ export class DueTimers {
    */
   addTo(entry: Entry | null): Entry | null {
     if (entry?.updates !== undefined || this.#waitMs() > 0) return entry;
-    const [next] = this.#timers(this.time.forQuery);
+    const next = this.first;
     return next && (this.node[PARTS].links?.mayPropose(next, 0) ?? true) ? { ...entry, updates: [] } : entry;
   }
 

@@ -23,7 +23,6 @@ import { runSync } from "../../protocol/sync.ts";
 import { CHANGED_IN, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../../state/chain_state.ts";
 import type { Entry, Output, Update } from "../../state/entry.ts";
 import { isMigration } from "../../state/keyed/built_ins.ts";
-import { unavailable } from "../../state/keyed/data_version.ts";
 import { hasEnded } from "../../state/keyed/timer_rows.ts";
 import { isCommand } from "../../state/keyed/program.ts";
 import { excerptOf, FULL_INSTANCE_WEIGHT, MAX_CHANGE_BYTES } from "../../state/limits.ts";
@@ -34,6 +33,7 @@ import type { UpdateResult } from "../../state/sessions.ts";
 import { outputBytes, updateBytes } from "../../state/sizes.ts";
 import type { Context } from "../context.ts";
 import type { Room } from "../room/room.ts";
+import type { CallRouting } from "../versions/call_routing.ts";
 import type { Rollout } from "../versions/rollout.ts";
 import { USUAL_BYTES_PER_MS } from "../whole_updates.ts";
 import type { DueTimers } from "./due_timers.ts";
@@ -71,6 +71,7 @@ export class Execution {
     private readonly timeLimit: TimeLimit,
     private readonly scheduler: Scheduler,
     private readonly rollout: Rollout,
+    private readonly routing: CallRouting,
   ) {
     this.#order = new EntryOrder(node, scheduler, (update) => this.#isCommand(update));
     this.reservation = new Reservation(node, (update) => this.#isCommand(update));
@@ -131,7 +132,7 @@ export class Execution {
     const { instanceNumber, state } = this.node;
     let waiting = this.#priorityRun;
     if (waiting !== null && this.isUnchangedSince(waiting.instanceNumber)) return waiting;
-    if (waiting !== null && this.rollout.hindranceTo(waiting.updates.at(-1)!) !== null) waiting = null;
+    if (waiting !== null && this.routing.refusalOf(waiting.updates.at(-1)!) !== null) waiting = null;
     // A peer's timer may not be due by this node's clock.
     const now = Math.max(entryNow, waiting?.now ?? 0);
     const updates = waiting === null || waiting.outputs.at(-1)?.isCut ? entry.updates! : waiting.updates.slice(-1);
@@ -185,6 +186,7 @@ export class Execution {
     // No command starts after the slice, so one timeout can cover the entry, and still give each command its limit.
     const limitMs = runner.policyOf()!.timeLimitMs + SLICE_MS;
     const commands = entry.updates!.filter((update) => this.#isCommand(update));
+    const switches = this.rollout.work === "switch" && commands.some(isMigration);
     callGuard?.announce("command", commands.map(({ value }) => value ?? ""), limitMs);
     const tookMs = this.timeLimit.run(limitMs, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
@@ -200,6 +202,8 @@ export class Execution {
         let output: Output | null = null;
         if (isNew && this.#isCommand(update)) {
           if (callGuard?.isOnTrial) return;
+          // Commands stay pending until the switch, which may let them run.
+          if (switches && !isMigration(update)) continue;
           // Whatever the entry has so far would wait for this call.
           if ((done.length > 0 || entry.lease !== undefined) && this.scheduler.yields(callOf(update))) return;
           const refusal = this.#refusalOf(update);
@@ -255,8 +259,8 @@ export class Execution {
   #refusalOf(update: Update): Refusal | null {
     const { value, timer } = update;
     if (this.node.state[DEFERS_COMMANDS]) return REFUSALS.restoring();
-    const hindrance = this.rollout.hindranceTo(update);
-    if (hindrance !== null) return unavailable(hindrance);
+    const refusal = this.routing.refusalOf(update);
+    if (refusal !== null) return refusal;
     if (timer === undefined) return this.timeLimit.knownRefusal("command", value ?? "");
     return this.node.options.callGuard?.refusalOf("command", value ?? "") ?? null;
   }

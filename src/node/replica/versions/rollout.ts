@@ -14,6 +14,8 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 const RETRY_MS = 5000;
 /** The same for a page that has kept its node busy until the time limit. */
 const OVERLONG_RETRY_MS = 60_000;
+/** The further pause before a node asks for the lease to retry a switch. Calls stall briefly whenever it moves. */
+const LEASE_RETRY_MS = 60_000;
 /** The highest version that a heartbeat can name. */
 const ANY_VERSION = 2 ** 52;
 
@@ -22,6 +24,10 @@ const MIGRATING: Hindrance = {
   text: "a migration is running, and may convert the item at any time",
   next: "repair it once that has finished or failed, and see paxos status",
 };
+
+export function indexesHash({ indexes }: Pick<Build, "indexes">): number {
+  return fnv1a(Object.keys(indexes).sort().join());
+}
 
 /** A refused switch or page. It has changed nothing, so a restarted node learns of it from the next attempt. */
 export interface MigrationFailure {
@@ -39,6 +45,7 @@ export interface MigrationFailure {
  */
 export class Rollout {
   #failure: MigrationFailure | null = null;
+  #announced = { hasMistake: false, wantsLease: false };
 
   constructor(protected readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
@@ -58,22 +65,35 @@ export class Rollout {
   tell(): Pick<Hello, "build" | "machine"> {
     const build = this.#build;
     if (build === undefined) return {};
-    const indexes = fnv1a(Object.keys(build.indexes).sort().join());
     return {
       // It can replicate whichever version the chain has chosen.
       machine: { ...this.node.state.runner.identity, newest: ANY_VERSION },
-      build: { version: build.version, indexes, ...(this.hindrance?.kind === "mistake" && { hasMistake: true }) },
+      build: { version: build.version, indexes: indexesHash(build), ...this.#standing },
     };
+  }
+
+  get #standing(): { hasMistake: boolean; wantsLease: boolean } {
+    const wantsLease = this.work === "switch" &&
+      this.node.env.now() >= (this.failure?.retryAtMs ?? -Infinity) + LEASE_RETRY_MS;
+    return { hasMistake: this.hindrance?.kind === "mistake", wantsLease };
+  }
+
+  /** Sends heartbeats at once if the peers must route differently. */
+  announce(): void {
+    if (this.#build === undefined) return;
+    const { hasMistake, wantsLease } = this.#announced;
+    this.#announced = this.#standing;
+    if (hasMistake !== this.#announced.hasMistake || wantsLease !== this.#announced.wantsLease) this.heartbeats.renew();
   }
 
   /** The peers that are not known to have this node's version and indexes. */
   get lacking(): readonly string[] {
     const { name: self, state: { members } } = this.node;
-    const own = this.tell().build;
+    const own = this.#build;
     return members.names.filter((name) => {
       const theirs = this.heartbeats.of(name)?.build;
       return name !== self &&
-        (theirs?.version !== own?.version || theirs?.indexes !== own?.indexes || theirs?.hasMistake);
+        (theirs?.version !== own?.version || theirs?.indexes !== (own && indexesHash(own)) || theirs?.hasMistake);
     });
   }
 

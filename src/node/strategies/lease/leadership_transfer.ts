@@ -1,5 +1,6 @@
 import type { AcceptMessage } from "../../../paxos/instance/messages.ts";
 import type { Chain } from "../../replica/chain.ts";
+import { PARTS } from "../../replica/context.ts";
 import type { TimerName } from "../../replica/outbox.ts";
 import type { Entry, Holder } from "../../state/entry.ts";
 import type { PeerMessage } from "../../protocol/messages.ts";
@@ -21,7 +22,7 @@ interface Ticket {
 
 /**
  * Hands the lease over before the master shuts down, so that nobody waits for it to expire. A master with a slow disk
- * does so too.
+ * does so too, and one whose peer can run more of the state machine (`CallRouting.compareAsMaster`).
  *
  * The master asks its peers for a ticket: a nonce whose issue time the peer records. It proposes a lease for the first
  * peer to reply, and echoes the ticket in the accept. The successor measures its lease from the issue time, which
@@ -34,20 +35,41 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
     /** The last instance in which this node has seen its ticket. */
     #succeedsAt: number | null = null;
     #successor: (Holder & { readonly ticket: number }) | null = null;
+    /** When this node last asked the better masters for a ticket. */
+    #yielded = { atMs: -Infinity, instanceNumber: 0 };
+    /** Until then, this node is shutting down, and a successor with another file must not hand the lease back. */
+    #leavesUntilMs = -Infinity;
 
     override timerFired(name: TimerName): void {
       super.timerFired(name);
-      const { heartbeats, heartbeats: { saveTimes }, out } = this;
+      const { heartbeats, heartbeats: { saveTimes }, [PARTS]: { routing } } = this;
+      if (name === LEAVE) this.#leavesUntilMs = this.env.now() + this.lease.windowMs;
+      if (name === "sync") this.#yieldToBetter();
       const leaves = name === LEAVE || (name === "sync" && saveTimes.isSlow(this.name));
       if (!leaves || !this.isMaster) return;
       // Skip peers without a heartbeat: protocol version 1 has no tickets.
-      for (const peer of this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer))) {
-        out.send(peer, { type: "position_request", poll: UNTRACKED_POLL, wantsTicket: true });
+      const peers = this.peers.filter((peer) => heartbeats.of(peer) !== null && !saveTimes.isSlow(peer));
+      const able = peers.filter((peer) => routing.compareAsMaster(peer) >= 0);
+      this.#askForTickets(name === LEAVE && able.length === 0 ? peers : able);
+    }
+
+    #yieldToBetter(): void {
+      const { env, instanceNumber, [PARTS]: { routing } } = this;
+      if (!routing.isMixed || !this.isMaster || env.now() - this.#yielded.atMs < this.resendMs) return;
+      const better = this.peers.filter((peer) => routing.compareAsMaster(peer) > 0);
+      if (better.length > 0) this.#yielded = { atMs: env.now(), instanceNumber };
+      this.#askForTickets(better);
+    }
+
+    #askForTickets(peers: readonly string[]): void {
+      for (const peer of peers) {
+        this.out.send(peer, { type: "position_request", poll: UNTRACKED_POLL, wantsTicket: true });
       }
     }
 
     override receive(from: string, message: PeerMessage): void {
       if (message.type === "position_request" && message.wantsTicket) {
+        if (this.env.now() < this.#leavesUntilMs && this[PARTS].routing.isMixed) return;
         const { poll } = message;
         return this.out.send(from, { type: "position", poll, ...this.polls.position, ticket: this.drawTicket() });
       }
@@ -55,6 +77,8 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       if (message.type === "position" && message.ticket !== undefined) {
         const { ticket, voter } = message;
         if (!this.isMaster || this.#successor !== null || !this.state.members.isVoter(from, voter)) return;
+        // A peer that is still catching up after its deploy would hold the lease without being able to use it.
+        if (message.instanceNumber < this.#yielded.instanceNumber - 1) return;
         this.#successor = { node: from, memory: voter!, ticket };
         this.offerSoon();
       }
@@ -83,6 +107,7 @@ export function LeadershipTransfer<B extends Constructor<Chain & Leasing>>(Base:
       // A renewal that was already under way must not end the transfer.
       const isRenewal = this.isMaster && entry.lease?.memory === this.voter.storageId;
       super.learn(entry);
+      this.#yieldToBetter();
       if (entry.lease === undefined || isRenewal) return;
       this.#successor = null;
       // Announce the decision now, because this node may be about to stop.
