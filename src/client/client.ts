@@ -43,6 +43,7 @@ import { readQuota, setQuota } from "./calls/quota.ts";
 import { RollCall } from "./routing/roll_call.ts";
 import { Router } from "./routing/router.ts";
 import type { Member } from "../node/state/members.ts";
+import { rideOut } from "./calls/unavailable.ts";
 import { watchEvents } from "./calls/watching.ts";
 import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
 
@@ -261,8 +262,11 @@ export class PaxosClient extends ComposedCalls {
     const advice = "use expect, expectInstance, or kv.put and kv.delete";
     // `ttlMs` is an option of `acquire`, and programs pass the same object here.
     refuseIgnored("write", "propose", options, advice, "expect", "expectInstance", "ttlMs");
-    const untilMs = performance.now() + (options.timeoutMs ?? writeTimeoutMs(value));
-    const outcome = this.#withAuthFailure(await proposeUpdate(this.#router, value, options));
+    const { timeoutMs = writeTimeoutMs(value) } = options;
+    const untilMs = performance.now() + timeoutMs;
+    const attempt = (leftMs: number) =>
+      proposeUpdate(this.#router, value, leftMs === timeoutMs ? options : { ...options, timeoutMs: leftMs });
+    const outcome = this.#withAuthFailure(await rideOut(this.#router, timeoutMs, attempt));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get(readOptions(options, untilMs - performance.now()));
     if (found.outcome !== "value") return outcome;
@@ -288,15 +292,17 @@ export class PaxosClient extends ComposedCalls {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
     refuseIgnored("read", "get", options, "use kv.list", "revision");
     const named = key !== undefined && { key };
-    const request: Question = {
-      operation: "get",
-      local,
-      timeoutMs: nodeTimeoutMs(timeoutMs),
-      ...named,
-      ...tokenIn(options),
-    };
-    const call = { timeoutMs, ...(node !== undefined && { node }) };
-    return await this.#read(request, call, judgeValue, typeof first === "string" ? KEY_HINT : "");
+    return await rideOut(this.#router, timeoutMs, (timeoutMs) => {
+      const request: Question = {
+        operation: "get",
+        local,
+        timeoutMs: nodeTimeoutMs(timeoutMs),
+        ...named,
+        ...tokenIn(options),
+      };
+      const call = { timeoutMs, ...(node !== undefined && { node }) };
+      return this.#read(request, call, judgeValue, typeof first === "string" ? KEY_HINT : "");
+    });
   }
 
   async #read<T>(

@@ -68,11 +68,11 @@ export type ProposeOutcome =
   };
 
 /**
- * The codes of refusals on which the command line and the HTTP routes act.
+ * The codes of refusals on which the client, the command line and the HTTP routes act.
  *
  * @internal
  */
-export type OutcomeCode = "machine_key" | "binary_value" | "other_cluster_name" | "tcp_blocked";
+export type OutcomeCode = "machine_key" | "binary_value" | "other_cluster_name" | "tcp_blocked" | "unavailable";
 
 /** The outcome of `update`: that of its last proposal, with the new value if it was chosen. */
 export type UpdateOutcome =

@@ -88,8 +88,9 @@ export async function proposeUpdate(
     const answer = await router.ask(order, request, untilMs, judgeProposed);
     const outcome = outcomeOf(answer, nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
     if (outcome.outcome === "chosen") router.lastWriter = outcome.node;
-    // Discard the session after "unknown" (it may have expired) and after "busy" (it may be permanently refused).
-    isReusable = outcome.outcome === "chosen" || (outcome.outcome === "not_chosen" && outcome.cause !== "busy");
+    // Discard the session after "unknown" (it may have expired) and after overload (it may be permanently refused).
+    isReusable = outcome.outcome === "chosen" ||
+      (outcome.outcome === "not_chosen" && (outcome.cause !== "busy" || outcome.code === "unavailable"));
     return outcome;
   } finally {
     router.sessions.release(isReusable ? session : null, performance.now() - enteredMs);

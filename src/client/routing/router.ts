@@ -39,6 +39,8 @@ export class Router {
   readonly sessions: SessionPool = new SessionPool();
   /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
+  /** The number of calls that wait to be repeated, because the state machine is unavailable. */
+  pausedCalls = 0;
   #returnAtMs = 0;
   #task: LongTask | null = null;
 

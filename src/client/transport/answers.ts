@@ -58,7 +58,9 @@ function detailOf(response: ClientResponse): { code: OutcomeCode } | null {
   // The link passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
   const code = codeOfResponse(response);
-  return code === "machine_key" || code === "binary_value" || code === "other_cluster_name" ? { code } : null;
+  return code === "machine_key" || code === "binary_value" || code === "other_cluster_name" || code === "unavailable"
+    ? { code }
+    : null;
 }
 
 function wireCauseOf(response: ClientResponse): string | undefined {
@@ -67,6 +69,7 @@ function wireCauseOf(response: ClientResponse): string | undefined {
 
 /** Returns a response's error code, ignoring unknown ones from newer nodes. */
 function causeOf(response: ClientResponse): RefusalCause | undefined {
+  if (codeOfResponse(response) === "unavailable") return "busy";
   const code = wireCauseOf(response);
   return (["condition", "too_large", "no_room", "refused", "busy"] as const).find((cause) => cause === code);
 }
@@ -81,7 +84,7 @@ export function refusedRead(response: ClientResponse): Verdict<Extract<GetOutcom
     ...permanentCause(response),
     ...detailOf(response),
   } as const;
-  const grace = wireCauseOf(response) === "refused" && { graceMs: THROWN_GRACE_MS };
+  const grace = (wireCauseOf(response) === "refused" || value.code === "unavailable") && { graceMs: THROWN_GRACE_MS };
   return { kind: "refusal", value, isClusterWide: value.unsupported === true, ...grace };
 }
 
