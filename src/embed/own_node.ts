@@ -1,6 +1,8 @@
 // Connects a program to the node that it runs.
 import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/api/local_node.ts";
+import { PARTS } from "../node/replica/context.ts";
+import { DATA_VERSION } from "../node/state/chain_state.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
 import { parseAddress } from "../system/net/addresses.ts";
 import { ConfigurationError } from "../system/platform/errors.ts";
@@ -54,8 +56,32 @@ export async function untilReady({ node, finished }: Server): Promise<void> {
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce);
   while (!isReady() && performance.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 1));
   const { upgradeFailure } = node.state.runner;
-  if (upgradeFailure === null || node.peers.length > 0) return;
+  if (node.peers.length > 0) return;
+  if (upgradeFailure === null) return isReady() ? await untilMigrated({ node, finished }) : undefined;
   throw new ConfigurationError(
     `The state machine ${upgradeFailure}. Correct its upgrade, or run the previous version.`,
+  );
+}
+
+/**
+ * Waits until a machine with `migrations` can run all its calls, however long that takes. After a failure beyond the
+ * switch, the node must run, because a repair needs it.
+ */
+async function untilMigrated({ node, finished }: Pick<Server, "node" | "finished">): Promise<void> {
+  const { rollout } = node[PARTS];
+  let hasEnded = false;
+  finished.then(() => hasEnded = true);
+  const isUnavailable = () => rollout.hindrance !== null || node.state[DATA_VERSION]!.layout.unfilled.length > 0;
+  while (!hasEnded && rollout.work !== null && rollout.failure === null && isUnavailable()) {
+    await new Promise((resolve) => setTimeout(resolve, 1));
+  }
+  const { failure, hindrance } = rollout;
+  if (hindrance?.kind === "older" || hindrance?.kind === "mistake") {
+    throw new ConfigurationError(`The node cannot start, because ${hindrance.text}: ${hindrance.next}.`);
+  }
+  if (failure === null || rollout.work !== "switch") return;
+  throw new ConfigurationError(
+    `The new version of the state machine has failed, and the data is unchanged: ${failure.text}. ` +
+      "Correct the migration, or run the previous file.",
   );
 }
