@@ -44,7 +44,12 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/long/cron_test.ts",
     "tests/server/http/java_test.ts",
   ],
-  "packages": ["tests/long/packages_test.ts", "tests/long/release_test.ts", "tests/project/linked_project_test.ts"],
+  "packages": [
+    "tests/long/packages_test.ts",
+    "tests/long/release_test.ts",
+    "tests/project/linked_project_test.ts",
+    "tests/server/user_code/project_imports_test.ts",
+  ],
   "node-js": ["tests/long/node_js_test.ts"],
   "containers": ["tests/containers/containers_test.ts"],
   "lab": [
