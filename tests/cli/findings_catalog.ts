@@ -170,6 +170,17 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: UNHEALTHY,
     next: "Keep all state files, start the missing members, make one write, and look again.",
   },
+  migration_halted: {
+    meaning: "A migration has failed at an item, or waits for room. Its version is already in effect.",
+    fails: PROBLEM,
+    next: "Fix the function and restart the nodes, correct the item with `paxos kv put --repair`, or make room.",
+  },
+  migration_mistake: {
+    meaning: "The node's file lacks a migration, adds or removes an index without a new version, or has " +
+      "`previous` although the data uses `migrations`.",
+    fails: NOT_READY,
+    next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
+  },
   missing_command: {
     meaning: "Timers are due, but the state machine no longer has their command.",
     fails: WARNING,
@@ -179,6 +190,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "A recovery may have lost writes: an old node's state file goes beyond the recovered instance.",
     fails: PROBLEM,
     next: "Keep that file and its `.log` directory, or stop all nodes and recover on its host.",
+  },
+  newer_file: {
+    meaning: "The node's state machine has a newer version than the data, so other nodes run the calls.",
+    fails: [],
+    next: "Deploy the file to a majority, or go back to the old one.",
   },
   no_quorum: {
     meaning: "The node reaches no majority of voting members. `status` and `doctor` report the cause instead.",
@@ -190,6 +206,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: WARNING,
     next: "Delete keys, or give the named hosts what they lack.",
   },
+  no_usable_file: {
+    meaning: "Neither the node nor a member that it hears has a file that can run the state machine's calls.",
+    fails: WARNING,
+    next: "Start a node with the data's version, or deploy one newer file to a majority.",
+  },
   not_a_member: {
     meaning: "The node was removed or replaced, or was never a member.",
     fails: NOT_READY,
@@ -199,6 +220,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     meaning: "A local node is not running.",
     fails: ["doctor", "status"],
     next: "Start it with the command that `doctor` prints.",
+  },
+  older_file: {
+    meaning: "The node's state machine has an older version than the data, so other nodes run the calls.",
+    fails: [],
+    next: "Deploy the newer file.",
   },
   one_way_connection: {
     meaning: "Messages between two nodes arrive in only one direction.",
@@ -364,6 +390,16 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: ["doctor", "status"],
     next: "Continue it with `kill -CONT`.",
   },
+  switch_due: {
+    meaning: "A majority has the node's new version of the state machine, or may have it, and has yet to try it.",
+    fails: NOT_READY,
+    next: "Wait a moment.",
+  },
+  switch_failed: {
+    meaning: "A new version's migration has failed at once, or lacks room. The data keeps its old version.",
+    fails: NOT_READY,
+    next: "Go back to the old file, or proceed as for `migration_halted`.",
+  },
   time_ahead: {
     meaning: "The [cluster time](machines.md#wrong-clocks) is more than five seconds ahead of a majority's clocks, " +
       "so timers for a fixed date run early.",
@@ -422,7 +458,8 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Start the other members, and wait.",
   },
   waiting_timers: {
-    meaning: "Timers wait for room or for the end of a suspension, or a recurring command for protocol version 6.",
+    meaning: "Timers wait for room, a migration or the end of a suspension, or a recurring command for " +
+      "protocol version 6.",
     fails: [],
     next: "Remove the cause that the finding names. They then run by themselves.",
   },

@@ -5,6 +5,7 @@ import { ENVIRONMENT_SOURCE } from "../../system/config/environment.ts";
 import { splitOf } from "./clusters.ts";
 import { backupSteps } from "./findings.ts";
 import { counted } from "../../system/platform/counted.ts";
+import { latest } from "./usage.ts";
 import { secretUses } from "./secret_uses.ts";
 import { type Answer, answersOf, membersOf, type NodeReport, protocolOf, votersOf } from "./reports.ts";
 
@@ -20,6 +21,7 @@ export function summaryOf(reports: readonly NodeReport[]): string[] {
     ...protocolUpgrade(reports),
     ...secretUses(reports),
     ...machine(answers),
+    ...migration(answers),
   ];
 }
 
@@ -92,8 +94,29 @@ function machine(answers: readonly Answer[]): string[] {
   const { name, version, next, lacking } = report;
   const runs = `machine: ${name}, version ${version}`;
   if (lacking.length === 0) return [runs];
+  if (report.file !== undefined) {
+    return [`${runs}; version ${next} needs the new file on a majority (not yet on ${lacking.join(", ")})`];
+  }
   const who = `${lacking.join(" and ")} ${lacking.length === 1 ? "has" : "have"}`;
   return [`${runs}; version ${next} takes effect once ${who} the new file`];
+}
+
+const ACTIVITIES: Readonly<Record<string, string>> = {
+  each: "converting",
+  eachTimer: "converting the timers of",
+  index: "indexing",
+  walk: "walking",
+};
+
+/** Describes the current step of a migration, according to the node that is furthest ahead. */
+function migration(answers: readonly Answer[]): string[] {
+  const report = latest(answers, "machine")?.migration;
+  if (report === undefined) return [];
+  const { step, target, done, total, later, closed } = report;
+  const count = total === undefined ? done : `${done} of ${counted(total, "item")}`;
+  const activity = step === "run" ? "running a function" : `${ACTIVITIES[step] ?? step} ${target}, ${count} done`;
+  const rest = later === 0 ? "" : `, then ${counted(later, "more step")}`;
+  return [`migration: ${activity}${rest}${closed ? "; calls have to wait" : ""}`];
 }
 
 /** Returns why there is no outcome yet, as far as the nodes know. */

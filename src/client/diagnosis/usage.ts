@@ -6,7 +6,7 @@ import { counted } from "../../system/platform/counted.ts";
 import type { Answer } from "./reports.ts";
 
 /** Returns a part of the status according to the node that is furthest ahead. */
-function latest<Part extends keyof Answer>(answers: readonly Answer[], part: Part): Answer[Part] | undefined {
+export function latest<Part extends keyof Answer>(answers: readonly Answer[], part: Part): Answer[Part] | undefined {
   return answers.toSorted((a, b) => b.nodeInstanceNumber - a.nodeInstanceNumber).find((one) => one[part])?.[part];
 }
 

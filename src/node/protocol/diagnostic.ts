@@ -33,6 +33,8 @@ export interface Diagnostic {
     | "kept_state"
     | "lookup_failed"
     | "majority_unknown"
+    | "migration_halted"
+    | "migration_mistake"
     | "newer_copy"
     | "other_machine"
     | "other_machine_code"
@@ -43,6 +45,8 @@ export interface Diagnostic {
     | "restoring"
     | "separate_clusters"
     | "stalled"
+    | "switch_due"
+    | "switch_failed"
     | "unusable_secret"
     | "upgrade_failed"
     | "waits_for_all";
@@ -88,6 +92,7 @@ export type ShortageCode =
   | "fatal_call"
   | "missing_command"
   | `${"failed" | "waiting"}_timers`
+  | `${"newer" | "older" | "no_usable"}_file`
   | "no_room"
   | "volatile_state"
   | "write_refused"

@@ -206,6 +206,21 @@ export interface StatusResult extends Result<"status"> {
       readonly indexes: Readonly<Record<string, number>>;
       readonly steps: readonly { readonly id: string }[];
     };
+    /** The current step of an unfinished migration. */
+    readonly migration?: {
+      /** `each`, `walk`, `eachTimer`, `index`, or `run` for a plain function. */
+      readonly step: string;
+      /** Its collection or command; empty for `run`. */
+      readonly target: string;
+      /** How many items it has handled. */
+      readonly done: number;
+      /** For a collection, that number plus the items that are left. Commands can change it. */
+      readonly total?: number;
+      /** How many steps follow. */
+      readonly later: number;
+      /** Whether all calls have to wait. */
+      readonly closed: boolean;
+    };
   };
   /** How full the store is. Absent from nodes that do not support protocol version 3. */
   readonly usage?: StoreUsage;

@@ -11,7 +11,7 @@ import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
-import { machineReport } from "./rollout_report.ts";
+import { fileFindings, machineReport, rolloutTroubles } from "./rollout_report.ts";
 import { partsOf } from "./service_parts.ts";
 import { OVERLONG_ADVICE } from "../state/refusals.ts";
 import { timerReport } from "./timer_findings.ts";
@@ -165,6 +165,7 @@ export class Health {
     const refusals = [
       ...partsOf(this.node).refusals.list(),
       ...scheduler.usage.findings,
+      ...fileFindings(this.node, this.#awaitedPeers),
       ...suspended.map((name) => ({
         code: "call_suspended" satisfies ShortageCode,
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,
@@ -174,6 +175,13 @@ export class Health {
     ];
     const lacks = { ...(noRoom.length > 0 && { noRoom }), ...(refusals.length > 0 && { refusals }) };
     return { usage, ...(transfer !== null && { transfer }), ...lacks };
+  }
+
+  /** The peers whose first heartbeat may still be on its way. */
+  get #awaitedPeers(): readonly string[] {
+    const { env, heartbeats, peers, settings } = this.node;
+    const hasJustStarted = env.now() - this.#startedAtMs < SILENT_INTERVALS * settings.syncIntervalMs;
+    return hasJustStarted ? peers.filter((name) => heartbeats.last(name) === null) : [];
   }
 
   #programs(): NonNullable<StatusResult["programs"]> {
@@ -230,6 +238,7 @@ export class Health {
       ...voter.troubles,
       ...upgrade.troubles,
       ...machines.troubles,
+      ...rolloutTroubles(this.node, this.#awaitedPeers),
       ...quotaTroubles(this.node),
       ...this.node.stateChecksums.troubles,
       ...(exhausted ? [diagnostic("proposals_exhausted", null, text, "find out which peer sent it")] : []),

@@ -1,27 +1,119 @@
-// Reports how a node's file relates to the data of its state machine.
+// Reports how a node's file relates to the data of its state machine, and how far a migration has come. Only the texts
+// of `switch_failed` and `migration_halted` may have keys or errors, because `publicStatus` replaces just those.
+import { type Diagnostic, diagnostic, type ShortageCode, type ShortageReport } from "../protocol/diagnostic.ts";
 import type { StatusResult } from "../protocol/requests.ts";
-import { DATA_VERSION } from "../state/chain_state.ts";
-import { plainBuild } from "../state/keyed/layout.ts";
+import type { MigrationFailure } from "../replica/versions/rollout.ts";
+import { DATA_VERSION, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../state/chain_state.ts";
+import { closesMachine, type Hindrance, type PendingStep, plainBuild } from "../state/keyed/layout.ts";
+import { MACHINE_PREFIX } from "../state/keyed/program.ts";
+import { causeOfCode } from "../state/refusals.ts";
+import type { Store } from "../state/store/store.ts";
 import type { ChainView } from "./chain_view.ts";
 import { partsOf } from "./service_parts.ts";
+
+type MigrationReport = NonNullable<NonNullable<StatusResult["machine"]>["migration"]>;
+
+/** A status should fit in a datagram. The log has the whole text. */
+const MAX_ERROR_LENGTH = 400;
+
+const HAS_PREVIOUS: Hindrance = {
+  kind: "mistake",
+  text: "its upgrade can never run, because the data uses migrations",
+  next: "replace previous and upgrade with migrations",
+};
 
 /** Reports the data's version, which migrations move beyond the one that the chain has chosen. */
 export function machineReport(node: ChainView): Pick<StatusResult, "machine"> {
   const { state, machines: { report } } = node;
   const data = state[DATA_VERSION];
   if (report.machine === undefined || data === null) return report;
-  const { version } = data;
-  const machine = { ...report.machine, version, next: null, lacking: [] };
+  const { version, isRestoring, layout: { steps } } = data;
   const chosen = report.machine.version;
-  const declared = state.runner.program?.build;
-  if (declared === undefined && version === chosen) return report;
-  const build = declared ?? plainBuild(chosen);
-  const isWaiting = data.hindrance?.kind === "newer" && build.version > version;
+  const build = state.runner.program?.build ?? (version === chosen ? undefined : plainBuild(chosen));
+  const hindrance = hindranceOf(node);
+  const isWaiting = hindrance?.kind === "newer" && build !== undefined && build.version > version;
   return {
     machine: {
-      ...machine,
+      ...report.machine,
+      version,
+      ...((build ?? hindrance) && { next: null, lacking: [] }),
       ...(isWaiting && { next: build.version, lacking: partsOf(node).rollout.lacking }),
-      ...(state.rules.hasBuiltIns && { file: { ...build, steps: build.steps.map(({ id }) => ({ id })) } }),
+      ...(build && state.rules.hasBuiltIns && { file: { ...build, steps: build.steps.map(({ id }) => ({ id })) } }),
+      ...(steps.length > 0 && !isRestoring && { migration: progressOf(steps, state.store!) }),
     },
   };
+}
+
+function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationReport {
+  const { kind, target, after = "", last, done = 0 } = steps[0]!;
+  const progress = { step: kind, target, done, later: steps.length - 1, closed: steps.some(closesMachine) };
+  if (kind === "run" || kind === "eachTimer") return progress;
+  const collection = MACHINE_PREFIX + target;
+  // "0" is the character after "/".
+  const end = last === undefined ? `${collection}0` : `${collection}/${last}`;
+  return { ...progress, total: done + Math.max(rows.rank(end) - rows.rank(`${collection}/${after}`), 0) };
+}
+
+function hindranceOf(node: ChainView): Hindrance | null {
+  const { state, state: { runner, rules } } = node;
+  const isDeferredForGood = runner.program?.build === undefined && rules.hasBuiltIns && state[DEFERS_UPGRADE] &&
+    !state[DEFERS_COMMANDS];
+  return isDeferredForGood ? HAS_PREVIOUS : partsOf(node).rollout.hindrance;
+}
+
+/** Counts the `awaited` peers in, so that a restarted node is not ready just because it has yet to hear them. */
+function mayHaveMajority(node: ChainView, awaited: readonly string[]): boolean {
+  const { lacking } = partsOf(node).rollout;
+  return node.state.runner.program?.build !== undefined &&
+    node.state.members.hasQuorum((name) => !lacking.includes(name) || awaited.includes(name));
+}
+
+/** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
+export function rolloutTroubles(node: ChainView, awaited: readonly string[]): Diagnostic[] {
+  const { name, state } = node;
+  const { failure, work } = partsOf(node).rollout;
+  const hindrance = hindranceOf(node);
+  if (hindrance?.kind === "mistake") {
+    const text = `the file of node ${name} has a mistake: ${hindrance.text}`;
+    return [diagnostic("migration_mistake", name, text, hindrance.next)];
+  }
+  const version = state.runner.program?.build?.version;
+  if (version === undefined || !state.rules.hasBuiltIns) return [];
+  // A failed switch stops counting with its majority, or it would hold up the rollback.
+  if (failure !== null && work !== null) return [failureOf(failure, version, work)];
+  if (hindrance?.kind !== "newer" || state[DATA_VERSION]!.isEmpty || !mayHaveMajority(node, awaited)) return [];
+  return [diagnostic("switch_due", name, `node ${name} has yet to try version ${version}`, "wait a moment")];
+}
+
+function failureOf({ code, text }: MigrationFailure, version: number, work: "switch" | "page"): Diagnostic {
+  const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
+  const [what, next] = causeOfCode(code) === "no_room"
+    ? ["waits for room", "delete keys, or raise the quota or the limit that is named"]
+    : ["has halted", "fix the function and restart the nodes, or run `paxos kv put|del --repair KEY`"];
+  const description = `to version ${version} ${what} (${error})`;
+  return work === "page"
+    ? diagnostic("migration_halted", null, `the migration ${description}`, next)
+    : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
+}
+
+/** Reports a file of another version than the data. Every rollout has these, so they must not be diagnostics. */
+export function fileFindings(node: ChainView, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
+  const { name, peers, heartbeats, state, state: { rules, runner } } = node;
+  const hindrance = hindranceOf(node);
+  if ((hindrance?.kind !== "newer" && hindrance?.kind !== "older") || awaited.length > 0) return [];
+  const { version, isEmpty } = state[DATA_VERSION]!;
+  const isNewer = hindrance.kind === "newer";
+  const isDue = isNewer && (rules.hasBuiltIns || isEmpty) && mayHaveMajority(node, []);
+  if (isDue || !node.voter.hasVote || state.members.isFounding) return [];
+  const isServed = peers.some((peer) => {
+    const hello = heartbeats.of(peer);
+    return hello !== null && !hello.build?.hasMistake && (hello.build?.version ?? runner.version) === version;
+  });
+  const what = isServed ? "leaves calls to other nodes" : "cannot run calls, and hears no member that can";
+  const deploy = rules.hasBuiltIns ? "deploy the same file to a majority" : "upgrade all nodes to protocol version 6";
+  return [{
+    code: isServed ? `${hindrance.kind}_file` : "no_usable_file",
+    text: `node ${name} ${what}: ${hindrance.text}`,
+    next: isNewer ? deploy : hindrance.next,
+  }];
 }

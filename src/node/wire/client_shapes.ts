@@ -100,6 +100,9 @@ const machine = openRecord({ name: text(100), ...versions }, {
     indexes: record({}, {}, "keep"),
     steps: listOf(openRecord({ id: text() })),
   }),
+  migration: openRecord({ step: text(), target: text(), done: whole(), later: whole(), closed: flag }, {
+    total: whole(),
+  }),
 });
 const staleKeyClient = recordOf<StaleKeyClient>("remove", {
   host: text(),

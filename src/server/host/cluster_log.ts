@@ -1,4 +1,5 @@
 import { type Diagnostic, isDivergence, isStall } from "../../node/protocol/diagnostic.ts";
+import type { StatusResult } from "../../node/protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 
 /** Sync intervals without a message after which a peer counts as unreachable. That allows for one lost heartbeat. */
@@ -15,16 +16,21 @@ type Change =
   | "peer_unreachable"
   | "peer_back"
   | "members"
+  | "machine"
   | "stalled"
   | "stall_ended"
   | "trouble";
 
-/** Logs changes of quorum, progress, reachability and membership. It only observes the node, and causes no traffic. */
+/**
+ * Logs changes of quorum, progress, reachability, membership and the machine's version. It only observes the node, and
+ * causes no traffic.
+ */
 export class ClusterLog {
   /** `null` until the node is ready. */
   #hasQuorum: boolean | null = null;
   #unreachable: readonly string[] = [];
   #isStalled = false;
+  #machine: StatusResult["machine"];
   #differenceCode: Diagnostic["code"];
   readonly #reasonsToWait = new Set<string>();
   #troubles: readonly string[] = [];
@@ -47,9 +53,11 @@ export class ClusterLog {
 
   check(): void {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
-    const { peers, votes, uptimeMs, transfer, troubles } = health.status(null);
+    const { peers, votes, uptimeMs, transfer, troubles, machine } = health.status(null);
     this.#checkMembers(uptimeMs);
-    this.#checkTroubles();
+    this.#checkTroubles(troubles.filter(({ code }) => code === "migration_mistake"));
+    // A restore hides the migration, which would pass for its end.
+    if (!troubles.some(({ code }) => code === "restoring")) this.#checkMachine(machine);
     // The text changes with every checksum, so only a new code is logged.
     const difference = troubles.find((trouble) => isDivergence(trouble) || trouble.code === "majority_unknown");
     if (difference !== undefined && difference.code !== this.#differenceCode) this.log("trouble", difference.text);
@@ -101,12 +109,23 @@ export class ClusterLog {
    * Logs new troubles about a clone of this node or a differing state machine file. Nothing else says why the node
    * takes no part.
    */
-  #checkTroubles(): void {
+  #checkTroubles(mistakes: readonly Diagnostic[]): void {
     const { copies, machines } = this.node;
-    const troubles = [...copies.troubles, ...machines.code.troubles];
+    const troubles = [...copies.troubles, ...machines.code.troubles, ...mistakes];
     const texts = troubles.filter(({ kind }) => kind !== "waiting").map(({ text }) => text);
     for (const text of texts) if (!this.#troubles.includes(text)) this.log("trouble", text);
     this.#troubles = texts;
+  }
+
+  #checkMachine(machine: StatusResult["machine"]): void {
+    const before = this.#machine;
+    this.#machine = machine;
+    if (before === undefined || machine?.file === undefined) return;
+    const subject = `version ${machine.version} of ${machine.name}`;
+    if (machine.version !== before.version) {
+      const rest = machine.migration ? "its migration has begun" : "nothing is left to migrate";
+      this.log("machine", `${subject} has taken effect, and ${rest}`);
+    } else if (before.migration && !machine.migration) this.log("machine", `the migration to ${subject} has finished`);
   }
 
   #checkMembers(uptimeMs: number): void {

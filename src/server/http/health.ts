@@ -2,7 +2,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import { isDivergence, isStall } from "../../node/protocol/diagnostic.ts";
+import { type Diagnostic, isDivergence } from "../../node/protocol/diagnostic.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum } from "./findings.ts";
 import { publicStatus } from "./access/redaction.ts";
@@ -14,6 +14,11 @@ const PEER_WAIT_MS = 60;
 const TRANSFER_WAIT_MS = 500;
 /** How often a waiting check looks whether the transfer has ended. */
 const TRANSFER_POLL_MS = 25;
+
+/**
+ * Besides a stall, these are the problems at which a rollout must stop before it replaces the nodes that still work.
+ */
+const NOT_READY: readonly Diagnostic["code"][] = ["stalled", "migration_mistake", "switch_due", "switch_failed"];
 
 interface Clock {
   now(): number;
@@ -50,9 +55,10 @@ export class Health {
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
-    // Nor does a restore, which may need a load balancer to keep the node, or a file that waits for the operator.
+    // Nor does a restore or a halted migration, which may need a load balancer to keep the node, or a file that waits
+    // for the operator.
     const isHealthy = status.troubles.every(({ about, code }) =>
-      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state"
+      (about ?? this.name) !== this.name || code === "restoring" || code === "migration_halted" || code === "kept_state"
     );
     return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));
   }
@@ -77,7 +83,8 @@ export class Health {
     const isWrong = status.outvoted || status.troubles.some(isDivergence);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
-    return status.votes && !status.troubles.some(isStall) ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
+    const isReady = status.votes && !status.troubles.some(({ code }) => NOT_READY.includes(code));
+    return isReady ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Overlong } from "../../protocol/messages.ts";
 import { overlongSync, type Sync } from "../../protocol/sync.ts";
-import { TIMER_PREFIX } from "../../state/keyed/timer_rows.ts";
+import { TIMER_PREFIX, UPKEEP_TIMER } from "../../state/keyed/timer_rows.ts";
 import { type Refusal, RefusalError, REFUSALS } from "../../state/refusals.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
@@ -125,6 +125,8 @@ export class TimeLimit {
 
   /** Logs an overlong call, and refuses it for a while. */
   remember({ id, name, text }: Overlong, nowMs: number = this.node.env.now()): void {
+    // These are never suspended. `Rollout` and `Upkeep` log the failure, and decide when to try again.
+    if (id === UPKEEP_TIMER) return;
     const known = this.#overlong.get(id);
     const last = this.#strikes.get(name);
     if (known !== undefined && nowMs < known.untilMs) return;

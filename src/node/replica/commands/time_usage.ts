@@ -1,4 +1,5 @@
 import type { ShortageCode, ShortageReport } from "../../protocol/diagnostic.ts";
+import { parseBuiltIn } from "../../state/keyed/built_ins.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { NodeView } from "../node_view.ts";
 import { type Call, nameOf } from "./call_names.ts";
@@ -30,6 +31,8 @@ export class TimeUsage {
   constructor(private readonly node: NodeView) {}
 
   add(account: string, call: Call, tookMs: number): void {
+    // A migration is meant to use the spare time, and the status shows it separately.
+    if (call.kind === "timer" && parseBuiltIn(call.text)[0] === ".migrate") return;
     const nowMs = this.node.env.now();
     if (nowMs >= this.#window.untilMs) this.#window = { untilMs: nowMs + WINDOW_MS, ms: 0, uses: new Map() };
     const window = this.#window;

@@ -104,6 +104,12 @@ export class SortedMap<Item> {
     }
   }
 
+  /** Returns how many keys are at or before this one. */
+  rank(key: string): number {
+    this.#find(key);
+    return this.#leaves.slice(0, this.#leaf).reduce((sum, { keys }) => sum + keys.length, this.#count);
+  }
+
   toArray(): Item[] {
     const all: Item[] = [];
     for (const { items } of this.#leaves) all.push(...items);

@@ -48,6 +48,11 @@ export abstract class Table<Item> {
   /** Returns the items whose keys have this prefix, in the table's own order. */
   abstract withPrefix(prefix: string): Iterable<Item>;
 
+  /** Returns how many keys are at or before this one. A sorted table does not visit them. */
+  rank(key: string): number {
+    return this.list.filter((item) => compareKeys(this.keyOf(item), key) <= 0).length;
+  }
+
   protected abstract toArray(): Item[];
 
   /** Sets or deletes an item without accounting for it. */
@@ -129,6 +134,10 @@ export class SortedTable<Item> extends Table<Item> {
 
   before(key: string): Iterable<Item> {
     return this.#items.before(key);
+  }
+
+  override rank(key: string): number {
+    return this.#items.rank(key);
   }
 
   *withPrefix(prefix: string): Iterable<Item> {

@@ -25,6 +25,9 @@ export function publicStatus<T extends StatusResult>(status: T): T {
   const { machine } = status;
   const troubles = status.troubles.map((trouble) => {
     // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
+    if (trouble.code === "switch_failed" || trouble.code === "migration_halted") {
+      return { ...trouble, text: "a migration of the state machine cannot go on: the node's log says why" };
+    }
     const text = trouble.code === "upgrade_failed" && machine !== undefined
       ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +
         "the node's log says why"
