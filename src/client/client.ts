@@ -266,7 +266,7 @@ export class PaxosClient extends ComposedCalls {
     const untilMs = performance.now() + timeoutMs;
     const attempt = (leftMs: number) =>
       proposeUpdate(this.#router, value, leftMs === timeoutMs ? options : { ...options, timeoutMs: leftMs });
-    const outcome = this.#withAuthFailure(await rideOut(this.#router, timeoutMs, attempt));
+    const outcome = this.#withAuthFailure(await rideOut(this.#router, timeoutMs, attempt, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get(readOptions(options, untilMs - performance.now()));
     if (found.outcome !== "value") return outcome;

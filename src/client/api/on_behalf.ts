@@ -1,5 +1,7 @@
 // Lets a node's HTTP service say for which token it calls. The option is a symbol, because it is not part of the API.
 const TOKEN: unique symbol = Symbol("token");
+/** The option with a function to call when a command starts to wait for the state machine. */
+export const ON_PAUSE: unique symbol = Symbol("on pause");
 
 /** Returns the options of a call for this token. */
 export function onBehalfOf(token: string | undefined): object {

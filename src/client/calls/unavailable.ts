@@ -1,3 +1,4 @@
+import { ON_PAUSE } from "../api/on_behalf.ts";
 import type { OutcomeCode } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { pause } from "../transport/call_timers.ts";
@@ -17,12 +18,14 @@ export async function rideOut<T extends { readonly outcome: string; readonly cod
   router: Router,
   timeoutMs: number,
   attempt: (timeoutMs: number) => Promise<T>,
+options: object & { readonly [ON_PAUSE]?: () => void } = {},
 ): Promise<T> {
   const untilMs = performance.now() + timeoutMs;
   let outcome = await attempt(timeoutMs);
   for (let pauseMs = FIRST_PAUSE_MS; outcome.code === "unavailable"; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
     const spareMs = untilMs - performance.now() - RESERVE_SHARE * timeoutMs;
     if (spareMs < FIRST_PAUSE_MS || router.pausedCalls >= MAX_WAITING) break;
+options[ON_PAUSE]?.();
     router.pausedCalls++;
     await pause(Math.min(pauseMs * (1 + Math.random()) / 2, spareMs));
     router.pausedCalls--;

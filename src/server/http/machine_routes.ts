@@ -1,5 +1,4 @@
 // `/commands/NAME` and `/queries/NAME`: the calls of a machine from `defineMachine`.
-import { onBehalfOf } from "../../client/api/on_behalf.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { Access, Route } from "./access/access.ts";
 import { keyOfCall, takesCalls } from "./access/calls.ts";
@@ -20,7 +19,7 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   const value = encodeCall(name, await bodyOf(request), "the body");
   const outcome = await access.propose(
     { value },
-    ({ client }) => client.propose(value, onBehalfOf(access.chargedToken)),
+    ({ client }) => client.propose(value, access.proposeOptions),
   );
   if (outcome.outcome !== "chosen") return writeResponse(options, outcome);
   const { instanceNumber, node, revision, result } = outcome;

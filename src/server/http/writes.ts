@@ -1,5 +1,4 @@
 // Turns the writes of the native routes into steps, which is the form in which they are checked.
-import { onBehalfOf } from "../../client/api/on_behalf.ts";
 import type { KvWriteOutcome, ProposeOutcome } from "../../client/client.ts";
 import { encodeValue } from "../../client/kv/encoding.ts";
 import { withoutFailedStep } from "../../node/protocol/legacy_wording.ts";
@@ -27,7 +26,7 @@ export function writeKey(
   if (store === null) {
     return access.propose(
       { key, value },
-      ({ client }) => client.propose(value, { key, timeoutMs, ...condition, ...onBehalfOf(access.chargedToken) }),
+      ({ client }) => client.propose(value, { key, timeoutMs, ...condition, ...access.proposeOptions }),
     );
   }
   const { ttlMs, ...fields } = { ...store, ...(ifRevision !== undefined && { ifRevision }) };
