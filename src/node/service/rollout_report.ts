@@ -71,7 +71,7 @@ function mayHaveMajority(node: ChainView, awaited: readonly string[]): boolean {
 /** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
 export function rolloutTroubles(node: ChainView, awaited: readonly string[]): Diagnostic[] {
   const { name, state } = node;
-  const { failure, work } = partsOf(node).rollout;
+  const { recentFailure: failure, work } = partsOf(node).rollout;
   const hindrance = hindranceOf(node);
   if (hindrance?.kind === "mistake") {
     const text = `the file of node ${name} has a mistake: ${hindrance.text}`;

@@ -5,6 +5,7 @@ import { classifyPoll, UNTRACKED_POLL } from "../../node/protocol/positions.ts";
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 import { classifySync, isSync } from "../../node/protocol/sync.ts";
 import { setBounded } from "../../node/replica/bounded_map.ts";
+import { isMigration } from "../../node/state/keyed/built_ins.ts";
 import type { Message, NodeEvent } from "../host/log.ts";
 
 /** Printed once, so that nobody takes the log for all of the traffic. */
@@ -12,6 +13,7 @@ export const HIDDEN_NOTICE = "hidden: heartbeats, lease renewals and idle polls;
 
 /** The parts of an entry that a master adds to a renewal of its lease. */
 const RENEWAL_PARTS: readonly string[] = ["lease", "now", "leaseClockMs", "idleUpTo"];
+const PAGE_PARTS: readonly string[] = [...RENEWAL_PARTS, "updates", "outputs", "reservedBy"];
 
 /**
  * The number of instances that are remembered. A node that has missed more renewals was away, and its return is shown.
@@ -20,7 +22,7 @@ const MAX_ROUNDS = 4;
 
 /**
  * Recognizes what nodes and clients repeat while nothing happens: heartbeats, lease renewals, watches and status
- * checks.
+ * checks. The pages of a migration are hidden like renewals, because its start, failure and end are logged anyway.
  */
 export class IdleFilter {
   #instanceNumber = 0;
@@ -128,7 +130,7 @@ export class IdleFilter {
         return null;
       case "chosen":
         this.#instanceNumber = Math.max(instanceAfter(event.entry, event.instanceNumber), this.#instanceNumber);
-        return this.#note(event.instanceNumber, this.#isRenewed && this.#isRenewal(event.entry)) ? null : event;
+        return this.#note(event.instanceNumber, this.#isRoutine(event.entry, this.#isRenewed)) ? null : event;
       case "lease":
         this.#isRenewed = event.change === "renewed";
         this.#master = event.change === "granted" || this.#isRenewed ? event.holder : null;
@@ -180,7 +182,7 @@ export class IdleFilter {
       case "prepare":
         return this.#note(message.instanceNumber, false);
       case "accept":
-        return this.#note(message.instanceNumber, this.#isRenewal(message.value));
+        return this.#note(message.instanceNumber, this.#isRoutine(message.value, true));
       case "accepted":
         return this.#isHidden(message.instanceNumber);
       case "sync":
@@ -218,9 +220,12 @@ export class IdleFilter {
     return true;
   }
 
-  #isRenewal(entry: Entry): boolean {
-    return entry.lease?.node === this.#master &&
-      Object.entries(entry).every(([part, value]) => RENEWAL_PARTS.includes(part) || !value || value.length === 0);
+  /** Returns whether an entry has only a renewal, a page, or both. */
+  #isRoutine(entry: Entry, mayRenew: boolean): boolean {
+    const isPage = entry.updates?.length === 1 && isMigration(entry.updates[0]!);
+    const parts = isPage ? PAGE_PARTS : RENEWAL_PARTS;
+    return (entry.lease === undefined ? isPage : mayRenew && entry.lease.node === this.#master) &&
+      Object.entries(entry).every(([part, value]) => parts.includes(part) || !value || value.length === 0);
   }
 }
 

@@ -6,6 +6,7 @@ import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../../state/
 import { dueWork } from "../../state/keyed/data_version.ts";
 import type { Hindrance } from "../../state/keyed/layout.ts";
 import type { Build } from "../../state/keyed/program.ts";
+import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
@@ -60,6 +61,11 @@ export class Rollout {
   /** The last failure of a build with this node's version. */
   get failure(): MigrationFailure | null {
     return this.#failure?.at === this.node.state[DATA_VERSION] ? this.#failure : null;
+  }
+
+  /** Like `failure`, but outlasts a retry whose page happens to end before the item that has failed. */
+  get recentFailure(): MigrationFailure | null {
+    return this.node.env.now() < (this.#failure?.retryAtMs ?? -Infinity) + RETRY_MS ? this.#failure : this.failure;
   }
 
   tell(): Pick<Hello, "build" | "machine"> {
@@ -135,7 +141,9 @@ export class Rollout {
       if (applied) {
         if (this.#failure !== null && parseBuiltIn(update.value)[0] === REPAIR) this.#failure = null;
       } else if (isMigration(update) && update.value === migrationUpdate(build.version).value) {
-        if (text !== this.failure?.text) {
+        const known = this.recentFailure;
+        // The text of a lack of room has sizes, which differ between attempts.
+        if (causeOfCode(code) === "no_room" ? code !== known?.code : text !== known?.text) {
           out.put({ kind: "trouble", text: `version ${build.version} has halted: ${text}` });
         }
         const retryAtMs = env.now() + (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);

@@ -1,0 +1,165 @@
+import { isAboutSpace } from "../../src/cli/status.ts";
+import { codeOf, findingsOf, noticesOf } from "../../src/client/diagnosis/findings.ts";
+import { summaryOf } from "../../src/client/diagnosis/summary.ts";
+import { collection, defineMachine, each } from "../../src/machine/machine.ts";
+import type { StatusResult } from "../../src/node/protocol/requests.ts";
+import { partsOf } from "../../src/node/service/service_parts.ts";
+import { migrationUpdate } from "../../src/node/state/keyed/built_ins.ts";
+import { ClusterLog } from "../../src/server/host/cluster_log.ts";
+import { publicStatus } from "../../src/server/http/access/redaction.ts";
+import { Health } from "../../src/server/http/health.ts";
+import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
+import { assert, assertEquals } from "../assert.ts";
+import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { ByPrice, Cents, Euros } from "./shops.ts";
+
+function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
+  cluster.Machine = Machine;
+  for (const name of names) cluster.restart([name]);
+}
+
+const nodeOf = (cluster: MachineCluster, name: string) => cluster.nodes.find((node) => node.name === name)!;
+
+/** Returns what an operator sees. */
+async function observe(cluster: MachineCluster) {
+  const asked = NAMES.map((name) =>
+    cluster.request(name, { operation: "status", requestId: `+${name}${cluster.nowMs}`, reach: true })
+  );
+  cluster.run(500);
+  const reports = NAMES.map((name, index) => ({ name, status: asked[index]![0] as StatusResult }));
+  let ready = "";
+  for (const { name, status } of reports) {
+    const health = new Health({ status: () => Promise.resolve(status) } as never, name);
+    if ((await health.readyz(false)).status === 200) ready += name;
+  }
+  const findings = findingsOf(reports, {});
+  const all = [...findings, ...noticesOf(reports)];
+  const fails = findings.length === 0 ? "nothing" : findings.every(isAboutSpace) ? "doctor" : "status";
+  return {
+    verdict: `${ready} ready, ${fails} fails: ${[...new Set(all.map(codeOf))]}`,
+    text: [...summaryOf(reports), ...all.map(({ text }) => text)].join("\n"),
+    shown: JSON.stringify(reports.map(({ status }) => publicStatus(status))),
+  };
+}
+
+async function assertSeen(cluster: MachineCluster, expected: string, ...parts: string[]) {
+  const { verdict, text, shown } = await observe(cluster);
+  assertEquals(verdict, expected, text);
+  for (const part of parts) assert(text.includes(part), text);
+  assert(!/negative|orders\//.test(shown), shown);
+}
+
+let itemMs = 0;
+
+const SlowCents = defineMachine({
+  ...Cents.definition,
+  migrations: {
+    2: each("orders", ({ email, euros }: { email: string; euros: number }) => {
+      spend(itemMs);
+      if (euros < 0) throw new Error("a negative price");
+      return { email, cents: euros * 100 };
+    }),
+  },
+});
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  const shop = (count: number, badId?: number) => {
+    const cluster = new MachineCluster(Euros, { nodeClass });
+    cluster.command("fill", count);
+    if (badId !== undefined) cluster.command("put", [badId, "ann", -100]);
+    return cluster;
+  };
+
+  Deno.test(`a rollout passes all checks, and doctor fails once no file fits the data, ${mode}`, async () => {
+    const cluster = shop(3);
+    deploy(cluster, Cents, "A");
+    await assertSeen(cluster, "ABC ready, nothing fails: newer_file", "version 1; version 2", "not yet on B, C");
+    deploy(cluster, Cents, "B");
+    await assertSeen(cluster, "ABC ready, nothing fails: older_file", "shop, version 2\n");
+    deploy(cluster, Euros, "A", "B");
+    await assertSeen(cluster, "ABC ready, doctor fails: no_usable_file");
+  });
+
+  Deno.test(`a failing switch keeps the new nodes unready from their start until the rollback, ${mode}`, async () => {
+    const cluster = shop(3, 0);
+    deploy(cluster, Cents, "A");
+    cluster.crash("B");
+    cluster.start("B", { createMachine: () => new Cents() });
+    for (let count = 0; count < 1000; count++, cluster.run(5)) {
+      assert(nodeOf(cluster, "B").health.status(null).troubles.some(({ code }) => code?.startsWith("switch_")));
+    }
+    await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
+    deploy(cluster, Euros, "B");
+    await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
+  });
+
+  Deno.test(`a halted migration shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
+    itemMs = 0.25;
+    const cluster = shop(300, 299);
+    deploy(cluster, SlowCents, "A");
+    const lines: string[] = [];
+    const log = new ClusterLog(nodeOf(cluster, "A"), (change, text) => change === "machine" && lines.push(text));
+    log.check();
+    deploy(cluster, SlowCents, "B", "C");
+    cluster.run(6000);
+    log.check();
+    const progress = ["migration: indexing orders, 2", "of 300 items done, then 1 more step"];
+    await assertSeen(cluster, "ABC ready, status fails: migration_halted", "negative", ...progress);
+    // Shorter pages get closer to the item, which is no recovery.
+    itemMs = 2;
+    for (let count = 0; count < 3000; count++, cluster.run(2)) {
+      assertEquals(nodeOf(cluster, "A").health.status(null).troubles.length, 1);
+    }
+    itemMs = 0;
+    const [key] = /_machine\/orders\/\S+/.exec((await observe(cluster)).text)!;
+    assertEquals(cluster.command(".repair", { key, value: null }).outcome, "chosen");
+    for (let count = 0; count < 20; count++, cluster.run(250)) log.check();
+    await assertSeen(cluster, "ABC ready, nothing fails: ");
+    assertEquals(lines, [
+      "version 2 of shop has taken effect, and its migration has begun",
+      "the migration to version 2 of shop has finished",
+    ]);
+  });
+}
+
+Deno.test("a node whose file has a mistake is unready, and says which", async () => {
+  const plain = { name: "shop", collections: { orders: collection() }, commands: { nothing() {} } };
+  const mistakes = {
+    "add migration 2": defineMachine({ ...ByPrice.definition, migrations: { 3: [] } }),
+    "orders.byPrice was added": defineMachine({ ...ByPrice.definition, version: 1, migrations: {} }),
+    "replace previous": defineMachine({ ...plain, version: 2, previous: defineMachine(plain) }),
+  };
+  const cluster = new MachineCluster(Euros);
+  for (const [text, Machine] of Object.entries(mistakes)) {
+    deploy(cluster, Machine, "A");
+    await assertSeen(cluster, "BC ready, status fails: migration_mistake", text);
+  }
+});
+
+Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {
+  const cluster = new MachineCluster(defineMachine({ ...Euros.definition, timeLimitMs: 10_000 }));
+  const node = nodeOf(cluster, "A");
+  const { scheduler, timeLimit } = partsOf(node);
+  const { value, timer } = migrationUpdate(1);
+  scheduler.usage.add("pages", { kind: "timer", text: value! }, 9000);
+  for (const laterMs of [0, 60_000, 180_000]) {
+    timeLimit.remember({ id: timer!, name: "the command .migrate", text: "stopped" }, node.env.now() + laterMs);
+  }
+  assertEquals(node.health.size.refusals, undefined);
+});
+
+Deno.test("a switch that lacks room says so", async () => {
+  const cluster = new MachineCluster(Euros);
+  cluster.write({ value: null, steps: [], quota: 2000 });
+  cluster.command("fill", 1);
+  const migrations = { 2: each("orders", (order: object) => ({ ...order, padding: "x".repeat(100_000) })) };
+  deploy(cluster, defineMachine({ ...Cents.definition, migrations }), "A", "B");
+  await assertSeen(cluster, "C ready, status fails: switch_failed", "waits for room", "raise the quota");
+});
+
+Deno.test("the text log hides a page, unless its entry has a command too", () => {
+  const page = migrationUpdate(2);
+  const isHidden = (...updates: typeof page[]) =>
+    new IdleFilter().filter({ kind: "chosen", instanceNumber: 1, entry: { updates }, results: [] } as never) === null;
+  assertEquals([isHidden(page), isHidden(page, { value: "put", session: [0, "a", 1] })], [true, false]);
+});
