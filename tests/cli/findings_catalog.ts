@@ -253,6 +253,12 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: UNHEALTHY,
     next: "Start all with the same file, and make each change in a new version.",
   },
+  other_source: {
+    meaning:
+      "Nodes on the same runtime have different commands or queries for one version of a machine with `migrations`.",
+    fails: [],
+    next: "Finish the deploy, or roll it back.",
+  },
   out_of_connections: {
     meaning: "HTTP clients need more connections than the node [shares out](tokens.md#share-a-node).",
     fails: WARNING,

@@ -1,3 +1,4 @@
+import { judgeProposed } from "../../src/client/transport/answers.ts";
 import { collection, defineMachine } from "../../src/machine/machine.ts";
 import { FollowingNode, MasterNode } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
@@ -44,7 +45,12 @@ class Deployment extends MachineCluster {
     for (let attempt = 0; attempt < 150; attempt++) {
       const to = answer?.result === "redirected" && this.isUp(answer.master) ? answer.master : first;
       const common = { requestId: `+${session[1]}.${attempt}`, timeoutMs: 5000 };
-const answers = this.request(to, kind === "command" ? { ...common, operation: "propose", update: { value: call, session } } : { ...common, operation: "get", key: call, local: kind === "local" });
+      const answers = this.request(
+        to,
+        kind === "command"
+          ? { ...common, operation: "propose", update: { value: call, session } }
+          : { ...common, operation: "get", key: call, local: kind === "local" },
+      );
       this.runUntil(() => answers.length > 0, 1000);
       answer = answers[0];
       if (answer !== undefined && answer.result !== "redirected") return "code" in answer ? answer.code : "ok";
@@ -153,6 +159,27 @@ for (const [mode, options] of Object.entries(MODES)) {
     assert(cluster.writeUntil(last, () => cluster.node(last).state[DATA_VERSION]!.version === 2));
   });
 }
+
+Deno.test("other source text is a notice, but only on the same runtime", () => {
+  const cluster = new Deployment(First);
+  const notices = () =>
+    cluster.nodes.flatMap(({ health }) => health.status(null).refusals ?? []).map(({ code }) => code);
+  assertEquals(notices(), []);
+  cluster.deploy(extended("extra"), "A");
+  assertEquals(notices(), NAMES.map(() => "other_source"));
+  cluster.restart(["A"], { runtime: "node" });
+  assertEquals(notices(), []);
+});
+
+Deno.test("a crowded table of sessions keeps old clients from opening more, and new ones still see busy", () => {
+  const cluster = new Deployment(Second);
+  cluster.deploy(First, ...NAMES);
+  assertEquals(cluster.command("add").cause, "busy");
+  for (const { state } of cluster.nodes) Object.defineProperty(state.sessions, "fullness", { value: 0.5 });
+  const response = cluster.command("add");
+  const { value } = judgeProposed({ ...response, requestId: "", node: "A" });
+  assertEquals([response.cause, "cause" in value && value.cause], ["refused", "busy"]);
+});
 
 Deno.test("a master keeps its lease while a command is renamed, and the new name is unavailable", () => {
   const cluster = new Deployment(extended("old"), { nodeClass: MasterNode });

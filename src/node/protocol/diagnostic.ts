@@ -94,6 +94,7 @@ export type ShortageCode =
   | `${"failed" | "waiting"}_timers`
   | `${"newer" | "older" | "no_usable"}_file`
   | "no_room"
+  | "other_source"
   | "volatile_state"
   | "write_refused"
   | `full_${"store" | "keys" | "leases"}`

@@ -11,7 +11,7 @@ import { describeTransfer, LARGE_WRITE_BYTES } from "./capacity.ts";
 import type { ChainView } from "./chain_view.ts";
 import { quotaTroubles, whyNoQuota } from "./quota.ts";
 import { defaultKeyValue, respond } from "./replies.ts";
-import { fileFindings, machineReport, rolloutTroubles } from "./rollout_report.ts";
+import { fileFindings, machineReport, rolloutTroubles, sourceFindings } from "./rollout_report.ts";
 import { partsOf } from "./service_parts.ts";
 import { OVERLONG_ADVICE } from "../state/refusals.ts";
 import { timerReport } from "./timer_findings.ts";
@@ -166,6 +166,7 @@ export class Health {
       ...partsOf(this.node).refusals.list(),
       ...scheduler.usage.findings,
       ...fileFindings(this.node, this.#awaitedPeers),
+      ...sourceFindings(this.node),
       ...suspended.map((name) => ({
         code: "call_suspended" satisfies ShortageCode,
         text: `node ${this.node.name} has suspended ${name}, which keeps exceeding its time limit`,

@@ -96,6 +96,14 @@ function failureOf({ code, text }: MigrationFailure, version: number, work: "swi
     : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
 }
 
+/** Only a notice, because every deploy without a version causes it, and so can another bundler. */
+export function sourceFindings(node: ChainView): ShortageReport<ShortageCode>[] {
+  const others = node.peers.filter((peer) => partsOf(node).routing.hasOtherSource(peer));
+  if (others.length === 0) return [];
+  const text = `the commands or queries of node ${node.name} differ from those of ${others.join(", ")}`;
+  return [{ code: "other_source", text, next: "finish the deploy, or roll it back" }];
+}
+
 /** Reports a file of another version than the data. Every rollout has these, so they must not be diagnostics. */
 export function fileFindings(node: ChainView, awaited: readonly string[]): ShortageReport<ShortageCode>[] {
   const { name, peers, heartbeats, state, state: { rules, runner } } = node;

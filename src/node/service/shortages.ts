@@ -11,7 +11,13 @@ const WARN_FROM = 0.8;
 /** The code of a write that the store has refused although no limit is near, because it is large. */
 export const WRITE_REFUSED = "write_refused";
 /** The codes among the refusals of a node that are no problem by themselves. */
-const NOTICES: readonly string[] = [WRITE_REFUSED, "busy_machine", "newer_file", "older_file"] satisfies ShortageCode[];
+const NOTICES: readonly string[] = [
+  WRITE_REFUSED,
+  "busy_machine",
+  "newer_file",
+  "older_file",
+  "other_source",
+] satisfies ShortageCode[];
 
 export interface ShortageFinding extends ShortageReport {
   /** A notice is no problem yet. */

@@ -11,6 +11,7 @@ import { type Refusal, REFUSALS } from "../../state/refusals.ts";
 import { nameOf, namesIn } from "../commands/call_names.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
+import { DENO } from "./machine_code.ts";
 import { indexesHash, type Rollout } from "./rollout.ts";
 
 /** A heartbeat outlives its sender by seconds, so a node that redirects calls asks for new ones this often. */
@@ -61,7 +62,7 @@ export class CallRouting {
     this.#unanswered.delete(peer);
   }
 
-  /** Returns whether the peer may be able to run other calls than this node. All other work here depends on that. */
+  /** Returns whether the peer may be able to run other calls than this node. Otherwise, nothing is routed. */
   differsFrom(peer: string): boolean {
     const { program } = this.node.state.runner;
     const hello = program && this.heartbeats.of(peer);
@@ -72,6 +73,14 @@ export class CallRouting {
 
   get isMixed(): boolean {
     return this.node.state.runner.program !== null && this.node.peers.some((peer) => this.differsFrom(peer));
+  }
+
+  /** Each runtime removes types in its own way, so only the texts of one runtime can be compared. */
+  hasOtherSource(peer: string): boolean {
+    const { options, state: { runner } } = this.node;
+    const { build, file, runtime = DENO } = this.heartbeats.of(peer) ?? {};
+    return build !== undefined && build.version === runner.program?.build?.version &&
+      runtime === (options.runtime ?? DENO) && file?.source !== this.#file?.source;
   }
 
   #fitsData({ build }: Member): boolean {

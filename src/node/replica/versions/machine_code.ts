@@ -4,7 +4,7 @@ import type { NodeView } from "../node_view.ts";
 import { fnv1a } from "../../state/hash.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
-const DENO = "deno";
+export const DENO = "deno";
 
 /**
  * Notices peers with other code under the same version of a keyed machine, before replicas diverge. Other names of
@@ -27,10 +27,11 @@ export class MachineCode {
 
   /** A node withdraws a version whose migration has failed, so that a corrected one waits until all have restarted. */
   tell(): Pick<Hello, "code" | "runtime"> {
-    const { upgradeFailure, version: current } = this.node.state.runner;
-    if (this.#ownHashes.length === 0) return {};
+    const { program, upgradeFailure, version: current } = this.node.state.runner;
+    const runtime = this.#runtime === DENO ? {} : { runtime: this.#runtime };
+    if (this.#ownHashes.length === 0) return program === null ? {} : runtime;
     return {
-      ...(this.#runtime !== DENO && { runtime: this.#runtime }),
+      ...runtime,
       code: this.#ownHashes.filter(([version]) => upgradeFailure === null ? version >= current : version === current),
     };
   }
