@@ -62,7 +62,7 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "client/backup": [...NODE, WIRE, PLATFORM, CONFIG, STORAGE, "client", JOBS],
   "client/diagnosis": [STATE, PROTOCOL, "node/service", ...SYSTEM, "client"],
   [HOST]: [...CONSENSUS, ...SYSTEM, STORAGE, "version.ts"],
-  "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, HOST],
+  "server/user_code": [STATE, "mod.ts", "machine", PLATFORM, CONFIG, HOST],
   [HTTP]: [INSTANCE, STATE, PROTOCOL, REPLICA, "node/service", WIRE, ...SYSTEM, HOST, "client", JOBS, "version.ts"],
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
   "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
