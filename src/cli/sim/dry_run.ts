@@ -34,7 +34,7 @@ export interface DryRunResult {
 }
 
 /** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
-export function dryRun(createMachine: () => StateMachine): DryRunResult {
+export function dryRun(createMachine: () => StateMachine, createDeployed?: () => StateMachine): DryRunResult {
   resetTimeLimit();
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
@@ -44,24 +44,27 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
     const why = `upgrade(old) ${UPGRADE_RULE}`;
     return { mistake: { commands: [UPGRADE], what: runner.upgradeFailure, why }, isGuessed: false, tallies };
   }
+  const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed);
+  const deployed = createDeployed && definitionOf(createDeployed());
   for (const [round, length] of ROUNDS.entries()) {
-    const pair = new ReplicaPair(createMachine);
+    const pair = createPair();
     const commands: string[] = [];
-    while (pair.count < length && !pair.isLarge) {
+    while ((pair.count < length && !pair.isLarge) || (deployed && pair.isOld)) {
       const isGuessed = definition === null ? round === ROUNDS.length - 1 : !definition.hasSample;
       if (runner.isKeyed() && random.chance(0.3)) {
         commands.push(random.pick([...PAUSES.keys()]));
         const mistake = pair.run(commands.at(-1)!, tallies);
-        if (mistake !== null) return { mistake: shrink(createMachine, commands, mistake), isGuessed, tallies };
+        if (mistake !== null) return { mistake: shrink(createPair, commands, mistake), isGuessed, tallies };
       }
       // The first round upgrades the initial state.
-      const upgrades = pair.isOld && (round === 0 || random.chance(0.1));
-      const command = upgrades ? UPGRADE : definition?.sample(() => random.unit(), ...pair.view) ??
+      const upgrades = pair.isOld && (round === 0 || (deployed ? pair.hasDataFor(length) : random.chance(0.1)));
+      const source = pair.isOld ? deployed ?? definition : definition;
+      const command = upgrades ? UPGRADE : source?.sample(() => random.unit(), ...pair.view) ??
         (isGuessed && random.chance(0.2) ? random.pick(EDGE_CASES) : String(random.below(1_000)));
       commands.push(command);
       const mistake = pair.run(command, tallies);
       if (mistake === null) continue;
-      const shrunk = shrink(createMachine, commands, mistake);
+      const shrunk = shrink(createPair, commands, mistake);
       return { mistake: shrunk, isGuessed: isGuessed && !shrunk.failsForAnyArgument, tallies };
     }
   }
@@ -69,13 +72,13 @@ export function dryRun(createMachine: () => StateMachine): DryRunResult {
 }
 
 /** Shrinks a failing sequence by removing ever smaller chunks of commands (delta debugging). */
-function shrink(createMachine: () => StateMachine, commands: readonly string[], found: Diagnosis): Failure {
+function shrink(createPair: () => ReplicaPair, commands: readonly string[], found: Diagnosis): Failure {
   let best: Failure = { commands, ...found };
   let tries = 0;
   for (let size = Math.ceil(commands.length / 2); size >= 1;) {
     const before = best.commands.length;
     for (let at = 0; at < best.commands.length && tries < MAX_SHRINK_ATTEMPTS; tries++) {
-      const shorter = firstFailure(createMachine, best.commands.toSpliced(at, size));
+      const shorter = firstFailure(createPair, best.commands.toSpliced(at, size));
       if (shorter === null) at += size;
       else best = shorter;
     }
@@ -86,8 +89,8 @@ function shrink(createMachine: () => StateMachine, commands: readonly string[], 
   return best;
 }
 
-function firstFailure(createMachine: () => StateMachine, commands: readonly string[]): Failure | null {
-  const pair = new ReplicaPair(createMachine);
+function firstFailure(createPair: () => ReplicaPair, commands: readonly string[]): Failure | null {
+  const pair = createPair();
   for (const [index, command] of commands.entries()) {
     const found = pair.run(command);
     if (found !== null) return { commands: commands.slice(0, index + 1), ...found };

@@ -6,10 +6,12 @@ import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/u
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
 import { findingLostChanges, lateWriteWarning, type LostChange, lostChangeWarning } from "./lost_changes.ts";
+import { MigrationWatch } from "./migrations.ts";
 import { tallyLines } from "./tallies.ts";
 
 const VARIES = "gave another result when it ran again on the same state. That is fine for random values, " +
   "but a variable outside the state differs between nodes, and is lost in a restart";
+const NO_OLD_DATA = "The file of --from already has that version, or its sample makes no data for a step";
 const NO_SAMPLE =
   "note: the state machine has no sample(random, state) to generate commands, so their arguments are guessed";
 
@@ -19,6 +21,7 @@ export function reportDryRun(
   path: string,
   terminal: Terminal,
   { json, seed }: { readonly json: boolean; readonly seed?: string | undefined },
+  createDeployed?: () => StateMachine,
 ): Failure | null {
   const lostChanges = new Map<string, LostChange>();
   const late = new Set<string>();
@@ -26,14 +29,19 @@ export function reportDryRun(
     if (!late.has(command)) terminal.note(escapeForTerminal(lateWriteWarning(command, origin, path)));
     late.add(command);
   };
-  const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
-    dryRun(findingLostChanges(createMachine, lostChanges, onLateWrite))
-  );
+  const migrations = new MigrationWatch(findingLostChanges(createMachine, lostChanges, onLateWrite));
+  const { mistake, isGuessed, tallies } = withStubbedTimers(() => dryRun(migrations.createMachine, createDeployed));
+  if (mistake === null && migrations.untried.length > 0) {
+    const why = createDeployed ? NO_OLD_DATA : "Name the deployed file with --from OLD.ts";
+    terminal.note(`note: migrations not tested: ${migrations.untried.join(", ")}. ${why}`);
+  }
   for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));
   for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));
   const definition = definitionOf(createMachine());
   if (definition?.hasSample === false) terminal.note(NO_SAMPLE);
-  const lines = mistake === null ? [] : failureLines(withPlace(mistake, path)).map(escapeForTerminal);
+  const lines = mistake === null
+    ? []
+    : failureLines(withPlace({ cause: migrations.thrown, ...mistake }, path)).map(escapeForTerminal);
   // Real clients may never send a guessed command, so only warn. With --seed, the storm decides the exit code.
   if ((mistake !== null && isGuessed) || seed !== undefined) {
     const where = isGuessed ? "on a guessed command" : "even without a cluster";

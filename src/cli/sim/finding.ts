@@ -64,7 +64,7 @@ function controlOf({ control }: Bug, { nodes, faults = [] }: Subject): Subject {
   return { ...control, ...(nodes !== undefined && { nodes }), faults };
 }
 
-export function replayCommand(seed: number, { bug, nodeFile, master, nodes, faults }: SimJob): string {
+export function replayCommand(seed: number, { bug, nodeFile, fromFile, master, nodes, faults }: SimJob): string {
   return [
     `paxos sim --seed ${seed}`,
     ...(bug === null ? [] : [`--bug ${bug}`]),
@@ -72,6 +72,7 @@ export function replayCommand(seed: number, { bug, nodeFile, master, nodes, faul
     ...(nodes === null ? [] : [`--nodes ${nodes}`]),
     ...(faults.length === 0 ? [] : [`--faults ${faults.join(",")}`]),
     ...(nodeFile === null ? [] : [`--node ${quoted(nodeFile)}`]),
+    ...(fromFile === undefined ? [] : [`--from ${quoted(fromFile)}`]),
   ].join(" ");
 }
 

@@ -14,6 +14,7 @@ import type { StormResult, Subject } from "../../sim/storms/subject.ts";
 import { MASTER_STORM_MS } from "../../sim/faults/fault_profile.ts";
 
 import { definitionOf } from "./machine_definition.ts";
+import { loadDeployed } from "./migrations.ts";
 import { endsInTime } from "./time_limit.ts";
 
 /** The options of the storms, as plain data for a worker. */
@@ -21,6 +22,8 @@ export interface SimJob {
   readonly bug: string | null;
   /** The file that exports the user's node class or state machine. */
   readonly nodeFile: string | null;
+  /** The file with the deployed build of that state machine. */
+  readonly fromFile?: string | undefined;
   readonly master: boolean;
   /** The number of nodes; `null` means that each seed decides. */
   readonly nodes: number | null;
@@ -47,7 +50,7 @@ export interface SeedOutcome {
 }
 
 /** Returns the cluster to simulate. Rejects with a `ConfigurationError` if the user's file cannot be simulated. */
-export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJob): Promise<Subject> {
+export async function loadSubject({ bug, nodeFile, fromFile, master, nodes, faults }: SimJob): Promise<Subject> {
   const composition = await loadComposition(nodeFile ?? undefined, master);
   // The checkers inspect the node's internals.
   if (!(composition.nodeClass.prototype instanceof ReplicatedValue)) {
@@ -70,6 +73,7 @@ export async function loadSubject({ bug, nodeFile, master, nodes, faults }: SimJ
   };
   return {
     ...(definition !== null && { sample: definition.sample, check, endsInTime }),
+    ...(fromFile !== undefined && { earlierBuilds: [await loadDeployed(fromFile, machine)] }),
     ...(master && { stormMs: MASTER_STORM_MS }),
     ...bug === null ? composition : findBug(bug)?.subject,
     ...(nodes !== null && { nodes }),

@@ -1,13 +1,15 @@
 import { formatCommand } from "../../node/state/entry_text.ts";
 import { DUE, type Versions } from "../../machine/versions.ts";
+import { runUpkeep } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
-import { describeItems, type MachineView, machineView } from "../../sim/storms/machine_view.ts";
+import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
 import type { Update } from "../../node/state/entry.ts";
 import { PROGRAM, programOf } from "../../node/state/keyed/program.ts";
+import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
 import { OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
-import { type Applied, PLACE, type StateMachine } from "../../node/state/state_machine.ts";
+import { type Applied, PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
 import { APPLIED } from "../../node/state/store/transactions.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
@@ -28,6 +30,7 @@ const MAX_KEYED_BYTES = 50_000;
 /** Stands for the move to the next version in a list of commands. */
 export const UPGRADE = "upgrade";
 const ASYNC_RULE = "Remove async and await: do the waiting in the client, and pass the result as the argument";
+const DEPLOY_RULE = "The new file must take over all data that the deployed one can write";
 const TIMER_RULE = "A timer has no client to refuse, so it stays for an operator: return instead, or cancel the timer";
 export const UPGRADE_RULE = "must accept every state of the previous version, including its initial state";
 /** Steps that advance a keyed machine's clock, in ms. They are round, so that some commands hit a deadline exactly. */
@@ -86,35 +89,45 @@ export type Diagnosis = Omit<Failure, "commands">;
 /** Two replicas of a state machine. The second is restored from JSON before each command, as after a restart. */
 export class ReplicaPair {
   readonly #definition: TestedDefinition | null;
-  readonly #first: MachineRunner;
-  readonly #view: MachineView;
+  /** Creates the running build. */
+  #create: () => StateMachine;
+  #view: MachineView;
+  #first: MachineRunner;
   #second: MachineRunner;
   #count = 0;
   #now = 1_700_000_000_000;
   /** The global clocks and random sources that the last command called, each with the stack of its first call. */
   #nondeterministicCalls = new Map<string, Error>();
 
-  constructor(readonly createMachine: () => StateMachine) {
+  /** The replicas run the deployed build until the command `UPGRADE`. */
+  constructor(readonly createMachine: () => StateMachine, createDeployed: () => StateMachine = createMachine) {
     this.#definition = definitionOf(createMachine());
-    this.#view = machineView({ createMachine });
-    this.#first = upgraded(createMachine());
-    this.#second = upgraded(createMachine());
+    this.#create = createDeployed;
+    this.#view = machineView({ createMachine: createDeployed });
+    this.#first = upgraded(createDeployed());
+    this.#second = upgraded(createDeployed());
   }
 
-  get view(): ReturnType<MachineView> {
-    return this.#view(this.#second.save(NO_RESTORE), this.#second.version);
+  get view(): View {
+    return this.#view(this.#second.save(NO_RESTORE), this.#second.version)!;
   }
 
   get isOld(): boolean {
-    return this.#first.version < this.#first.identity.newest;
+    return this.#create !== this.createMachine || this.#first.version < this.#first.identity.newest;
   }
 
   get isLarge(): boolean {
     return !this.isOld && this.#first.isKeyed() && this.#first.bytes > MAX_KEYED_BYTES && this.#count >= MIN_ROUND;
   }
 
+  /** Returns whether the deployed build has had its half of a round of this length. */
+  hasDataFor(length: number): boolean {
+    return this.#count >= length / 2 || this.#first.bytes > MAX_KEYED_BYTES / 2;
+  }
+
   /** Applies a command to both replicas, or a pause with the timers that are then due. Returns the failure, if any. */
   run(command: string, tallies = new Map<string, Tally>()): Diagnosis | null {
+    if (command === UPGRADE && this.#create !== this.createMachine) return this.#deploy();
     if (!PAUSES.has(command)) return this.#step({ value: command }, tallies);
     this.#now += PAUSES.get(command)!;
     for (;;) {
@@ -130,8 +143,29 @@ export class ReplicaPair {
     return this.#count;
   }
 
+  /** Migrates the data once, as a proposer does, and restarts both replicas with the new build. */
+  #deploy(): Diagnosis | null {
+    const machine = this.createMachine() as Versions;
+    machine.restore(this.#first.save(NO_RESTORE));
+    machine[PLACE] = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
+    try {
+      // A node would spread this work over many calls, so a short limit for one call does not apply.
+      const limitMs = Math.max(machine[VERSIONS].policyOf!(1)!.timeLimitMs, DEFAULT_TIME_LIMIT_MS);
+      if (!endsInTime(limitMs, () => runUpkeep(machine))) throw new Error(`it was stopped after ${limitMs} ms`);
+    } catch (error) {
+      return { what: (error as Error).message, why: DEPLOY_RULE, failsForAnyArgument: true };
+    }
+    const state = JSON.stringify(machine.save());
+    this.#count = machine[PLACE].instanceNumber;
+    this.#create = this.createMachine;
+    this.#view = machineView({ createMachine: this.createMachine });
+    this.#first = this.#restarted(state, 1);
+    this.#second = this.#restarted(state, 1);
+    return this.#checkState(state);
+  }
+
   #restarted(state: string, version: number): Replica {
-    const runner = new Replica(this.createMachine());
+    const runner = new Replica(this.#create());
     runner.restore(fromJson(state), version);
     return runner;
   }

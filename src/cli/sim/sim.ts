@@ -63,6 +63,7 @@ const DESCRIPTION = {
     "list-bugs": "list the bugs that --bug can plant",
     "bug BUG": "plant this bug, and show what goes wrong",
     "node FILE.ts": "test the state machine or node class that this file exports",
+    "from OLD.ts": "start with this deployed build of the state machine, and test the deploy and its migrations",
     "trace FILE": "write the failing run, or the run of --seed, as JSON Lines, which `paxos lab` can open",
     "shard I/N": "run only part I of N, to spread the storms over N hosts",
     ...JSON_OUTPUT,
@@ -109,7 +110,7 @@ async function runJob(job: SimJob, range: Range, given: Options, terminal: Termi
   // Dry-run a keyed machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at
   // once.
   if (nodeFile !== null && createMachine !== undefined && (given.seed === undefined || isKeyed(subject))) {
-    const failure = reportDryRun(createMachine, nodeFile, terminal, given);
+    const failure = reportDryRun(createMachine, nodeFile, terminal, given, subject.earlierBuilds?.[0]?.createMachine);
     if (failure !== null) return EXIT.no;
   }
   const beginMs = performance.now();
@@ -146,7 +147,7 @@ function listBugs(terminal: Terminal): number {
 
 type Options = Given<typeof DESCRIPTION>;
 
-function readJob({ bug, node, nodes, master, faults }: Options, terminal: Terminal): SimJob {
+function readJob({ bug, node, from, nodes, master, faults }: Options, terminal: Terminal): SimJob {
   if (bug !== undefined && findBug(bug) === undefined) {
     throw new UsageError(`unknown bug ${JSON.stringify(bug)}: --list-bugs shows the names`);
   }
@@ -155,7 +156,7 @@ function readJob({ bug, node, nodes, master, faults }: Options, terminal: Termin
   }
   const count = nodes === undefined ? null : integerInRange("--nodes", nodes, 3, 7);
   const nodeFile = node ?? (bug === undefined ? configuredNode(terminal) : null);
-  return { bug: bug ?? null, nodeFile, master, nodes: count, faults: readFaults(faults) };
+  return { bug: bug ?? null, nodeFile, fromFile: from, master, nodes: count, faults: readFaults(faults) };
 }
 
 /** Returns the configuration's node file, if any. An unreadable configuration is not fatal to a simulation. */

@@ -8,6 +8,7 @@ import { FLOW_CONTROL_BUGS } from "./flow_control.ts";
 import { IDENTITY_BUGS } from "./identity.ts";
 import { LEASE_BUGS } from "./leases.ts";
 import { MEMBER_BUGS } from "./members.ts";
+import { MIGRATION_BUGS } from "./migrations.ts";
 import { MODE_BUGS } from "./modes.ts";
 import { OPERATION_BUGS } from "./operations.ts";
 import { ORDINARY_EVENT_BUGS } from "./ordinary_events.ts";
@@ -38,6 +39,7 @@ export const BUGS: readonly Bug[] = [
   ...MEMBER_BUGS,
   ...IDENTITY_BUGS,
   ...REPLICA_BUGS,
+  ...MIGRATION_BUGS,
   ...MODE_BUGS,
   ...OPERATION_BUGS,
   ...ORDINARY_EVENT_BUGS,

@@ -1,10 +1,12 @@
 import type { Effect } from "../../node/replica/ports.ts";
+import { isMigration } from "../../node/state/keyed/built_ins.ts";
+import { causeOfCode } from "../../node/state/refusals.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { describeItems, type MachineView } from "../storms/machine_view.ts";
 import type { Violation } from "../world/events.ts";
 import type { Checker, Running, Witness } from "./checker.ts";
 
-/** Checks the invariant of a user-defined state machine, and that its upgrades succeed. */
+/** Checks the invariant of a user-defined state machine, and that its upgrades and migrations succeed. */
 export class InvariantChecker implements Checker {
   /** `check` throws if the state breaks the rule. */
   constructor(
@@ -23,8 +25,13 @@ export class InvariantChecker implements Checker {
       return { kind: "error", message: effect.reason ?? effect.text, rule: "every command ends within its time limit" };
     }
     if (effect.kind !== "chosen" && effect.kind !== "caught_up") return null;
+    for (const { update, applied, code, result } of effect.kind === "chosen" ? effect.results : []) {
+      if (applied || result === undefined || !isMigration(update) || causeOfCode(code) === "no_room") continue;
+      return { kind: "error", message: result, rule: "every migration succeeds" };
+    }
     try {
-      this.check(...this.view(machine, runs?.version));
+      const view = this.view(machine, runs?.version);
+      if (view !== null) this.check(...view);
       return null;
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);

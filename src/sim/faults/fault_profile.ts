@@ -67,6 +67,8 @@ export type Fault =
   | NodeFault<"skip" | "unmount" | "remove_wrong">
   /** Installs another release, with `forMs` of downtime. */
   | NodeFault<"install"> & { readonly program: Program }
+  /** Restarts nodes with another build of the state machine. */
+  | NodeFault<"deploy"> & { readonly build: number }
   /** Restarts nodes with the correct initial members. */
   | NodeFault<"configure">
   /** A wall-clock jump, which is never undone. */

@@ -72,6 +72,7 @@ export class FaultInjector {
       if (fault.kind === "install") {
         failThenHeal({ kind: "crash", node }, { kind: "install", node, program: fault.program });
       }
+      if (fault.kind === "deploy") failThenHeal({ kind: "crash", node }, { kind: "deploy", node, build: fault.build });
       if (fault.kind === "configure") {
         const founders = this.world.options.hosts.filter(({ join }) => !join).map(({ name }) => name);
         failThenHeal({ kind: "crash", node }, { kind: "configure", node, founders });

@@ -35,7 +35,8 @@ export function findMaster(hosts: Iterable<Host>): string | null {
 /** Redirects half of the eligible faults to the master, which exercises leases best. */
 export function preferMaster(random: Random, fault: Fault, hosts: ReadonlyMap<string, Host>): Fault {
   if (
-    fault.kind === "cut" || ["configure", "install", "rot", "spoil", "put_back", "lose_majority"].includes(fault.kind)
+    fault.kind === "cut" ||
+    ["configure", "deploy", "install", "rot", "spoil", "put_back", "lose_majority"].includes(fault.kind)
   ) return fault;
   const master = findMaster(hosts.values());
   if (master === null || fault.names.includes(master) || random.chance(0.5)) return fault;

@@ -64,6 +64,7 @@ const ACTS: { readonly [Kind in Act["kind"]]: (act: Extract<Act, { kind: Kind }>
     `${node}'s wall clock is set ${byMs < 0 ? "back" : "forward"} by ${Math.abs(byMs) / 1000} s`,
   install: ({ node, program }) =>
     `${node} starts with the ${program === "first" ? "program of protocol version 1" : "newest program"}`,
+  deploy: ({ node, build }) => `${node} starts with ${build === 0 ? "the old" : "a new"} build of the state machine`,
   configure: ({ node, founders }) => `${node} starts with a file that names ${founders.join(", ")}`,
   remove: ({ node, member }) => `${node} is asked to remove ${member}`,
   unmount: ({ node }) => `${node} loses access to its volume`,

@@ -1,14 +1,16 @@
 // Workload for a user-defined state machine.
 import { Random } from "../../machine/random.ts";
 import type { ClientOperation } from "../checkers/history.ts";
-import { type MachineView, machineView } from "./machine_view.ts";
+import { type MachineView, machineView, type View } from "./machine_view.ts";
 import type { Subject } from "./subject.ts";
+import { getOrInsert } from "../world/get_or_insert.ts";
+import { BUILD } from "../world/host.ts";
 import type { World } from "../world/world.ts";
 
 /** Generates commands from a separate random stream, so that they do not perturb the rest of the storm. */
 export class CustomCommands {
   readonly #random: Random;
-  #view: MachineView | undefined;
+  readonly #views = new Map<Subject, MachineView>();
 
   constructor(readonly world: World, readonly subject: Subject, seed: number) {
     this.#random = new Random(seed, 78);
@@ -16,16 +18,19 @@ export class CustomCommands {
 
   /** Replaces a planned write with a command sampled for the latest state, if the subject has a sampler. */
   substitute(operation: ClientOperation): ClientOperation {
-    const { sample } = this.subject;
-    if (sample === undefined) return operation;
+    const { subject, subject: { earlierBuilds } } = this;
+    if (subject.sample === undefined) return operation;
     if (operation.type === "read") return { type: "read" };
-    return { type: "write", value: sample(() => this.#random.unit(), ...this.#newestState()) };
+    // Clients are deployed along with the hosts, so they too have different builds.
+    const build = earlierBuilds?.[this.#random.pick([...this.world.hosts.values()])[BUILD]] ?? subject;
+    return { type: "write", value: build.sample!(() => this.#random.unit(), ...this.#newestState(build)) };
   }
 
-  #newestState(): ReturnType<MachineView> {
+  /** Falls back to the empty state while the build cannot read the data. */
+  #newestState(build: Subject): View {
     const nodes = [...this.world.hosts.values()].flatMap(({ node }) => node ?? []);
     const newest = nodes.toSorted((a, b) => b.instanceNumber - a.instanceNumber)[0];
-    this.#view ??= machineView(this.subject);
-    return this.#view(newest?.state.save().machine, newest?.state.runner.version);
+    const view = getOrInsert(this.#views, build, () => machineView(build));
+    return view(newest?.state.save().machine, newest?.state.runner.version) ?? view()!;
   }
 }

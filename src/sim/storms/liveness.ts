@@ -6,7 +6,8 @@ import type { SimClient } from "../world/client.ts";
 import type { Member } from "../../node/state/members.ts";
 import { APPLICATION, type Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
-import type { Host } from "../world/host.ts";
+import { BUILD, type Host } from "../world/host.ts";
+import { lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
 import { StatusCheck } from "../checkers/status.ts";
 import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "../faults/losses.ts";
 import { CustomCommands } from "./custom_commands.ts";
@@ -90,13 +91,15 @@ export class LivenessPhase implements Scheduler {
       if (removed === undefined || !this.subject.faults?.includes("operator")) return;
       return world.blame({ kind: "liveness", message: `without node ${removed.name}, no quorum has its disks` });
     }
-    const isOver = () => this.#hasSplitBootstrap || (this.#driveWrites() && this.#converged());
+    const isExcused = () => this.#hasSplitBootstrap || [...world.hosts.values()].some(lacksRoomToMigrate);
+    const migration = () => this.subject.earlierBuilds ? unfinishedMigration(this.#healthyHosts()) : null;
+    const isOver = () => isExcused() || (this.#driveWrites() && migration() === null && this.#converged());
     const late = this.#runUntil(isOver, RECOVERY_LIMIT_MS);
     if (late !== null) {
       const message = this.#driveWrites() ? "the nodes still differ" : "a client has not seen a new value chosen";
-      return world.blame({ kind: "liveness", message: `${late} after the last fault ${message}` });
+      return world.blame({ kind: "liveness", message: `${late} after the last fault ${migration() ?? message}` });
     }
-    if (this.#hasSplitBootstrap) return;
+    if (isExcused()) return;
     if (this.#connected === null) return this.#runDrills();
     if (this.#healthyHosts().some(({ node }) => isCrowded(node!.state))) return;
     // Dueling proposers can still get an occasional value chosen, so require sustained progress.
@@ -209,6 +212,11 @@ export class LivenessPhase implements Scheduler {
     for (const host of world.hosts.values()) {
       const { name: node } = host;
       if (host.disk.rotten && !host.up) this.#step({ kind: "wipe", node });
+      const build = this.subject.earlierBuilds?.length ?? 0;
+      if (host[BUILD] !== build) {
+        this.#step({ kind: "crash", node });
+        this.#step({ kind: "deploy", node, build });
+      }
       for (const kind of ["resume", "restart"] as const) this.#step({ kind, node });
       if (host.isWriting) this.saving(node);
       for (const [name, { dueMs, ticket }] of world.timers(node)) this.timer(node, name, dueMs, ticket);

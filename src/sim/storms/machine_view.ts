@@ -1,5 +1,6 @@
 import { fromJson } from "../../node/state/json.ts";
-import { MACHINE_PREFIX, programOf } from "../../node/state/keyed/program.ts";
+import { hindranceOf, LAYOUT_KEY, parseLayout, versionIn } from "../../node/state/keyed/layout.ts";
+import { type Build, MACHINE_PREFIX, programOf } from "../../node/state/keyed/program.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
 import type { Row } from "../../node/state/store/steps.ts";
 import { Values } from "../../node/state/values.ts";
@@ -13,8 +14,11 @@ export function isKeyed({ createMachine }: Subject): boolean {
   return programOf(createMachine?.() ?? null) !== null;
 }
 
-/** Turns a saved state into the arguments of `sample` and `check`. The default is the state of a new cluster. */
-export type MachineView = (saved?: unknown, version?: number) => readonly [state: unknown, version: number];
+/** The arguments of `sample` and `check`. */
+export type View = readonly [state: unknown, version: number];
+
+/** Shows a saved state, by default that of a new cluster. Returns `null` if this build cannot read all of it now. */
+export type MachineView = (saved?: unknown, version?: number) => View | null;
 
 export function machineView({ createMachine }: Subject): MachineView {
   const runner = new MachineRunner(createMachine?.() ?? new Values());
@@ -23,8 +27,16 @@ export function machineView({ createMachine }: Subject): MachineView {
     runner.select(version);
     const { program } = runner;
     if (program === null) return [fromJson(JSON.stringify(saved)), version];
-    return [program.inspect(saved as Row[]), program.build?.version ?? version];
+    const build = program.build ?? { version, oldest: version, indexes: {}, steps: [] };
+    return isReadable(saved as Row[], build) ? [program.inspect(saved as Row[]), build.version] : null;
   };
+}
+
+function isReadable(rows: readonly Row[], build: Build): boolean {
+  const textOf = (wanted: string): string | undefined => rows.find(([key]) => key === wanted)?.[1];
+  const version = versionIn(textOf(MACHINE_PREFIX));
+  const layout = parseLayout(textOf(LAYOUT_KEY));
+  return version === null || (layout.unfilled.length === 0 && hindranceOf(build, version, layout) === null);
 }
 
 export function describeItems(rows: readonly Row[]): string {

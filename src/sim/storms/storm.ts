@@ -11,6 +11,7 @@ import { drawConfigurations, drawExtraFaults, drawReleases } from "../faults/ext
 import { CustomCommands } from "./custom_commands.ts";
 import { isKeyed } from "./machine_view.ts";
 import { drawHostFaults, HOST_FAULT_RATE } from "../faults/hosts.ts";
+import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
 import { SlowLinks } from "../faults/slow_links.ts";
 import { drawFastProfile, drawStreams, eventOf } from "../faults/steady_load.ts";
@@ -102,7 +103,7 @@ export class Storm implements Scheduler {
     this.#targeting = subject.aimed ? new LeaseTargeting(this.#random, this.nodes, subject.lateVotes) : null;
     const clocks = (subject.aimed ? drawClocksAtBound : drawClocks)(this.#random, this.nodes.length);
     const programs = subject.faults?.includes("versions") && drawReleases(genes.seed, this.nodes);
-    const files = subject.faults?.includes("files") &&
+    const files = !subject.earlierBuilds && subject.faults?.includes("files") &&
       drawConfigurations(genes.seed, this.nodes.slice(0, initialCount));
     const isBootstrapped = subject.founded ?? (subject.aimed || this.#random.chance(BOOTSTRAPPED_RATE));
     // Small session tables make evictions frequent.
@@ -116,9 +117,9 @@ export class Storm implements Scheduler {
     const hasUsualSizes = subject.faults?.includes("links") && !subject.createMachine && logRandom.chance(0.8);
     this.cluster = {
       ...(hasUsualSizes && { logging: SERVER_LOGGING }),
-      ...(logs && { logging: drawLogging(logRandom, this.nodes) }),
+      ...(logs && { logging: drawLogging(logRandom, this.nodes, subject.earlierBuilds !== undefined) }),
       ...(!subject.bare && new Random(genes.seed, 121).chance(0.5) && { keepsLeader: true }),
-      founded: isBootstrapped && !files,
+      founded: subject.earlierBuilds !== undefined || (isBootstrapped && !files),
       ...(crowded ? { crowded } : maxSessions !== null && { maxSessions }),
       recalls: !subject.bare || (subject.faults ?? []).some((fault) => fault === "copies" || fault === "hosts"),
       hosts: this.nodes.map((name, index) => ({
@@ -210,7 +211,10 @@ export class Storm implements Scheduler {
     const hitsHosts = this.subject.faults?.includes("hosts") || (!this.subject.bare && random.chance(HOST_FAULT_RATE));
     const hosts = hitsHosts ? drawHostFaults(random, this.nodes, span) : [];
     const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
-    for (const { atMs, fault } of [faults, changes, powerCuts, stops, lost, extra, hosts, refills].flat()) {
+    const { earlierBuilds } = this.subject;
+    const deploys = earlierBuilds && drawDeploys(new Random(seed, 122), this.nodes, span, earlierBuilds.length);
+    const planned = [faults, changes, powerCuts, stops, lost, extra, hosts, refills, deploys?.faults ?? []];
+    for (const { atMs, fault } of planned.flat()) {
       this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
@@ -218,7 +222,9 @@ export class Storm implements Scheduler {
     for (const [atMs, request] of this.#hasLoad ? drawStreams(seed, this.nodes, fromMs, faults) : []) {
       this.#queue.add(atMs, () => this.#step(eventOf(request, this.world), atMs));
     }
-    for (const { atMs, node, operation } of calls) this.#addUntilFork(atMs, () => this.#call(node, operation, atMs));
+    for (const { atMs, node, operation } of calls.concat(deploys?.calls ?? [])) {
+      this.#addUntilFork(atMs, () => this.#call(node, operation, atMs));
+    }
   }
 
   /** Schedules a request or a fault that the next fork cancels. */

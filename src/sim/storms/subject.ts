@@ -59,6 +59,12 @@ export interface Subject {
   /** Throws if the state violates an invariant of this version of the state machine. */
   readonly check?: (state: unknown, version?: number) => void;
   /**
+   * The builds before that of `createMachine`, oldest first. Hosts start with the first, and storms deploy the others.
+   *
+   * @internal
+   */
+  readonly earlierBuilds?: readonly Build[];
+  /**
    * Describes what a node has thrown. The default is the error's message.
    *
    * @internal
@@ -76,6 +82,13 @@ export interface Subject {
   /** Violations to ignore, so that a worse one can follow. */
   readonly tolerates?: readonly Violation["kind"][];
 }
+
+/**
+ * One file of a state machine.
+ *
+ * @internal
+ */
+export type Build = Required<Pick<Subject, "createMachine" | "sample">>;
 
 /** The seeds of a storm. They determine every event. */
 export interface Genes {

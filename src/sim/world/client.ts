@@ -143,8 +143,8 @@ export class SimClient {
     const { outcome, instanceNumber } = response;
     const code = codeOfResponse(response);
     // In a history, "not chosen" means that a condition failed. `OutcomeChecker` judges the refusals of a full table or
-    // disk.
-    if (outcome === "unknown" || code === "sessions_full" || code === "shortage") {
+    // disk, and of an unavailable state machine.
+    if (outcome === "unknown" || code === "sessions_full" || code === "shortage" || code === "unavailable") {
       this.#session = null;
       return this.#finish({ type: "unknown" }, null);
     }

@@ -83,8 +83,9 @@ export function worldOf(
   // Before protocol version 3, the server keeps nodes with different windows apart.
   const windowsDiffer = subject.faults?.includes("operator") && founded && !isMixed && version === undefined;
   const quota = logging?.hasQuota ? DEFAULT_QUOTA_BYTES : undefined;
+  const earlierMachines = subject.earlierBuilds?.map((build) => build.createMachine);
   const initial = founded
-    ? bootstrappedStates(names, createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION), quota)
+    ? bootstrappedStates(names, earlierMachines?.[0] ?? createMachine, version ?? (isMixed ? 1 : NEWEST_VERSION), quota)
     : new Map();
   const before = (founders: ReadonlyMap<string, string>) => {
     const state = new ChainState(new Members(founders), createMachine?.(), maxSessions);
@@ -123,6 +124,7 @@ export function worldOf(
       ...(version !== undefined && { newestVersion: version }),
       recalls: recalls ?? subject.faults?.includes("copies") ?? false,
       ...(createMachine && { createMachine, runWithin: simulatedDurations(subject) }),
+      ...(earlierMachines && { earlierMachines }),
       ...(initial.has(name) && { initial: initial.get(name) }),
     })),
     checkers: [

@@ -52,6 +52,8 @@ export type WorldEvent =
   | { readonly kind: "set_clock"; readonly node: string; readonly byMs: number }
   /** A stopped node restarts with another release. */
   | { readonly kind: "install"; readonly node: string; readonly program: Program }
+  /** A stopped node restarts with another build of the state machine. The oldest has number 0. */
+  | { readonly kind: "deploy"; readonly node: string; readonly build: number }
   /** A stopped node restarts with these initial members in its configuration. */
   | { readonly kind: "configure"; readonly node: string; readonly founders: readonly string[] }
   /** A stopped node gets a new address. */

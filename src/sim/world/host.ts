@@ -51,6 +51,12 @@ export interface HostOptions extends Omit<NodeOptions, "env" | "pid"> {
    * @internal
    */
   readonly sharedUntilMs?: number;
+  /**
+   * Creates the builds of the state machine before that of `createMachine`, oldest first.
+   *
+   * @internal
+   */
+  readonly earlierMachines?: readonly NodeOptions["createMachine"][];
   /** Called when a save begins. */
   readonly saving: () => void;
   /** Called when a state has become durable. */
@@ -80,6 +86,9 @@ export const CLUSTER = "sim";
 
 /** @internal */
 export const CALL_MS: unique symbol = Symbol("call ms");
+
+/** @internal */
+export const BUILD: unique symbol = Symbol("build");
 
 /** A simulated host with a disk, a clock and, while it is up, the real node and effect loop. */
 export class Host {
@@ -121,6 +130,12 @@ export class Host {
    * @internal
    */
   [CALL_MS]: number | null = null;
+  /**
+   * The number of the installed build of the state machine.
+   *
+   * @internal
+   */
+  [BUILD] = 0;
   #backlog: Input[] = [];
   /** The messages of a step in which a command was slow. They leave when the node takes its next input. */
   #held: Parameters<Outside["send"]>[] | null = null;
@@ -203,11 +218,13 @@ export class Host {
       this.refusal = error.message;
       return;
     }
-    const { nodeClass, createMachine, sizes, runWithin } = this.options;
+    const { nodeClass, earlierMachines, sizes, runWithin } = this.options;
+    const createMachine = earlierMachines?.[this[BUILD]] ?? this.options.createMachine;
     const clocks = { monotonicMs: () => this.clockMs, wallMs: () => this.wallMs };
     const env = this.createEnv(clocks);
     this.node = new nodeClass({
       ...this.options,
+      ...(createMachine && { createMachine }),
       ...(createMachine && sizes && { sizes: growingSizes(sizes, () => this.node?.state.contents?.weight ?? 0) }),
       ...(runWithin && { runWithin: (limitMs, run) => this.#runMachine(limitMs, run) }),
       ...(this.options.sharedUntilMs !== undefined && finiteDisk(this)),

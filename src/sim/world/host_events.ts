@@ -1,7 +1,7 @@
 import { decodeState } from "../../node/replica/node_state.ts";
 import { LEAVE } from "../../node/strategies/lease/leadership_transfer.ts";
 import type { WorldEvent } from "./events.ts";
-import type { Host } from "./host.ts";
+import { BUILD, type Host } from "./host.ts";
 
 /** Applies an event that affects only this host. Returns `false` if it is not possible now. */
 export function applyToHost(host: Host, event: WorldEvent): boolean {
@@ -15,6 +15,11 @@ export function applyToHost(host: Host, event: WorldEvent): boolean {
       host.program = event.program;
       host.refusal = null;
       host.start();
+      return true;
+    case "deploy":
+      if (host.up) return false;
+      host[BUILD] = event.build;
+      applyToHost(host, { kind: "restart", node: event.node });
       return true;
     case "leave":
       if (!host.up) return false;

@@ -29,7 +29,7 @@ export const AMPLE_WEIGHT = 100_000_000;
 export const SERVER_LOGGING: Logging = { sizes: { ...DEFAULT_SIZES, history: AMPLE_WEIGHT }, hasQuota: true };
 
 /** Draws small thresholds. For scale, one write weighs about 320, and one key in a page 120. */
-export function drawLogging(random: Random, nodes: readonly string[]): Logging {
+export function drawLogging(random: Random, nodes: readonly string[], hasDeploys = false): Logging {
   const segment = random.pick([50, 50, 400, 1000]);
   const hasQuota = random.chance(0.8);
   return {
@@ -43,6 +43,7 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
       kept: random.pick([0, 0, AMPLE_WEIGHT]),
       history: random.pick([400, 1500, AMPLE_WEIGHT]),
       answer: segment > 400 ? 100 : 1,
+      ...(hasDeploys && { pageWrites: random.pick([1, 2, 4, 12]) }),
     },
     hasQuota,
     ...(hasQuota && random.chance(0.15) && { except: random.pick(nodes) }),
@@ -54,13 +55,15 @@ export function drawLogging(random: Random, nodes: readonly string[]): Logging {
  * would look like a livelock.
  */
 export function growingSizes(sizes: Sizes, weight: () => number): Sizes {
+  const factor = (): number => Math.max(1, Math.floor(weight() / 4000));
   const grown = (name: "slice" | "segment" | "tail") => ({
-    get: () => Math.min(sizes[name] * Math.max(1, Math.floor(weight() / 4000)), DEFAULT_SIZES[name]),
+    get: () => Math.min(sizes[name] * factor(), DEFAULT_SIZES[name]),
   });
   return Object.defineProperties({ ...sizes }, {
     slice: grown("slice"),
     segment: grown("segment"),
     tail: grown("tail"),
+    pageWrites: { get: () => sizes.pageWrites && sizes.pageWrites * factor() },
   });
 }
 

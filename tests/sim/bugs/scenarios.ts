@@ -1,5 +1,6 @@
 // Scenarios for the planted bugs that storms take too long to find. These bugs have no pin.
 import { DEFAULT_SIZES } from "../../../src/node/replica/sizes.ts";
+import { DATA_VERSION } from "../../../src/node/state/chain_state.ts";
 import type { Bug } from "../../../src/sim/bugs/bug.ts";
 import { LEASE_SCENARIOS } from "./lease_scenarios.ts";
 import { play, type Scenario } from "./scenario.ts";
@@ -26,8 +27,29 @@ import {
 /** A and B choose x, and C hears nothing of it. */
 const C_MISSES_X = [writes(0, "A", "x"), drives("A", "B", isAnswered(0))];
 
+/** A and B get the new build, and migrate two items in separate pages. */
+const MIGRATION: Scenario = {
+  logging: { sizes: { ...DEFAULT_SIZES, pageWrites: 1 }, hasQuota: true },
+  steps: [
+    drives("A", "BC", ({ hosts }) => !hosts.get("A")!.node!.state[DATA_VERSION]!.isEmpty),
+    writes(0, "A", "stock"),
+    drives("A", "BC", isAnswered(0)),
+    ...["B", "A"].flatMap((node) => [{ kind: "crash", node }, { kind: "deploy", node, build: 1 }] as const),
+    drives("A", "BC", ({ hosts }) => {
+      const { version, layout } = hosts.get("C")!.node!.state[DATA_VERSION]!;
+      return version === 2 && layout.steps.length === 0;
+    }),
+  ],
+};
+
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   ...LEASE_SCENARIOS,
+  "double-conversion": MIGRATION,
+  "stale-index": MIGRATION,
+  "old-build-writes": {
+    ...MIGRATION,
+    steps: [...MIGRATION.steps, writes(1, "C", "stock"), drives("C", "B", isAnswered(1))],
+  },
   "founds-unasked": {
     holdsJoins: true,
     steps: [

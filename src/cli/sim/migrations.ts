@@ -1,0 +1,70 @@
+// The build that `--from` names, and what the dry run learns about migrations.
+import type { KeyedFunctions } from "../../machine/keyed/keyed_machine.ts";
+import { defineMachine } from "../../machine/machine.ts";
+import type { DeclaredStep } from "../../machine/migrations/build.ts";
+import { programOf } from "../../node/state/keyed/program.ts";
+import type { StateMachine } from "../../node/state/state_machine.ts";
+import { loadComposition } from "../../server/user_code/node_file.ts";
+import { withWatchedGlobals } from "../../server/user_code/stubbed_globals.ts";
+import type { Build } from "../../sim/storms/subject.ts";
+import { UsageError } from "../../system/platform/errors.ts";
+import { definitionOf } from "./machine_definition.ts";
+
+/** Loads the build that `machine` is to replace. */
+export async function loadDeployed(path: string, machine: StateMachine | undefined): Promise<Build> {
+  if (programOf(machine ?? null)?.build === undefined) {
+    throw new UsageError("--from needs a state machine with migrations: name its file with --node");
+  }
+  const { name }: KeyedFunctions = Object(machine).definition;
+  const deployed = (await loadComposition(path, false)).createMachine?.();
+  // A deployed machine has its upgrades behind it.
+  const { previous: _, upgrade: __, ...definition }: KeyedFunctions = Object(deployed).definition ?? {};
+  if (definition.name !== name || !definition.collections || definition.everyNode) {
+    throw new UsageError(`${path} does not fit --from: name a build of ${name} with collections and without everyNode`);
+  }
+  if (!definition.sample) throw new UsageError(`${path} has no sample(random, state) to make old data with: add one`);
+  const Machine = defineMachine(definition as never);
+  return { createMachine: () => new Machine(), sample: definitionOf(new Machine())!.sample };
+}
+
+/** Watches the steps of the migrations in a dry run. */
+export class MigrationWatch {
+  /** What a step has last thrown. A refused page keeps only the text. */
+  thrown: unknown;
+  readonly #called = new Set<string>();
+
+  constructor(private readonly create: () => StateMachine) {}
+
+  /** Creates a machine whose conversions fail if they use a global clock or random source. */
+  readonly createMachine = (): StateMachine => {
+    const machine = this.create();
+    for (const step of stepsOf(machine)) Object.assign(step, { run: this.#watched(step) });
+    return machine;
+  };
+
+  /** The versions with a step that has never been called. */
+  get untried(): number[] {
+    return [...new Set(stepsOf(this.create()).filter(({ id }) => !this.#called.has(id)).map(({ version }) => version))];
+  }
+
+  #watched({ id, kind, run }: DeclaredStep): DeclaredStep["run"] {
+    return (...given) => {
+      this.#called.add(id);
+      try {
+        // Calls see only the stored result of other steps, so those need not be repeatable.
+        return kind === "each" ? withWatchedGlobals(refuseImpure, () => run(...given)) : run(...given);
+      } catch (error) {
+        this.thrown = error;
+        throw error;
+      }
+    };
+  }
+}
+
+function stepsOf(machine: StateMachine): readonly DeclaredStep[] {
+  return programOf(machine)?.build?.steps as DeclaredStep[] ?? [];
+}
+
+function refuseImpure(what: string): never {
+  throw new Error(`the conversion calls ${what}, so each read gives another value: use only the item, or use walk`);
+}

@@ -1,0 +1,87 @@
+// Planted bugs in deploys and migrations.
+import { collection, defineMachine, each } from "../../machine/machine.ts";
+import { FollowingNode, type NodeOptions } from "../../mod.ts";
+import { Rollout } from "../../node/replica/versions/rollout.ts";
+import type { Keys } from "../../node/state/keyed/program.ts";
+import type { Build, Subject } from "../storms/subject.ts";
+import { type BugDefinition, PLAIN, withBuggyParts, withChange } from "./bug.ts";
+
+function shop(version: number, price: number): Build & Pick<Subject, "check"> {
+  const Shop = defineMachine({
+    name: "shop",
+    version,
+    migrations: version === 1 ? {} : { 2: each("prices", (euros: number) => 100 * euros) },
+    collections: { prices: collection<string, number>().index("byPrice", (stored) => [stored]) },
+    commands: { stock: ({ prices }) => ["jam", "tea"].forEach((item) => prices.set(item, price)) },
+    check({ prices }) {
+      if (prices.scan().some(([, stored]) => stored !== price)) throw new Error("a price is not 100 cents");
+      if (prices.byPrice.scan().length !== prices.scan().length) throw new Error("the index differs from a full scan");
+    },
+  });
+  return {
+    createMachine: () => new Shop(),
+    sample: () => "stock",
+    check: (collections) => Shop.definition.check!(collections as never),
+  };
+}
+
+const DEPLOYING: Subject = { ...PLAIN, nodeClass: FollowingNode, ...shop(2, 100), earlierBuilds: [shop(1, 1)] };
+
+/** Plants a bug by changing how each page reads or writes the store. */
+function withPages(change: (keys: Keys) => void): Pick<BugDefinition, "subject" | "control" | "kinds"> {
+  class Faulty extends FollowingNode {
+    constructor(options: NodeOptions) {
+      super(options);
+      const program = this.state.runner.program!;
+      const { migrate } = program;
+      program.migrate = (keys, place) => {
+        change(keys);
+        migrate!(keys, place);
+      };
+    }
+  }
+  return { ...withChange({ nodeClass: Faulty }, DEPLOYING), kinds: ["error"] };
+}
+
+class IgnoresNewerData extends Rollout {
+  override get hindrance(): Rollout["hindrance"] {
+    return super.hindrance?.kind === "older" ? null : super.hindrance;
+  }
+}
+
+export const MIGRATION_BUGS: readonly BugDefinition[] = [
+  {
+    // The prices are in cents, and a node that still has the old build stores euros.
+    name: "old-build-writes",
+    rule: "a build runs calls only on data of its own version",
+    ruleRef: "C12",
+    ...withBuggyParts({ Rollout: IgnoresNewerData }, DEPLOYING),
+    kinds: ["error"],
+  },
+  {
+    // A page begins at the cursor instead of after it.
+    name: "double-conversion",
+    rule: "a migration converts each item exactly once",
+    ruleRef: "C13",
+    ...withPages((keys) => {
+      const { scan } = keys;
+      keys.scan = (start, within, limit) => {
+        keys.scan = scan;
+        const cursor = start.replace("\0", "");
+        return keys.scan(cursor, (key) => key === cursor || within(key), limit);
+      };
+    }),
+  },
+  {
+    // A page adds the index entries of the converted items, and keeps those of the old ones.
+    name: "stale-index",
+    rule: "an index that answers equals a full scan",
+    ruleRef: "C14",
+    ...withPages((keys) => {
+      const set = keys.set.bind(keys);
+      keys.set = (key, value) => {
+        if (value !== null || !key.includes("/.index/")) set(key, value);
+      };
+    }),
+  },
+];

@@ -1,0 +1,44 @@
+// Restarts hosts with other builds of the state machine.
+import type { Random } from "../../machine/random.ts";
+import { PARTS } from "../../node/replica/context.ts";
+import { DATA_VERSION } from "../../node/state/chain_state.ts";
+import { causeOfCode } from "../../node/state/refusals.ts";
+import type { Host } from "../world/host.ts";
+import type { Plan, Span } from "./fault_profile.ts";
+
+const CALLS_PER_ROLLOUT = 12;
+
+/** Draws rolling restarts, and commands to meet them. A rollout may skip builds, stop halfway, or be a rollback. */
+export function drawDeploys(random: Random, nodes: readonly string[], { fromMs, stormMs }: Span, newest: number): Plan {
+  const rollouts = 2 + random.below(3);
+  const periodMs = (stormMs - fromMs) / (rollouts + 1);
+  const calls: Plan["calls"][number][] = [];
+  const faults: Plan["faults"][number][] = [];
+  for (let rollout = 1; rollout <= rollouts; rollout++) {
+    const build = random.chance(0.3) ? random.below(newest + 1) : Math.round(newest * rollout / rollouts);
+    const spreadMs = periodMs * random.pick([0.02, 0.1, 0.5]);
+    const when = (): number => fromMs + rollout * periodMs + random.wait(spreadMs);
+    for (const name of nodes.filter(() => random.chance(0.85))) {
+      faults.push({ atMs: when(), fault: { kind: "deploy", names: [name], build, forMs: random.pick([5, 50, 200]) } });
+    }
+    for (let count = 0; count < CALLS_PER_ROLLOUT; count++) {
+      calls.push({ atMs: when() + spreadMs, node: random.pick(nodes), operation: { type: "write", value: "" } });
+    }
+  }
+  return { calls, faults };
+}
+
+/** Returns what keeps these hosts from having fully migrated data, if anything does. */
+export function unfinishedMigration(hosts: readonly Host[]): string | null {
+  for (const { node } of hosts) {
+    const { hindrance, layout } = node?.state[DATA_VERSION] ?? {};
+    if (hindrance) return hindrance.text;
+    if (layout?.steps[0]) return `migration ${layout.steps[0].version} has not finished`;
+  }
+  return null;
+}
+
+/** Returns whether a migration has halted at the quota, as it should. Only an operator can then make room. */
+export function lacksRoomToMigrate({ node }: Host): boolean {
+  return causeOfCode(node?.[PARTS].rollout.failure?.code) === "no_room";
+}

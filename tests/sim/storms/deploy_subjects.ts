@@ -1,0 +1,159 @@
+// Storms that deploy eight builds of a bank, and compare it with a model that has no versions, pages or indexes.
+import { definitionOf } from "../../../src/cli/sim/machine_definition.ts";
+import { collection, defineMachine, each, walk } from "../../../src/machine/machine.ts";
+import { MasterNode } from "../../../src/mod.ts";
+import type { Effect } from "../../../src/node/replica/ports.ts";
+import { isCommand } from "../../../src/node/state/keyed/program.ts";
+import type { Row } from "../../../src/node/state/store/steps.ts";
+import type { Checker, Running, Witness } from "../../../src/sim/checkers/checker.ts";
+import { MASTER_STORM_MS } from "../../../src/sim/faults/fault_profile.ts";
+import type { Build, Subject } from "../../../src/sim/storms/subject.ts";
+import type { Violation } from "../../../src/sim/world/events.ts";
+
+type Balances = ReadonlyMap<string, number>;
+
+const NAMES = [..."abcdefgh"];
+/** What each version stores for one euro. The factors are primes, so a missed or repeated step shows in the amount. */
+const UNITS = [NaN, 1, 2, 2, 6, 30, 210];
+const MIGRATIONS = [
+  each("accounts", (amount: number) => 2 * amount),
+  [],
+  each("accounts", (amount: number) => 3 * amount),
+  walk("accounts", ({ accounts }, [name, amount]: [string, number]) => accounts!.set(name, 5 * amount)),
+  each("accounts", (amount: number) => 7 * amount),
+];
+
+/** Calls take and return euros in every build. Version 3 adds an index, and version 6 removes it. */
+function bank(version: number, { isFixed = true, canClose = true, hasMigrations = true } = {}): Build & Subject {
+  const unit = UNITS[version]!;
+  const inEuros = (pairs: [string, number][]) => pairs.map(([name, amount]) => [name, amount / unit]);
+  const plain = collection<string, number>();
+  const sorted = plain.index("byAmount", (amount) => [amount]);
+  const both = sorted.index("odd", (amount) => amount / unit % 2 === 1 ? [1] : undefined);
+  const { definition } = defineMachine({
+    name: "bank",
+    version,
+    ...(hasMigrations &&
+      { migrations: Object.fromEntries(MIGRATIONS.slice(0, version - 1).map((steps, at) => [at + 2, steps])) }),
+    collections: { accounts: (version === 1 ? plain : version >= 3 && version < 6 ? both : sorted) as typeof both },
+    commands: {
+      pay({ accounts }, names: string[]) {
+        if (isFixed && names.length === 0) throw new Error("nobody to pay");
+        for (const name of names) accounts.set(name, (accounts.get(name) ?? 0) + unit);
+        return inEuros(accounts.scan());
+      },
+      close({ accounts }, name: string) {
+        accounts.delete(name);
+        return inEuros(accounts.scan());
+      },
+    },
+    queries: {
+      all: ({ accounts }) => inEuros(accounts.scan()),
+      richest: ({ accounts }) => accounts.byAmount ? inEuros(accounts.byAmount.scan({ reverse: true })) : "no index",
+      odd: ({ accounts }) => accounts.odd ? inEuros(accounts.odd.scan()) : "no index",
+    },
+    sample: (random) =>
+      canClose && random() < 0.3
+        ? ["close", NAMES[Math.floor(random() * NAMES.length)]!]
+        : ["pay", NAMES.filter(() => random() < 0.3)],
+  });
+  const { pay, close } = definition.commands;
+  const Bank = defineMachine({ ...definition, commands: { pay, ...(canClose && { close }) } } as typeof definition);
+  const { sample, check } = definitionOf(new Bank())!;
+  return { createMachine: () => new Bank(), sample, check };
+}
+
+function answersOf(balances: Balances): Record<"all" | "richest" | "odd", [string, number][]> {
+  const all = [...balances].sort();
+  return { all, richest: all.toSorted((a, b) => a[1] - b[1]).reverse(), odd: all.filter(([, euros]) => euros % 2) };
+}
+
+function compare(what: string, actual: unknown, expected: unknown): Violation | null {
+  const text = JSON.stringify(expected);
+  return actual === text
+    ? null
+    : { kind: "error", rule: "a deploy changes no answer", message: `${what} is ${actual}, not ${text}` };
+}
+
+/** Checks the result of each command, and each node's queries and rows after every instance and restart. */
+export class BankChecker implements Checker {
+  /** The situations that the storm has reached. */
+  readonly seen = new Set<string>();
+  /** The model before each instance. */
+  readonly #models = new Map<number, Balances>([[1, new Map()]]);
+  readonly #checkedAt = new WeakMap<object, number>();
+
+  announced(_: Witness, effect: Effect): Violation | null {
+    if (effect.kind !== "chosen" || !this.#models.has(effect.instanceNumber)) return null;
+    const balances = new Map(this.#models.get(effect.instanceNumber));
+    for (const { update, applied, isNew, result } of effect.results) {
+      if (!applied || !isNew || !isCommand(update) || update.timer !== undefined) continue;
+      const [command, argument] = JSON.parse(update.value!);
+      if (command === "close") balances.delete(argument);
+      else for (const name of argument) balances.set(name, (balances.get(name) ?? 0) + 1);
+      const violation = compare(`the result of ${update.value}`, result, answersOf(balances).all);
+      if (violation !== null) return violation;
+    }
+    this.#models.set(effect.instanceNumber + 1, balances);
+    return null;
+  }
+
+  moment(hosts: Iterable<Running>): Violation | null {
+    for (const { name, node } of hosts) {
+      if (node?.state.clusterId !== "first" || this.#checkedAt.get(node) === node.instanceNumber) continue;
+      const balances = this.#models.get(node.instanceNumber);
+      if (balances === undefined) continue;
+      this.#checkedAt.set(node, node.instanceNumber);
+      for (const [query, expected] of Object.entries(answersOf(balances))) {
+        const answer = this.#ask(() => node.state.read(JSON.stringify([query])));
+        const violation = answer === null ? null : compare(`${query} at node ${name}`, answer, expected);
+        if (violation !== null) return violation;
+      }
+      const violation = this.#checkRows(node.state.store!.rows.list, balances);
+      if (violation !== null) return violation;
+    }
+    return null;
+  }
+
+  /** Returns `null` if the node may decline to answer. */
+  #ask(query: () => string | null): string | null {
+    try {
+      const answer = query();
+      return answer === '"no index"' ? null : answer;
+    } catch (error) {
+      const [excuse] = /its data has version|is being filled|is migrating|has not started/.exec(String(error)) ?? [];
+      if (excuse === undefined) return String(error);
+      this.seen.add(excuse);
+      return null;
+    }
+  }
+
+  /** Between migrations, the items have the header's version, and no marker or entry of a removed index is left. */
+  #checkRows(rows: readonly Row[], balances: Balances): Violation | null {
+    const under = (prefix: string) =>
+      rows.filter(([key]) => key.startsWith(`_machine/${prefix}`)).sort().map(([, text]) => text);
+    const { version } = JSON.parse(under("")[0] ?? "{}");
+    const { steps = [] } = JSON.parse(under(".layout")[0] ?? "{}");
+    if (under(".converted/").length > 0) this.seen.add("a write ahead of the cursor");
+    if (steps[0]?.version < version) this.seen.add("several versions at once");
+    if (steps.length > 0) return null;
+    const left = [...under(".converted/"), ...version === 6 ? under(".index/accounts/odd/") : []];
+    const amounts = answersOf(balances).all.map(([, euros]) => euros * UNITS[version]!);
+    return compare("what is stored", `[${under("accounts/")}]`, amounts) ?? compare("what is left", `[${left}]`, []);
+  }
+}
+
+export const DEPLOYS: Subject = {
+  ...bank(6),
+  earlierBuilds: [
+    bank(1, { isFixed: false, canClose: false, hasMigrations: false }),
+    bank(1, { canClose: false }),
+    ...[1, 2, 3, 4, 5].map((version) => bank(version)),
+  ],
+  createChecker: () => new BankChecker(),
+};
+
+export const DEPLOY_SUBJECTS: Readonly<Record<string, Subject>> = {
+  "deploys": DEPLOYS,
+  "deploys with a master": { ...DEPLOYS, nodeClass: MasterNode, stormMs: MASTER_STORM_MS },
+};

@@ -1,0 +1,84 @@
+import { FollowingNode } from "../../../src/mod.ts";
+import type { NodeOptions } from "../../../src/node/replica/ports.ts";
+import { LAYOUT_KEY, parseLayout } from "../../../src/node/state/keyed/layout.ts";
+import type { Keys, Program } from "../../../src/node/state/keyed/program.ts";
+import { findBug } from "../../../src/sim/bugs/index.ts";
+import { runStorm, type Subject } from "../../../src/sim/storms/storm.ts";
+import type { NodeClass } from "../../../src/sim/world/host.ts";
+import { withParts } from "../../../src/sim/world/with_parts.ts";
+import { Rollout } from "../../../src/node/replica/versions/rollout.ts";
+import { assertEquals, assertMatch } from "../../assert.ts";
+import { longTest, repeatedTest } from "../../permissions.ts";
+import { BankChecker, DEPLOY_SUBJECTS, DEPLOYS } from "./deploy_subjects.ts";
+
+const MAX_SEEDS = 100;
+
+const violationIn = (seed: number, subject: Subject) =>
+  runStorm({ seed, forks: [] }, { ...subject, nodes: 3 }).violation;
+
+for (const [name, subject] of Object.entries(DEPLOY_SUBJECTS)) {
+  longTest(`storms reach each phase of a migration, and find no violation: ${name} (C12, C13, C14)`, () => {
+    let missing = new Set([
+      "is being filled",
+      "is migrating",
+      "a write ahead of the cursor",
+      "several versions at once",
+    ]);
+    for (let seed = 0; seed < 2 || (missing.size > 0 && seed < MAX_SEEDS); seed++) {
+      const checker = new BankChecker();
+      assertEquals(violationIn(seed, { ...subject, createChecker: () => checker }), null, `seed ${seed}`);
+      missing = missing.difference(checker.seen);
+    }
+    assertEquals([...missing], []);
+  });
+}
+
+function withProgram(plant: (program: Program) => void): NodeClass {
+  return class extends FollowingNode {
+    constructor(options: NodeOptions) {
+      super(options);
+      plant(this.state.runner.program!);
+    }
+  };
+}
+
+function losingWrites(isLost: (key: string, keys: Keys) => boolean): NodeClass {
+  return withProgram((program) => {
+    const { command } = program;
+    program.command = (keys, ...rest) => {
+      const set = keys.set.bind(keys);
+      keys.set = (key, value) => isLost(key, keys) || set(key, value);
+      return command(keys, ...rest);
+    };
+  });
+}
+
+class OnlySwitches extends Rollout {
+  override get work(): Rollout["work"] {
+    return super.work === "switch" ? "switch" : null;
+  }
+}
+
+const PLANTED: Readonly<Record<string, readonly [NodeClass, RegExp]>> = {
+  "double-conversion": [findBug("double-conversion")!.subject.nodeClass!, /, not \[/],
+  "old-build-writes": [findBug("old-build-writes")!.subject.nodeClass!, /, not \[|index/],
+  "stale-index": [findBug("stale-index")!.subject.nodeClass!, /index/],
+  "a command leaves no marker": [losingWrites((key) => key.includes(".converted/")), /, not \[/],
+  "a command ignores an index that is being filled": [
+    losingWrites((key, keys) => key.includes(".index") && parseLayout(keys.get(LAYOUT_KEY)).unfilled.length > 0),
+    /index|richest|odd/,
+  ],
+  "no node continues a migration": [withParts(FollowingNode, { Rollout: OnlySwitches }), /after the last fault/],
+};
+
+for (const [name, [nodeClass, expected]] of Object.entries(PLANTED)) {
+  repeatedTest(`storms with deploys find a planted bug: ${name}`, () => {
+    for (let seed = 0; seed < MAX_SEEDS; seed++) {
+      const violation = violationIn(seed, { ...DEPLOYS, nodeClass });
+      if (violation === null) continue;
+      assertMatch(violation.message, expected);
+      return assertEquals(violationIn(seed, DEPLOYS), null);
+    }
+    throw new Error(`${MAX_SEEDS} storms have missed it`);
+  });
+}
