@@ -121,6 +121,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   other_configuration: about("C"),
   other_machine: about("A", NO_VOTE),
   other_machine_code: about("A"),
+  other_source: refused,
   outdated_release: about("A", NO_VOTE),
   outvoted: about("A", { ...NO_VOTE, outvoted: true }),
   port_in_use: down({}),

@@ -1,0 +1,51 @@
+import { runNode, type RunOptions } from "../../src/embed/run_node.ts";
+import { defineMachine, each } from "../../src/machine/machine.ts";
+import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
+import { assert, assertEquals, assertRejects } from "../assert.ts";
+import { ByPrice, Cents, Euros } from "../machine/shops.ts";
+import { longTest } from "../permissions.ts";
+
+const Failing = defineMachine({ ...Cents.definition, migrations: { 2: () => JSON.parse("") } });
+const Forgetful = defineMachine({ ...Cents.definition, migrations: {} });
+const Halting = defineMachine({
+  ...ByPrice.definition,
+  version: 4,
+  migrations: {
+    ...ByPrice.definition.migrations,
+    4: [
+      each("orders", (order: { email: string; cents: number }) => order.cents < 0 ? JSON.parse("") : order),
+      () => {},
+    ],
+  },
+});
+
+for (const master of [false, true]) {
+  longTest(`a single node starts once its machine can run calls, or needs a repair (master: ${master})`, async () => {
+    using directory = temporaryDirectory("paxos-test-");
+    const nodes = { A: { host: "127.0.0.1", port: 0 } };
+    const config = { cluster: "one", nodes, stateDir: directory.path, leaseWindowMs: 200 };
+    const start = (machine: NonNullable<RunOptions["machine"]>) => runNode({ config, machine, master });
+    await using first = await start(Euros);
+    await first.client.machine<typeof Euros>().do("fill", 1500);
+    await first.stop();
+    await assertRejects(() => start(Failing), Error, "the data is unchanged");
+    await assertRejects(() => start(Forgetful), Error, "a migration is missing");
+
+    const machine = new ByPrice();
+    await using second = await start(machine);
+    assertEquals([machine.read('["cents"]'), machine.read('["dearest"]')], ["150000", "1499"]);
+    await second.client.machine<typeof ByPrice>().do("put", [1500, "ann", -1]);
+    await second.stop();
+    await assertRejects(() => start(Euros), Error, "deploy the newer file");
+
+    await using halted = await start(Halting);
+    const { client } = halted;
+    const refused = await client.propose('["remove",1]', { timeoutMs: 200 });
+    assert(refused.outcome === "not_chosen" && refused.cause === "busy", JSON.stringify(refused));
+    const calls = Promise.all([client.propose('["remove",1]'), client.get({ key: '["cents"]' })]);
+    const listed = await client.kv.list("_machine/orders/", { keysOnly: true });
+    assert(listed.outcome === "value");
+    await client.propose(JSON.stringify([".repair", { key: listed.entries.at(-1)!.key, value: null }]));
+    assertEquals((await calls).map(({ outcome }) => outcome), ["chosen", "value"]);
+  });
+}
