@@ -102,7 +102,7 @@ interface Range {
 async function runJob(job: SimJob, range: Range, given: Options, terminal: Terminal): Promise<number> {
   const subject = await loadSubject(job);
   const { nodeFile } = job;
-  const { createMachine } = subject;
+  const { createMachine, earlierBuilds: [deployed] = [] } = subject;
   const note = (label: string, lines: readonly string[]) =>
     lines.forEach((line) => terminal.note(escapeForTerminal(`${label}: ${line}`)));
   const ownClass = subject.createMachine === undefined ? subject.nodeClass : undefined;
@@ -110,8 +110,7 @@ async function runJob(job: SimJob, range: Range, given: Options, terminal: Termi
   // Dry-run a keyed machine even with --seed: shrinking the storm can take minutes, and the dry run may show the bug at
   // once.
   if (nodeFile !== null && createMachine !== undefined && (given.seed === undefined || isKeyed(subject))) {
-    const failure = reportDryRun(createMachine, nodeFile, terminal, given, subject.earlierBuilds?.[0]?.createMachine);
-    if (failure !== null) return EXIT.no;
+    if (reportDryRun(createMachine, nodeFile, terminal, given, deployed?.createMachine) !== null) return EXIT.no;
   }
   const beginMs = performance.now();
   const summary = await runStorms(job, subject, range);

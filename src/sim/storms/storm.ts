@@ -6,11 +6,10 @@ import type { Datagram } from "../world/datagram.ts";
 import type { Planned, Scheduler, WorldEvent } from "../world/events.ts";
 import { type Cluster, worldOf } from "../world/cluster.ts";
 import { drawLogging, SERVER_LOGGING } from "../world/logging.ts";
-import { drawLinkFailures } from "../faults/connections.ts";
-import { drawConfigurations, drawExtraFaults, drawReleases } from "../faults/extra_faults.ts";
+import { drawConfigurations, drawReleases } from "../faults/extra_faults.ts";
 import { CustomCommands } from "./custom_commands.ts";
 import { isKeyed } from "./machine_view.ts";
-import { drawHostFaults, HOST_FAULT_RATE } from "../faults/hosts.ts";
+import { drawIndependentFaults } from "./independent_faults.ts";
 import { drawDeploys } from "../faults/deploys.ts";
 import { drawRefills } from "../faults/refills.ts";
 import { SlowLinks } from "../faults/slow_links.ts";
@@ -18,12 +17,9 @@ import { drawFastProfile, drawStreams, eventOf } from "../faults/steady_load.ts"
 import { FaultInjector } from "../faults/injector.ts";
 import { Random } from "../../machine/random.ts";
 import {
-  drawChurn,
   drawClocks,
   drawPlan,
-  drawPowerCuts,
   drawProfile,
-  drawShutdowns,
   type FaultProfile,
   type Plan,
   type Span,
@@ -202,19 +198,11 @@ export class Storm implements Scheduler {
     const span = { fromMs, stormMs };
     const plan = drawPlan(this.#random, this.nodes, span, 1000 * generation, new Random(this.genes.seed, 76));
     const { calls, faults } = this.#targeting?.thinned(this.#random, plan) ?? plan;
-    const changes = drawChurn(new Random(seed, 75), this.nodes, span, this.subject.restless ?? false);
-    const powerCuts = drawPowerCuts(new Random(seed, 77), this.nodes, span);
-    const stops = drawShutdowns(new Random(seed, 83), this.nodes, span);
-    const lost = drawLinkFailures(new Random(seed, 79), this.nodes, span);
-    const extra = drawExtraFaults(this.subject.faults ?? [], seed, this.nodes, span);
-    const random = new Random(seed, 92);
-    const hitsHosts = this.subject.faults?.includes("hosts") || (!this.subject.bare && random.chance(HOST_FAULT_RATE));
-    const hosts = hitsHosts ? drawHostFaults(random, this.nodes, span) : [];
+    const others = drawIndependentFaults(this.subject, seed, this.nodes, span);
     const refills = this.subject.faults?.includes("log") ? this.#planRefills(seed, span) : [];
     const { earlierBuilds } = this.subject;
     const deploys = earlierBuilds && drawDeploys(new Random(seed, 122), this.nodes, span, earlierBuilds.length);
-    const planned = [faults, changes, powerCuts, stops, lost, extra, hosts, refills, deploys?.faults ?? []];
-    for (const { atMs, fault } of planned.flat()) {
+    for (const { atMs, fault } of [faults, others, refills, deploys?.faults ?? []].flat()) {
       this.#addUntilFork(atMs, () => this.#injector.inject(preferMaster(this.#random, fault, this.world.hosts), atMs));
     }
     if (this.subject.faults?.includes("store")) this.#workload.plan(seed, span);
