@@ -3,7 +3,10 @@ import type { Random } from "../../machine/random.ts";
 import { PARTS } from "../../node/replica/context.ts";
 import { DATA_VERSION } from "../../node/state/chain_state.ts";
 import { causeOfCode } from "../../node/state/refusals.ts";
-import type { Host } from "../world/host.ts";
+import type { WorldEvent } from "../world/events.ts";
+import { BUILD, type Host } from "../world/host.ts";
+import type { World } from "../world/world.ts";
+import { hasHealthyQuorum } from "./losses.ts";
 import type { Plan, Span } from "./fault_profile.ts";
 
 const CALLS_PER_ROLLOUT = 12;
@@ -28,9 +31,24 @@ export function drawDeploys(random: Random, nodes: readonly string[], { fromMs, 
   return { calls, faults };
 }
 
-/** Returns what keeps these hosts from having fully migrated data, if anything does. */
+function hasNewestBuild(host: Host): boolean {
+  return host[BUILD] === host.options.earlierMachines?.length;
+}
+
+/** Returns the events that deploy the newest build. In a healed cluster, A keeps its own if the others are a quorum. */
+export function finalDeploys(world: World, isHealed: boolean): WorldEvent[] {
+  const mayStay = ({ name }: Host): boolean =>
+    name === "A" && isHealed && hasHealthyQuorum(world, (member) => member.name === name);
+  const due = [...world.hosts.values()].filter((host) => !hasNewestBuild(host) && !mayStay(host));
+  return due.flatMap(({ name: node, options }): WorldEvent[] => [
+    { kind: "crash", node },
+    { kind: "deploy", node, build: options.earlierMachines!.length },
+  ]);
+}
+
+/** Returns what keeps the hosts with the newest build from having fully migrated data, if anything does. */
 export function unfinishedMigration(hosts: readonly Host[]): string | null {
-  for (const { node } of hosts) {
+  for (const { node } of hosts.filter(hasNewestBuild)) {
     const { hindrance, layout } = node?.state[DATA_VERSION] ?? {};
     if (hindrance) return hindrance.text;
     if (layout?.steps[0]) return `migration ${layout.steps[0].version} has not finished`;

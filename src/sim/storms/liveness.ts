@@ -6,8 +6,8 @@ import type { SimClient } from "../world/client.ts";
 import type { Member } from "../../node/state/members.ts";
 import { APPLICATION, type Datagram } from "../world/datagram.ts";
 import type { Scheduler, WorldEvent } from "../world/events.ts";
-import { BUILD, type Host } from "../world/host.ts";
-import { lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
+import type { Host } from "../world/host.ts";
+import { finalDeploys, lacksRoomToMigrate, unfinishedMigration } from "../faults/deploys.ts";
 import { StatusCheck } from "../checkers/status.ts";
 import { chainOf, connectedMajority, hasHealthyQuorum, isConnected, newestMembers } from "../faults/losses.ts";
 import { CustomCommands } from "./custom_commands.ts";
@@ -212,11 +212,6 @@ export class LivenessPhase implements Scheduler {
     for (const host of world.hosts.values()) {
       const { name: node } = host;
       if (host.disk.rotten && !host.up) this.#step({ kind: "wipe", node });
-      const build = this.subject.earlierBuilds?.length ?? 0;
-      if (host[BUILD] !== build) {
-        this.#step({ kind: "crash", node });
-        this.#step({ kind: "deploy", node, build });
-      }
       for (const kind of ["resume", "restart"] as const) this.#step({ kind, node });
       if (host.isWriting) this.saving(node);
       for (const [name, { dueMs, ticket }] of world.timers(node)) this.timer(node, name, dueMs, ticket);
@@ -245,8 +240,11 @@ export class LivenessPhase implements Scheduler {
 
   /**
    * Installs the newest release everywhere if some host needs that: by default, once the protocol upgrade has begun.
+   * Also deploys the newest build of the state machine.
    */
   #upgradeAll(isNeededBy: (host: Host) => boolean = needsNewest): void {
+    const isHealed = this.#connected === null && this.#hung.size === 0;
+    for (const event of this.subject.earlierBuilds ? finalDeploys(this.world, isHealed) : []) this.#step(event);
     const hosts = [...this.world.hosts.values()];
     const old = hosts.filter(({ program }) => program === "first");
     if (old.length === 0 || !hosts.some(isNeededBy)) return;
