@@ -43,7 +43,6 @@ import { readQuota, setQuota } from "./calls/quota.ts";
 import { RollCall } from "./routing/roll_call.ts";
 import { Router } from "./routing/router.ts";
 import type { Member } from "../node/state/members.ts";
-import { rideOut } from "./calls/unavailable.ts";
 import { watchEvents } from "./calls/watching.ts";
 import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
 
@@ -266,7 +265,7 @@ export class PaxosClient extends ComposedCalls {
     const untilMs = performance.now() + timeoutMs;
     const attempt = (leftMs: number) =>
       proposeUpdate(this.#router, value, leftMs === timeoutMs ? options : { ...options, timeoutMs: leftMs });
-    const outcome = this.#withAuthFailure(await rideOut(this.#router, timeoutMs, attempt, options));
+    const outcome = this.#withAuthFailure(await this.#router.rideOut(timeoutMs, attempt, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get(readOptions(options, untilMs - performance.now()));
     if (found.outcome !== "value") return outcome;
@@ -292,7 +291,7 @@ export class PaxosClient extends ComposedCalls {
     const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
     refuseIgnored("read", "get", options, "use kv.list", "revision");
     const named = key !== undefined && { key };
-    return await rideOut(this.#router, timeoutMs, (timeoutMs) => {
+    return await this.#router.rideOut(timeoutMs, (timeoutMs) => {
       const request: Question = {
         operation: "get",
         local,

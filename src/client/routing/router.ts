@@ -15,6 +15,8 @@ import { askWithFailover, type BestResponse, type Verdict } from "../transport/f
 import { LongTask } from "../transport/long_task.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions, UrlOptions } from "../api/options.ts";
+import { ON_PAUSE } from "../api/on_behalf.ts";
+import type { OutcomeCode } from "../api/outcomes.ts";
 import { isLongPoll } from "../transport/retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
 import { SocketLink } from "../transport/socket_link.ts";
@@ -28,6 +30,13 @@ const DISCOVERY_MS = 1000;
 const AWAY_MS = 2000;
 /** A node renews its budget for large answers this often. */
 const BUDGET_MS = 50;
+/** The backoff of a call that is `unavailable`. */
+const FIRST_PAUSE_MS = 25;
+const MAX_PAUSE_MS = 1000;
+/** The share of the timeout that is left for the last attempt. A timeout would make a definite refusal `unknown`. */
+const RESERVE_SHARE = 1 / 5;
+/** Further calls are refused at once, so that they cannot use up the HTTP service's room for other requests. */
+const MAX_PAUSED = 256;
 const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { operation: "status", reach: true };
 
@@ -40,7 +49,7 @@ export class Router {
   /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
   /** The number of calls that wait to be repeated, because the state machine is unavailable. */
-  pausedCalls = 0;
+  #pausedCalls = 0;
   #returnAtMs = 0;
   #task: LongTask | null = null;
 
@@ -172,6 +181,32 @@ export class Router {
       if (!isThrottled || found?.kind !== "refusal" || untilMs - performance.now() < 4 * BUDGET_MS) return found;
       await pause(BUDGET_MS * (1 + Math.random()));
     }
+  }
+
+  /**
+   * Repeats a call of the state machine while it awaits a deploy, a migration or an index. Each attempt of a command is
+   * refused in the chain, so the next one cannot apply it twice.
+   */
+  async rideOut<T extends Readonly<{ outcome: string; code?: OutcomeCode; node?: string | null }>>(
+    timeoutMs: number,
+    attempt: (timeoutMs: number) => Promise<T>,
+    options: object & { readonly [ON_PAUSE]?: () => void } = {},
+  ): Promise<T> {
+    const untilMs = performance.now() + timeoutMs;
+    let outcome = await attempt(timeoutMs);
+    for (let pauseMs = FIRST_PAUSE_MS; outcome.code === "unavailable"; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
+      const spareMs = untilMs - performance.now() - RESERVE_SHARE * timeoutMs;
+      if (spareMs < FIRST_PAUSE_MS || this.#pausedCalls >= MAX_PAUSED) break;
+      options[ON_PAUSE]?.();
+      this.#pausedCalls++;
+      await pause(Math.min(pauseMs * (1 + Math.random()) / 2, spareMs));
+      this.#pausedCalls--;
+      if (this.exchange.closed || performance.now() >= untilMs) break;
+      const next = await attempt(untilMs - performance.now());
+      // The retries themselves can fill the client's queue, and that must not hide their reason.
+      if (next.outcome !== "not_chosen" || next.node !== null) outcome = next;
+    }
+    return outcome;
   }
 
   /** Asks one member for another client, which does its own failover. */
