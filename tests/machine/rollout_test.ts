@@ -117,3 +117,11 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assertEquals(cluster.everywhere("text", 1), "a!");
   });
 }
+
+Deno.test("a slow host does not let a switch take effect whose first page would fail", () => {
+  const cluster = new MachineCluster(Mail2);
+  for (const id of [0, 1]) cluster.command("put", [id, `${id}`]);
+  deploy(cluster, mail3(each("texts", (text: string) => (spend(20), text === "1" ? undefined : text))), "A", "B");
+  assert(cluster.logged("_machine/texts/#a1 has failed").length > 0);
+  assertEquals(versions(cluster), [2, 2, 2]);
+});
