@@ -52,7 +52,7 @@ systemTest("the dry run checks a later version, watches what an index returns, a
 systemTest("the dry run finds each kind of mistake in a deploy", () => {
   const negated = collection<string, { amount: number }>().index("byAmount", ({ amount }) => [-amount]);
   const mistakes: readonly (readonly [() => StateMachine, RegExp])[] = [
-    [inCents(() => Object().a.b), /: stock upgrade the migration of \S+tea has failed.*_test.ts:\d+: The new file/],
+    [inCents(() => Object().a.b), /: stock upgrade .*the migration of \S+tea has failed.*_test.ts:\d+: The new file/],
     [inCents((euros) => 10 * euros), /: stock upgrade leaves prices\/tea = {"amount":10} .*check returned false/],
     [inCents(() => Math.min(100, Date.now())), /: stock upgrade .*calls Date.now\(\)/],
     [inCents(() => 100 + Math.floor(Math.random())), /: stock upgrade .*calls Math.random\(\)/],
