@@ -51,7 +51,7 @@ export function catchingErrors(log?: (event: NodeEvent) => unknown): (event: Nod
 export async function untilReady({ node, finished }: Server): Promise<void> {
   let untilMs = performance.now() + node.settings.leaseWindowMs + READY_TIMEOUT_MS;
   finished.then(() => untilMs = 0);
-const awaitsProtocol = () => !node.state.rules.hasBuiltIns && node[PARTS].rollout.hindrance?.kind === "newer";
+  const awaitsProtocol = () => !node.state.rules.hasBuiltIns && node[PARTS].rollout.hindrance?.kind === "newer";
   const isReady = () =>
     node.peers.length > 0 ||
     (!node.state.members.isFounding && node.mayVoteFor(node.name) && !node.machines.isDueAtOnce && !awaitsProtocol());

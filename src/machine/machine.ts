@@ -119,7 +119,9 @@ export function defineMachine<
   S extends keyed.Schema,
   Calls extends Commands<keyed.Collections<S>, [timers: keyed.Timers]>,
   Asks extends Queries<keyed.ReadonlyCollections<S>>,
->(definition: keyed.KeyedDefinition<S, Calls, Asks, NoInfer<Calls>>): keyed.KeyedMachineClass<S, Calls, Asks>;
+>(
+  definition: keyed.KeyedDefinition<S, Calls, Asks, NoInfer<Calls>, NoInfer<keyof S>>,
+): keyed.KeyedMachineClass<S, Calls, Asks>;
 /** Wraps a custom `StateMachine` class with a name and versions. */
 export function defineMachine(definition: ClassDefinition): new () => StateMachine;
 export function defineMachine(

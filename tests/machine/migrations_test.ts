@@ -1,4 +1,5 @@
 import { collection, defineMachine, each, eachTimer, migrate, setTime, walk } from "../../src/machine/machine.ts";
+import { migrationUpdate } from "../../src/node/state/keyed/built_ins.ts";
 import { assertEquals, assertThrows } from "../assert.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 
@@ -118,4 +119,72 @@ Deno.test("an index is read in pages among equal keys, with inferred types", () 
   assertEquals([carts.ask("page"), carts.ask("page", ["ann", 2])], [[["ann", 10], ["ann", 2]], [["ann", 1]]]);
   assertEquals(carts.ask("after"), [10, 0]);
   assertThrows(() => carts.ask("bare"), Error, 'scan it with ["tea"]');
+});
+
+function words(
+  version: number,
+  migrations: Record<number, [] | ReturnType<typeof each>>,
+  keyOf?: (word: string) => [string],
+) {
+  const plain = collection<string, string>();
+  const Machine = defineMachine({
+    name: "words",
+    version,
+    migrations,
+    collections: { words: keyOf ? plain.index("by", keyOf) : plain as never },
+    commands: { put: ({ words }, key: string) => words.set(key, "new") },
+    queries: {
+      count: ({ words }, prefix: [string]) => words.by.scan({ prefix }).length,
+      size: ({ words }) => words.scan().length,
+    },
+  });
+  return new Machine();
+}
+const numbered = (length: number, last: string) => ({
+  version: 1,
+  items: { words: [...Array.from({ length }, (_, id) => [`${id}`, "abc"] as const), ["z", last] as const] },
+});
+
+Deno.test("an index that is fixed halfway starts again", () => {
+  const halted = words(2, { 2: [] }, (word) => [word]);
+  assertThrows(() => migrate(halted, numbered(600, "a".repeat(2000))), Error, "use a shorter one");
+  const fixed = words(2, { 2: [] }, (word) => [word.slice(0, 1)]);
+  fixed.restore(halted.save());
+  setTime(fixed, 1);
+  assertEquals(fixed.ask("count", ["a"]), 601);
+});
+
+Deno.test("a version without a visible change keeps the indexes from answering until they are checked", () => {
+  const by = (helper: (word: string) => string) => (word: string): [string] => [helper(word)];
+  const next = words(3, { 3: [] }, by((word) => word.toLowerCase()));
+  next.restore(migrate(words(2, { 2: [] }, by(String)), numbered(3000, "Z")).save());
+  next.apply(migrationUpdate(3), 100);
+  assertThrows(() => next.ask("count", ["z"]), Error, "is being filled");
+  setTime(next, 1);
+  assertEquals(next.ask("count", ["z"]), 1);
+  assertThrows(() => next.ask("count", ["z", "z"] as never), Error, "the prefix is longer");
+});
+
+Deno.test("during a conversion, a call reads as much as before, and a key without room for its marker waits", () => {
+  const next = words(2, { 2: each("words", (word) => `${word}!`) });
+  next.restore(migrate(words(1, {}), numbered(45_000, "z")).save());
+  next.apply(migrationUpdate(2), 100);
+  assertEquals(next.ask("size"), 45_001);
+  assertThrows(() => next.do("put", "k".repeat(1005)), Error, "must wait for the migration");
+});
+
+Deno.test("a version with previous can spread a definition that has other collections", () => {
+  const First = defineMachine({
+    name: "notes",
+    collections: { a: collection<string, 1>(), b: collection<string, 1>() },
+    commands: {},
+  });
+  const Second = defineMachine({
+    ...First.definition,
+    version: 2,
+    previous: First,
+    collections: { a: collection<string, 1>() },
+    queries: {},
+  });
+  assertEquals(new Second().save(), []);
 });

@@ -94,7 +94,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
   });
 
   Deno.test(`a halted migration shows its progress, leaves the nodes ready, and logs its end, ${mode}`, async () => {
-    itemMs = 0.25;
+    itemMs = 1;
     const cluster = shop(300, 299);
     deploy(cluster, SlowCents, "A");
     const lines: string[] = [];

@@ -1,5 +1,6 @@
-import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
+import { collection, defineMachine, each, eachTimer, type MigrationStep } from "../../src/machine/machine.ts";
 import { DEFAULT_SIZES } from "../../src/node/replica/sizes.ts";
+import { OUTPUTS_REFUSAL } from "../../src/node/replica/versions/machine_versions.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
@@ -67,7 +68,7 @@ const Mail = defineMachine({
   queries: { text: ({ texts }, id: number) => texts.get(id) },
 });
 const Mail2 = defineMachine({ ...Mail.definition, version: 2, previous: Mail });
-const mail3 = (steps: NonNullable<typeof Mail.definition.migrations>[number]) =>
+const mail3 = (steps: MigrationStep<"texts"> | []) =>
   defineMachine({ ...Mail.definition, version: 3, migrations: { 3: steps } });
 
 Deno.test("a halted conversion serves the other items, and a timer that needs the failed one waits for a fix", () => {
@@ -76,6 +77,7 @@ Deno.test("a halted conversion serves the other items, and a timer that needs th
   deploy(cluster, mail3(each("texts", (text: string) => text === "8" ? undefined : `${text}!`)), ...NAMES);
   assert(cluster.logged("_machine/texts/#a8 has failed").length > 0);
   assertEquals([cluster.command("copy", 8).code, cluster.command("copy", 9).outcome], ["unavailable", "chosen"]);
+  assertEquals(cluster.command(".repair", { key: "_machine/texts/#b50", value: '"a"' }).outcome, "not_chosen");
   cluster.command("later", [1, "copy", 8]);
   assertEquals(cluster.everywhere("text", 108), null);
   deploy(cluster, mail3(each("texts", (text: string) => `${text}!`)), ...NAMES);
@@ -124,4 +126,34 @@ Deno.test("a slow host does not let a switch take effect whose first page would 
   deploy(cluster, mail3(each("texts", (text: string) => (spend(20), text === "1" ? undefined : text))), "A", "B");
   assert(cluster.logged("_machine/texts/#a1 has failed").length > 0);
   assertEquals(versions(cluster), [2, 2, 2]);
+});
+
+Deno.test("a full store takes a new version, and a growing migration leaves room for commands", () => {
+  const cluster = new MachineCluster(Mail2, {}, { logsChanges: true });
+  const deployAll = (Machine: MachineCluster["Machine"]) => {
+    cluster.Machine = Machine;
+    cluster.restart(NAMES, { logsChanges: true });
+  };
+  cluster.command("put", [1, "a".repeat(2000)]);
+  const setQuota = (quota: number) => assertEquals(cluster.write({ value: null, steps: [], quota }).outcome, "chosen");
+  setQuota(cluster.nodes[0]!.state.stateBytes);
+  deployAll(mail3([]));
+  setQuota(20_000);
+  deployAll(
+    defineMachine({ ...Mail.definition, version: 4, migrations: { 4: each("texts", () => "a".repeat(19_200)) } }),
+  );
+  assertEquals(versions(cluster), [3, 3, 3]);
+  setQuota(21_000);
+  cluster.run(7000);
+  assertEquals(versions(cluster), [4, 4, 4]);
+});
+
+Deno.test("a node that has accepted a command for every node to run refuses a file with migrations", () => {
+  const cluster = new MachineCluster(defineMachine({ ...Mail.definition, everyNode: true }));
+  cluster.submit({ value: '["put",[1,"a"]]' });
+  assert(cluster.runUntil(() => cluster.node("A").paxos.acceptor.acceptedId !== null));
+  cluster.crash("A");
+  cluster.start("A", { createMachine: () => new (mail3([]))() });
+  const { machines, paxos } = cluster.node("A");
+  assertEquals(machines[OUTPUTS_REFUSAL](paxos.acceptor.acceptedValue)?.code, "other_machine");
 });

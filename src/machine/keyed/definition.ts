@@ -74,7 +74,10 @@ export interface Collection<K extends Key, Value> {
  * The items of a collection in another order: by the list that the index's function returns, and then by their keys.
  */
 export interface Index<Parts extends readonly (string | number)[], K extends Key, Value> {
-  /** Returns the items of a {@link Range}. A bound has parts of the index key, optionally followed by an item's key. */
+  /**
+   * Returns the items of a {@link Range}. A bound has parts of the index key. Except in `prefix`, they can be followed
+   * by an item's key.
+   */
   scan(
     range?: Range<readonly [...Parts, ...([K] extends [readonly (string | number)[]] ? K : [K & (string | number)])]>,
   ): [key: K, value: Stored<Value>][];
@@ -184,8 +187,13 @@ export type MigrationStep<Name extends PropertyKey = string> =
   | ((collections: Readonly<Record<Name, UntypedCollection>>, moment: Moment, timers: Timers) => void);
 
 /** A state machine whose state is in the store. Values, arguments and results must be JSON. */
-export interface KeyedDefinition<S extends Schema, Calls, Asks, Recurring = Record<string, () => void>>
-  extends Omit<Edition, "upgrade">, RunPolicy {
+export interface KeyedDefinition<
+  S extends Schema,
+  Calls,
+  Asks,
+  Recurring = Record<string, () => void>,
+  Migrated extends PropertyKey = never,
+> extends Omit<Edition, "upgrade">, RunPolicy {
   /** The collections, each declared with `collection`. They start empty. */
   readonly collections: S;
   /**
@@ -193,7 +201,7 @@ export interface KeyedDefinition<S extends Schema, Calls, Asks, Recurring = Reco
    * is empty, the machine needs no `previous`, and a new `version` only when its items or indexes change their shape.
    */
   readonly migrations?: Readonly<
-    Record<number, MigrationStep<keyof NoInfer<S>> | readonly MigrationStep<keyof NoInfer<S>>[]>
+    Record<number, MigrationStep<Migrated> | readonly MigrationStep<Migrated>[]>
   >;
   /** The functions that change the collections. One that throws changes nothing. */
   readonly commands: Calls;

@@ -56,9 +56,17 @@ export class Indexes {
       throw new Error(`the keys of the index ${index.fullName} are lists: scan it with [${JSON.stringify(bound)}]`);
     }
     this.checkFunctions(layout);
-    return scanRange(keys, `${this.#prefix}${index.name}/`, range).map(([key, id]) => {
+    const base = `${this.#prefix}${index.name}/`;
+    const prefixLength = base.length + encodeKey(range?.prefix ?? [], true).length;
+    return scanRange(keys, base, range).map(([key, id]) => {
       const text = items.read(id);
       if (text === null || this.#prefix + entryOf(index, id, text) !== key) this.#refuse(index, id);
+      // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
+      if (key.length - suffixOf(decodeKey(id)).length < prefixLength) {
+        throw new Error(
+          `the prefix is longer than a key of the index ${index.fullName}: give all keys the same length`,
+        );
+      }
       return [decodeKey(id), fromJson(text)];
     });
   }
@@ -133,6 +141,10 @@ function entryOf({ name, fullName, keyOf }: DeclaredIndex, id: string, text: str
         `not ${JSON.stringify(parts)}`,
     );
   }
-  // The length tells apart two items whose lists differ only in where the index key ends.
-  return `${name}/${encodeKey(parts.concat(key))}${Array.isArray(key) ? `!${key.length}` : ""}`;
+  return `${name}/${encodeKey(parts, true)}${suffixOf(key)}`;
+}
+
+/** The length tells apart two items whose lists differ only in where the index key ends. */
+function suffixOf(key: Key): string {
+  return Array.isArray(key) ? `${encodeKey(key)}!${key.length}` : encodeKey([key]);
 }

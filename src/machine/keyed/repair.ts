@@ -26,6 +26,9 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   const layout = catalog.layoutIn(keys);
   const items = new ConvertingItems(keys, name, build, layout.steps);
   if (text === null) return new Indexes(items).write(id, null);
+  if (items.stored(id) === null && layout.steps.some(({ kind, target }) => kind !== "index" && target === name)) {
+    throw new Error(`${quote(key)} does not exist, so its version is unknown: add it once the migration has finished`);
+  }
   const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
   if (hindranceOf(build, version, layout) !== null) {
     // This build's index functions do not fit the item yet.
@@ -34,8 +37,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
     return keys.set(key, text);
   }
   try {
-    if (items.stored(id) === null) items.write(id, text);
-    else keys.set(key, text);
+    keys.set(key, text);
     new Indexes(items, collections.get(name)).refresh(id, items.converted(id, text));
   } catch (error) {
     throw new Error(`the value cannot be converted or indexed, so give it the stored shape: ${describeThrown(error)}`);

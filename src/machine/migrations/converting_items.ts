@@ -4,6 +4,7 @@
 import { fromJson } from "../../node/state/json.ts";
 import type { PendingStep } from "../../node/state/keyed/layout.ts";
 import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
+import { keyError } from "../../node/state/limits.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
 import { isBefore } from "../../node/state/store/key_order.ts";
 import { synchronous } from "../handlers.ts";
@@ -39,6 +40,9 @@ export class ConvertingItems extends Items {
 
   override write(id: string, text: string | null): void {
     const isAhead = this.#steps.some((step) => covers(step, id));
+    if (isAhead && text !== null && keyError(this.keyOf(id)) === null && keyError(this.#markerKey(id)) !== null) {
+      this.keys.defer("a key of nearly the maximum length must wait for the migration: try again later");
+    }
     super.write(id, text);
     if (isAhead) this.keys.set(this.#markerKey(id), text === null ? null : String(this.build.version));
   }
@@ -80,7 +84,7 @@ export class ConvertingItems extends Items {
   }
 
   #markerOf(id: string): number {
-    return Number(this.keys.get(this.#markerKey(id)));
+    return Number(this.keys.peek(this.#markerKey(id)));
   }
 }
 

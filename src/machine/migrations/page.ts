@@ -18,7 +18,7 @@ import { scanRange } from "../keyed/range.ts";
 import { timerCall, timersOf } from "../keyed/timers.ts";
 import type { DeclaredBuild } from "./build.ts";
 import { ConvertingItems, covers } from "./converting_items.ts";
-import { collectionOf, switched, withUnfilled } from "./plan.ts";
+import { collectionOf, switched, withSource, withUnfilled } from "./plan.ts";
 
 type Visitor = (id: string, text: string, isFirst: boolean) => void;
 
@@ -52,7 +52,7 @@ export class Page {
     }
     for (let step = this.#layout.steps[0]; step !== undefined; step = this.#layout.steps[0]) {
       try {
-        this.#record(step, this.#advance(step));
+        this.#record(step, this.#advance(step.kind === "index" ? withSource(step, this.catalog) : step));
       } catch (error) {
         const where = this.#key === null ? `migration ${step.version}` : `the migration of ${this.#key}`;
         throw new Error(`${where} has failed: ${describeThrown(error)}`, { cause: error });

@@ -3,6 +3,11 @@
 // rewritten.
 import { closesMachine, type Layout, type PendingStep } from "../../node/state/keyed/layout.ts";
 import type { Build } from "../../node/state/keyed/program.ts";
+import { fnv1a } from "../../node/state/hash.ts";
+import type { Catalog } from "../keyed/catalog.ts";
+
+/** What Deno and Node.js print differently in a function. */
+const COMMENTS_AND_PUNCTUATION = /\/\*[^]*?\*\/|\/\/.*|[\s;,'"{}()]/g;
 
 export function collectionOf(index: string): string {
   return index.slice(0, index.indexOf("."));
@@ -12,8 +17,11 @@ export function collectionOf(index: string): string {
 export function switched(layout: Layout, from: number, { version, indexes, steps: declared }: Build): Layout {
   const added = declared.filter((step) => step.version > from)
     .map(({ id, version, kind, target }) => ({ id, version, kind, target }));
+  // A version without any visible change can only be meant for a change in a function that an index calls.
+  const rebuilds = added.length === 0 &&
+    Object.keys({ ...indexes, ...layout.indexes }).every((name) => indexes[name] === layout.indexes[name]);
   const unfilled = Object.keys(indexes).filter((name) =>
-    layout.indexes[name] !== indexes[name] || layout.unfilled.includes(name) ||
+    rebuilds || layout.indexes[name] !== indexes[name] || layout.unfilled.includes(name) ||
     added.some(({ kind, target }) => kind === "each" && target === collectionOf(name))
   );
   // All indexes are checked, because the text of a function does not show a change in the functions that it calls.
@@ -25,6 +33,17 @@ export function switched(layout: Layout, from: number, { version, indexes, steps
 export function withUnfilled(layout: Layout, version: number, collection: string): Layout {
   const names = Object.keys(layout.indexes).filter((name) => collectionOf(name) === collection);
   return withIndexSteps({ ...layout, unfilled: [...new Set([...layout.unfilled, ...names])] }, version, []);
+}
+
+/** Starts an index step again if other functions have begun it, as when a failure has been fixed. */
+export function withSource(step: PendingStep, { build, collections }: Catalog): PendingStep {
+  const { id, version, kind, target } = step;
+  const functions = [
+    ...(collections.get(target) ?? []).map(({ keyOf }) => keyOf),
+    ...build!.steps.filter((other) => other.kind === "each" && other.target === target).map(({ run }) => run),
+  ];
+  const source = fnv1a(functions.join("\n").replace(COMMENTS_AND_PUNCTUATION, ""));
+  return source === step.source ? step : { id, version, kind, target, source };
 }
 
 /** Starts the index steps afresh. Those that calls are waiting for go first. */

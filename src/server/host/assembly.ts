@@ -1,4 +1,5 @@
 // Builds a server's parts from its configuration.
+import { OUTPUTS_REFUSAL } from "../../node/replica/versions/machine_versions.ts";
 import process from "node:process";
 import { blameNameClash } from "../../node/replica/compat/name_clashes.ts";
 import type { PeerMessage } from "../../node/protocol/messages.ts";
@@ -160,6 +161,8 @@ async function build(options: ServerOptions, resources: Resources): Promise<Serv
     throw blameNameClash(node, error);
   }
   if (state !== null) node.restore(state);
+  const unusable = state && node.machines[OUTPUTS_REFUSAL]?.(state.acceptor.acceptedValue);
+  if (unusable) throw new ConfigurationError(`Node ${name} cannot use ${path}: ${unusable.text}.`);
   // Saving at startup verifies that the disk is writable and makes a new node's storage ID durable.
   saver.watchReserve(warn);
   await saver.saveAtStartup();

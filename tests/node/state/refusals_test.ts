@@ -4,7 +4,8 @@ import { truncatedResult } from "../../../src/node/state/results.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/node/state/rules.ts";
 import { assertEquals } from "../../assert.ts";
 
-type Kind = keyof typeof REFUSALS;
+/** `unavailable` has no wording of its own. */
+type Kind = Exclude<keyof typeof REFUSALS, "unavailable">;
 type StepKind = keyof typeof STEP_FAILURES;
 
 /** The details of each refusal, with `x` for every key or value, and the released wording if that is "x". */

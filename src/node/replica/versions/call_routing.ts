@@ -80,6 +80,7 @@ export class CallRouting {
     const { options, state: { runner } } = this.node;
     const { build, file, runtime = DENO } = this.heartbeats.of(peer) ?? {};
     return build !== undefined && build.version === runner.program?.build?.version &&
+      build.indexes === indexesHash(runner.program.build) &&
       runtime === (options.runtime ?? DENO) && file?.source !== this.#file?.source;
   }
 

@@ -12,6 +12,9 @@ import type { Context } from "../context.ts";
 import { MachineCode } from "./machine_code.ts";
 import { ALIKE_VERSION, entryIn, UpgradeSchedule } from "./upgrade.ts";
 
+/** @internal */
+export const OUTPUTS_REFUSAL: unique symbol = Symbol("outputs refusal");
+
 /**
  * Upgrades the state machine once every member supports the next version. Messages for another state machine or an
  * unsupported version are dropped, so that no entry is applied incorrectly.
@@ -93,8 +96,8 @@ export class MachineVersions {
     if (version === ALIKE_VERSION && message.type !== "snapshot") {
       mismatch ??= hello && this.#valuesRefusal(from, hello.customValues);
     }
-    if (message.type === "accept" && message.instanceNumber === this.node.instanceNumber) {
-      mismatch ??= this.#outputsRefusal(message.value);
+    if ("proposalId" in message && message.instanceNumber === this.node.instanceNumber) {
+      mismatch ??= this[OUTPUTS_REFUSAL](entryIn(message));
     }
     if (mismatch !== null) this.#mismatch = mismatch;
     return mismatch === null && this.code.compare(from, this.#current) !== "names";
@@ -135,7 +138,8 @@ export class MachineVersions {
   /**
    * The code of a machine with `migrations` may differ from the proposer's, so only outputs keep the replicas equal.
    */
-  #outputsRefusal({ updates, outputs }: Entry): Diagnostic | null {
+  [OUTPUTS_REFUSAL](entry: Entry | null): Diagnostic | null {
+    const { updates, outputs } = entry ?? {};
     const { runner, store } = this.node.state;
     if (runner.program?.build === undefined || store === null || outputs || !updates?.some(isCommand)) return null;
     const text = "the cluster runs commands on every node, and this node's file has migrations";

@@ -1,5 +1,5 @@
 import type { Entry, Output, Update, Write } from "../entry.ts";
-import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, maxLeaseBytesOf } from "../limits.ts";
+import { COMMAND_RESERVE_BYTES, MAX_CALL_WEIGHT, MAX_KEYS, maxLeaseBytesOf } from "../limits.ts";
 import { INTERRUPTED_STEP } from "../step_status.ts";
 import {
   causeOfCode,
@@ -27,6 +27,12 @@ import { hasEnded, UPKEEP_TIMER } from "./timer_rows.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
+/**
+ * The share of the store that a migration may fill, so that commands and other writes go on while it waits for room.
+ */
+const MAX_PAGE_SHARE = 0.95;
+/** A page may always grow the store by this much, so that a full store can record a version and a cursor. */
+const LAYOUT_BYTES = 2000;
 
 /**
  * Runs the store beside a keyed machine. It turns each command into a transaction, and keeps other writes from the
@@ -36,7 +42,7 @@ export class CommandWriter extends DirectWriter {
   /** What the current entry says about the members' disks and memory. */
   shortage: Entry["shortage"];
   readonly dataVersion: () => DataVersion;
-  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" = "client";
+  #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
   #resultGrowth = 0;
   /**
    * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
@@ -78,7 +84,7 @@ export class CommandWriter extends DirectWriter {
     if (!this.#isOpen(header, given !== undefined)) return refused(REFUSALS.restoring());
     const { timer } = update;
     if (timer !== undefined && hasEnded(this.store.rows, timer)) return { applied: false };
-    if (timer === UPKEEP_TIMER && !isMigration(update)) this.#origin = "upkeep";
+    if (timer === UPKEEP_TIMER) this.#origin = isMigration(update) ? "page" : "upkeep";
     const { writes = [], result, refusal, code } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     const outcome = refusal === undefined
@@ -202,16 +208,24 @@ export class CommandWriter extends DirectWriter {
    */
   reserveBytes(before: StoreSize): number {
     if (this.#origin === "upgrade" || this.#origin === "upkeep") return Infinity;
+    if (this.#origin === "page") return COMMAND_RESERVE_BYTES + LAYOUT_BYTES;
     return this.#origin === "command" && this.store.rows.size <= before.keys ? COMMAND_RESERVE_BYTES : 0;
   }
 
   objection(before: StoreSize): Refusal | null {
-    if (this.#origin !== "command") return null;
+    if (this.#origin !== "command" && this.#origin !== "page") return null;
     const { shortage, store: { rows, leases } } = this;
     const rowGrowth = rows.bytes - before.rowBytes;
     const resultGrowth = this.#resultGrowth;
     if (shortage && rowGrowth > 0 && (rows.size > before.keys || rows.bytes > shortage.maxBytes)) {
       return { code: "shortage", text: shortage.result };
+    }
+    if (this.#origin === "page" && rowGrowth > LAYOUT_BYTES) {
+      const maxBytes = Math.floor(MAX_PAGE_SHARE * (this.limits.quota ?? Infinity));
+      if (this.store.bytes > maxBytes) return REFUSALS.valuesFull(this.store.bytes, maxBytes);
+      if (rows.size > Math.max(MAX_PAGE_SHARE * MAX_KEYS, before.keys)) {
+        return REFUSALS.tooManyKeys(rows.size, MAX_PAGE_SHARE * MAX_KEYS);
+      }
     }
     const isFull = leases.bytes > MAX_RESULT_SHARE * maxLeaseBytesOf(this.limits.quota) ||
       (shortage && rowGrowth + resultGrowth > 0 && leases.bytes > shortage.maxLeaseBytes);

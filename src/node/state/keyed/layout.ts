@@ -13,6 +13,8 @@ export interface PendingStep extends PlannedStep {
   readonly last?: string;
   /** How many keys it has handled. */
   readonly done?: number;
+  /** For `index`: a hash of the functions that have computed the entries so far. */
+  readonly source?: number;
 }
 
 export interface Layout {

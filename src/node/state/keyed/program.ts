@@ -33,6 +33,8 @@ export interface Keys {
   scan(start: string, within: (key: string) => boolean, limit: number): readonly Item[];
   /** Like `scan`, for the items before `end`, last first. Nodes before 0.7 lack this and the following methods. */
   scanBefore(end: string, within: (key: string) => boolean, limit: number): readonly Item[];
+  /** Like `get`, but does not count towards the limit of the call, which a migration must not lower. */
+  peek(key: string): string | null;
   /** Returns whether a migration must leave the rest of its work to another call. */
   isPageFull(): boolean;
   /** Ends the call as `unavailable`. A timer then waits, and does not fail. */

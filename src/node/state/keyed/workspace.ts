@@ -52,9 +52,13 @@ export class Workspace implements Keys {
     return [...this.#written].filter(([key, value]) => value !== null || this.rows.get(key) !== undefined);
   }
 
-  get(key: string): string | null {
+  peek(key: string): string | null {
     const written = this.#written.get(key);
-    const value = written === undefined ? this.rows.get(key)?.[1] ?? null : written;
+    return written === undefined ? this.rows.get(key)?.[1] ?? null : written;
+  }
+
+  get(key: string): string | null {
+    const value = this.peek(key);
     this.#count(key, value);
     return value;
   }

@@ -72,7 +72,7 @@ export class Access {
    */
   #reads: readonly Target[] = NO_TARGETS;
   #isWriting = false;
-#endTurn: Release | undefined;
+  #endTurn: Release | undefined;
   /**
    * The first refusal of this request. All later checks throw it too, so that nothing is written after the client was
    * refused.
@@ -103,10 +103,10 @@ export class Access {
     return this.authenticate().name ?? OTHERS;
   }
 
-/** The options for `client.propose`. A command that awaits a deploy gives up its turn, or it would block keys. */
-get proposeOptions(): object {
-return { ...onBehalfOf(this.chargedToken), [ON_PAUSE]: this.#endTurn };
-}
+  /** The options for `client.propose`. A command that awaits a deploy gives up its turn, or it would block keys. */
+  get proposeOptions(): object {
+    return { ...onBehalfOf(this.chargedToken), [ON_PAUSE]: this.#endTurn };
+  }
 
   /** The token to which the nodes should charge the time of a command or query, if they can. */
   get chargedToken(): string | undefined {
@@ -221,7 +221,7 @@ return { ...onBehalfOf(this.chargedToken), [ON_PAUSE]: this.#endTurn };
       // Token limits cannot be checked for a command, because its writes are unknown until it runs.
       if (!isCall) release = this.#gate.rules.limits?.admit(this.authenticate(), checked);
       this.#isWriting = true;
-this.#endTurn = endTurn;
+      this.#endTurn = endTurn;
       written = await send(this.#gate.store, checked);
     } catch (error) {
       if (error instanceof NotSent) this.#log("not_chosen", steps.map(describe));
