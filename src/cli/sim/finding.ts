@@ -102,6 +102,7 @@ export async function labCommand(
   { bug, master, nodeFile, faults }: SimJob,
 ): Promise<string | null> {
   if (shrunk === null || nodeFile !== null || faults.includes("versions")) return null;
+  if (shrunk.schedule.events.some(({ act }) => act.kind === "deploy")) return null;
   const run = runOf(shrunk.schedule, { rule: bug, master, seed });
   return asTyped(`paxos lab --run ${await encodeRun(run, run.last.index)}`);
 }

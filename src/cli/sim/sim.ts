@@ -232,8 +232,9 @@ async function runStorms(job: SimJob, subject: Subject, { seeds, shard, failed }
       examined = inBlock === block ? examined + 1 : 1;
       block = inBlock;
       if (examined <= SHRINKS_PER_BLOCK) {
-        // No more seeds are needed, and busy workers would slow shrinking down.
-        if (job.bug === null) await outcomes.return();
+        // No more seeds are needed, and busy workers would slow shrinking down. A deploy takes too many events for the
+        // search for a short run.
+        if (job.bug === null || subject.earlierBuilds) await outcomes.return();
         const next = await shrinkFailure(outcome, subject, bug, goesOn);
         if (summary.finding === null || lengthOf(next) < lengthOf(summary.finding)) summary.finding = next;
         if (job.bug === null || lengthOf(summary.finding) <= SHORT_RUN_EVENTS) break;

@@ -3,6 +3,7 @@ import type { NodeState } from "../../node/replica/node_state.ts";
 import { formatProposalId, sameProposalId } from "../../paxos/instance/proposal_id.ts";
 import { decodeDatagram } from "../../node/wire/datagram.ts";
 import type { ClientOperation } from "../checkers/history.ts";
+import { withoutBookkeeping } from "../storms/machine_view.ts";
 import { wholeStateOf } from "../world/logging.ts";
 import type { Host } from "../world/host.ts";
 import type { Act } from "../shrink/schedule.ts";
@@ -114,7 +115,7 @@ export function describeChange(name: string, before: NodeState, after: NodeState
   const { instanceNumber, snapshot, acceptor: { promisedId, acceptedId, acceptedValue } } = after;
   if (instanceNumber !== before.instanceNumber) {
     const verb = instanceNumber > before.instanceNumber ? "moves" : "goes back";
-    changes.push(`${name} ${verb} to @${instanceNumber}, ${describeMachine(snapshot.machine)}`);
+    changes.push(`${name} ${verb} to @${instanceNumber}, ${describeMachine(withoutBookkeeping(snapshot.machine))}`);
   }
   const [then, now] = [before, after].map((state) => state.snapshot.members.members.map(({ name }) => name).join(", "));
   if (then !== now) changes.push(`members ${now}`);

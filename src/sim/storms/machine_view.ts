@@ -39,7 +39,14 @@ function isReadable(rows: readonly Row[], build: Build): boolean {
   return version === null || (layout.unfilled.length === 0 && hindranceOf(build, version, layout) === null);
 }
 
+/** Leaves the saved state of a machine that is not keyed as it is. */
+export function withoutBookkeeping<State>(saved: State): State {
+  const isHidden = (row: unknown): boolean =>
+    Array.isArray(row) && typeof row[0] === "string" && BOOKKEEPING.test(row[0]);
+  return Array.isArray(saved) ? saved.filter((row) => !isHidden(row)) as State : saved;
+}
+
 export function describeItems(rows: readonly Row[]): string {
-  const items = rows.filter(([key]) => !BOOKKEEPING.test(key));
+  const items = withoutBookkeeping(rows);
   return items.map(([key, value]) => `${key.replace(MACHINE_PREFIX, "")} = ${value}`).join(", ") || "no items";
 }
