@@ -301,7 +301,7 @@ export class PaxosClient extends ComposedCalls {
       };
       const call = { timeoutMs, ...(node !== undefined && { node }) };
       return this.#read(request, call, judgeValue, typeof first === "string" ? KEY_HINT : "");
-    });
+    }, options);
   }
 
   async #read<T>(

@@ -1,7 +1,9 @@
 // Lets a node's HTTP service say for which token it calls. The option is a symbol, because it is not part of the API.
 const TOKEN: unique symbol = Symbol("token");
-/** The option with a function to call when a command starts to wait for the state machine. */
+/** The option with a function to call when a call starts to wait for the state machine. */
 export const ON_PAUSE: unique symbol = Symbol("on pause");
+/** The option with a function to call after each such pause. If it throws, the call rejects and has had no effect. */
+export const BEFORE_RETRY: unique symbol = Symbol("before retry");
 
 /** Returns the options of a call for this token. */
 export function onBehalfOf(token: string | undefined): object {

@@ -15,7 +15,7 @@ import { askWithFailover, type BestResponse, type Verdict } from "../transport/f
 import { LongTask } from "../transport/long_task.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions, UrlOptions } from "../api/options.ts";
-import { ON_PAUSE } from "../api/on_behalf.ts";
+import { BEFORE_RETRY, ON_PAUSE } from "../api/on_behalf.ts";
 import type { OutcomeCode } from "../api/outcomes.ts";
 import { isLongPoll } from "../transport/retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
@@ -190,7 +190,7 @@ export class Router {
   async rideOut<T extends Readonly<{ outcome: string; code?: OutcomeCode; node?: string | null }>>(
     timeoutMs: number,
     attempt: (timeoutMs: number) => Promise<T>,
-    options: object & { readonly [ON_PAUSE]?: () => void } = {},
+    options: object & { readonly [ON_PAUSE]?: () => void; readonly [BEFORE_RETRY]?: () => void } = {},
   ): Promise<T> {
     const untilMs = performance.now() + timeoutMs;
     let outcome = await attempt(timeoutMs);
@@ -202,6 +202,7 @@ export class Router {
       await pause(Math.min(pauseMs * (1 + Math.random()) / 2, spareMs));
       this.#pausedCalls--;
       if (this.exchange.closed || performance.now() >= untilMs) break;
+      options[BEFORE_RETRY]?.();
       const next = await attempt(untilMs - performance.now());
       // The retries themselves can fill the client's queue, and that must not hide their reason.
       if (next.outcome !== "not_chosen" || next.node !== null) outcome = next;

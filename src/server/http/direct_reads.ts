@@ -1,4 +1,4 @@
-import { onBehalfOf } from "../../client/api/on_behalf.ts";
+import { tokenIn } from "../../client/api/on_behalf.ts";
 import { judgeValue, nodeTimeoutMs } from "../../client/transport/answers.ts";
 import type { GetOutcome, KvListing, KvReadOutcome, PaxosClient } from "../../client/client.ts";
 import { InFlightMap } from "../../node/state/in_flight_map.ts";
@@ -48,9 +48,9 @@ export class DirectReads {
   }
 
   /** Like `client.get`. */
-  text(key: string, local: boolean, token?: string): Promise<GetOutcome> {
-    const askClient = () => this.client.get({ key, ...this.#callOptions(local), ...onBehalfOf(token) });
-    return this.#read({ operation: "get", key, local, ...(token !== undefined && { token }) }, textOf, askClient);
+  text(key: string, local: boolean, options: object = {}): Promise<GetOutcome> {
+    const askClient = () => this.client.get({ key, ...this.#callOptions(local), ...options });
+    return this.#read({ operation: "get", key, local, ...tokenIn(options) }, textOf, askClient);
   }
 
   /** Like `client.kv.get`. */

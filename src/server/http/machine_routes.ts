@@ -19,7 +19,7 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   const value = encodeCall(name, await bodyOf(request), "the body");
   const outcome = await access.propose(
     { value },
-    ({ client }) => client.propose(value, access.proposeOptions),
+    ({ client }) => client.propose(value, access.callOptions),
   );
   if (outcome.outcome !== "chosen") return writeResponse(options, outcome);
   const { instanceNumber, node, revision, result } = outcome;
@@ -35,7 +35,7 @@ export const queryRoute: Route = async (access, _, { pathname, searchParams: que
   const { reads } = access.get(key);
   const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
-  const found = await reads.text(key, query.has("local"), access.chargedToken);
+  const found = await reads.text(key, query.has("local"), access.callOptions);
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
   return found.outcome === "refused" && found.cause === "refused" ? json(409, found) : readFailureResponse(found);
 };

@@ -26,7 +26,7 @@ export function writeKey(
   if (store === null) {
     return access.propose(
       { key, value },
-      ({ client }) => client.propose(value, { key, timeoutMs, ...condition, ...access.proposeOptions }),
+      ({ client }) => client.propose(value, { key, timeoutMs, ...condition, ...access.callOptions }),
     );
   }
   const { ttlMs, ...fields } = { ...store, ...(ifRevision !== undefined && { ifRevision }) };

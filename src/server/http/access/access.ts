@@ -1,4 +1,4 @@
-import { ON_PAUSE, onBehalfOf } from "../../../client/api/on_behalf.ts";
+import { onBehalfOf } from "../../../client/api/on_behalf.ts";
 import type { Token } from "../../../system/security/token.ts";
 import { isCommand, isQuery } from "../../../node/state/keyed/program.ts";
 import type { Command } from "../../../node/state/state_machine.ts";
@@ -16,6 +16,7 @@ import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
 import { keysOfCalls, takesCalls } from "./calls.ts";
 import { type Gate, unauthorized } from "./gate.ts";
 import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
+import { pauseOptions } from "./paused_calls.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
 
 export type Route = (access: Access, request: HttpRequest, url: RequestTarget) => HttpResponse | Promise<HttpResponse>;
@@ -71,7 +72,8 @@ export class Access {
    * The keys and prefixes that this request has been allowed to read. They are checked again when the tokens change.
    */
   #reads: readonly Target[] = NO_TARGETS;
-  #isWriting = false;
+  /** The steps of the write that has been sent. */
+  #sent: readonly Step[] | null = null;
   #endTurn: Release | undefined;
   /**
    * The first refusal of this request. All later checks throw it too, so that nothing is written after the client was
@@ -103,9 +105,10 @@ export class Access {
     return this.authenticate().name ?? OTHERS;
   }
 
-  /** The options for `client.propose`. A command that awaits a deploy gives up its turn, or it would block keys. */
-  get proposeOptions(): object {
-    return { ...onBehalfOf(this.chargedToken), [ON_PAUSE]: this.#endTurn };
+  /** The options for a command or query, which the client repeats while it awaits a deploy. */
+  get callOptions(): object {
+    const pauses = pauseOptions(() => this.#requireAgain(), this.#caller.requester, this.#endTurn);
+    return { ...onBehalfOf(this.chargedToken), ...pauses };
   }
 
   /** The token to which the nodes should charge the time of a command or query, if they can. */
@@ -220,7 +223,7 @@ export class Access {
       if (signal?.aborted) throw new NotSent("the client disconnected", 503);
       // Token limits cannot be checked for a command, because its writes are unknown until it runs.
       if (!isCall) release = this.#gate.rules.limits?.admit(this.authenticate(), checked);
-      this.#isWriting = true;
+      this.#sent = steps;
       this.#endTurn = endTurn;
       written = await send(this.#gate.store, checked);
     } catch (error) {
@@ -243,9 +246,7 @@ export class Access {
     const review = (): void => {
       try {
         // Do not end a request whose write has been sent: a refusal would tell the client that the write had no effect.
-        if (this.#isWriting) return;
-        this.authenticate();
-        for (const target of this.#reads) this.#require("read", target);
+        if (this.#sent === null) this.#requireAgain();
       } catch (error) {
         // Looking up a token can reload the file, and so run this review within itself.
         if (reviews.delete(id)) end(error as RequestError);
@@ -275,6 +276,12 @@ export class Access {
       : describeRights(this.authenticate());
     const advice = key === "" && !this.#isOpaque ? `, so name such a ${prefix ? "prefix" : "key"}` : "";
     this.forbid(`${right} ${describeTarget(target)}`, why + advice, { op: right, ...target });
+  }
+
+  #requireAgain(): void {
+    this.authenticate();
+    for (const target of this.#reads) this.#require("read", target);
+    if (this.#sent !== null) this.#requireKeys(this.#sent);
   }
 
   #requireKeys(steps: readonly Step[]): void {
