@@ -16,8 +16,8 @@ export interface LoadMessage {
 const IMPORTS_THAT_WORK = "The executable can import only relative files, node: modules and @paxos/paxos with its " +
   "entry points. To use a package, bundle your file with `deno bundle`, and use the bundle instead.";
 
-const HOW_TO_INSTALL = "Install the package in the file's project, or add it to the imports of its deno.json. " +
-  "A relative path must start with ./ and end with .ts.";
+const HOW_TO_INSTALL = "A package needs an import statement, not import(), and must be installed in the file's " +
+  "project or listed in the imports of its deno.json. A relative path must start with ./ and end with .ts.";
 
 /** A string in the format of Rust's `Debug`, which the executable uses for syntax errors. */
 const RUST_STRING = String.raw`"((?:[^"\\]|\\.)*)"`;
@@ -65,10 +65,12 @@ function explain(text: string, isExecutable: boolean): Omit<LoadMessage, "place"
     const isCulprit = (line: string, file: string) => relativeImports(line, file).includes(missing);
     return { reason: `cannot import ${missing}: no such file. An import needs the file's extension.`, isCulprit };
   }
-  const [, variable] = /^Requires env access to "([^"]*)"/.exec(text) ?? [];
-  if (variable !== undefined && isExecutable) {
-    const reason = `the executable cannot read the environment variable ${variable}. ` +
-      "Import the setting from a relative TypeScript or JSON file instead.";
+  const [denial, variable = ""] = /^Requires env access(?: to "([^"]*)")?/.exec(text) ?? [];
+  if (denial !== undefined) {
+    const [program, main] = isExecutable ? ["the executable", "CHECKOUT/main.ts"] : ["paxos", quoted(Deno.mainModule)];
+    const reason = `${program} cannot read the environment${variable && ` variable ${variable}`}. ` +
+      "Import the setting from a relative TypeScript or JSON file instead. " +
+      `If a package reads it, start paxos with all permissions: deno run -A --unstable-net ${main}`;
     return { reason, isCulprit: (line) => /\benv\b/.test(line) && line.includes(variable) };
   }
   if (/\bJSON\b/.test(text)) return { reason: text, isCulprit: importsInvalidJson };

@@ -80,6 +80,13 @@ Deno.test("the executable says what works instead of a package or an environment
   assert(/variable LIMIT\. Import .* JSON file/.test(readLoadMessage(RECORDED.env, true).reason));
 });
 
+systemTest("an installed paxos says what works instead of import() or a package's environment variable", () => {
+  assert(readLoadMessage(RECORDED.bare, false).reason.includes("an import statement, not import()"));
+  for (const message of [RECORDED.env, "Requires env access, run again with the --allow-env flag"]) {
+    assert(/^paxos cannot read .* If a package .* deno run -A/.test(readLoadMessage(message, false).reason), message);
+  }
+});
+
 systemTest("an import that the executable lacks is traced to its line, also in an imported file", async () => {
   const parts = '// Not from "tiny".\nimport "@std/assert";\nimport n from "npm:is-number@7";\nimport t from "tiny";\n';
   await withFiles({ "m.ts": 'import "./parts.ts";\n', "parts.ts": parts }, (dir) => {
