@@ -88,7 +88,7 @@ Deno.test("code that does not fit the data is refused, and changes nothing", () 
     const shop = variant(changes);
     shop.restore(saved);
     assertThrows(() => shop.do("put", [9, "ann", 1]), Error, text);
-    assertThrows(() => shop.ask("of", "1"), Error, text);
+    assertEquals(assertThrows(() => shop.ask("of", "1"), Error, text).message.match(/orders\/.*/), null);
     assertEquals(shop.save(), saved);
   }
   const minified = variant({ collections: { orders: orders.index("byEmail", (o) => [o.email]) } });

@@ -60,7 +60,7 @@ export class Indexes {
     const prefixLength = base.length + encodeKey(range?.prefix ?? [], true).length;
     return scanRange(keys, base, range).map(([key, id]) => {
       const text = items.read(id);
-      if (text === null || this.#prefix + entryOf(index, id, text) !== key) this.#refuse(index, id);
+      if (text === null || this.#prefix + entryOf(index, id, text) !== key) this.#refuse(index);
       // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
       if (key.length - suffixOf(decodeKey(id)).length < prefixLength) {
         throw new Error(
@@ -85,17 +85,17 @@ export class Indexes {
         if (row === undefined) break;
         const id = row[0].slice(items.prefix.length);
         const entry = this.#recordOf(id).find((entry) => entry.startsWith(`${index.name}/`));
-        if (entry !== entryOf(index, id, items.current(id, row[1]))) this.#refuse(index, id);
+        if (entry !== entryOf(index, id, items.current(id, row[1]))) this.#refuse(index);
         after = decodeKey(id);
       }
       if (after !== undefined) index.matches = stored;
     }
   }
 
-  #refuse({ fullName }: DeclaredIndex, id: string): never {
+  /** Names no item, because the caller may have no right to read it. */
+  #refuse({ fullName }: DeclaredIndex): never {
     return this.items.keys.defer(
-      `the function of the index ${fullName} has changed: undo that, or deploy a new version, which rebuilds the ` +
-        `index. It differs at ${this.items.keyOf(id)}`,
+      `the function of the index ${fullName} has changed: undo that, or deploy a new version, which rebuilds the index`,
     );
   }
 

@@ -5,7 +5,6 @@ import { fromJson } from "../../node/state/json.ts";
 import type { PendingStep } from "../../node/state/keyed/layout.ts";
 import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { keyError } from "../../node/state/limits.ts";
-import { describeThrown } from "../../node/state/machine_errors.ts";
 import { isBefore } from "../../node/state/store/key_order.ts";
 import { synchronous } from "../handlers.ts";
 import { Items } from "../keyed/items.ts";
@@ -28,8 +27,9 @@ export class ConvertingItems extends Items {
     const steps = this.#stepsFor(id);
     try {
       return this.#convert(steps, id, text);
-    } catch (error) {
-      return this.keys.defer(`${this.keyOf(id)} cannot be migrated, see paxos status: ${describeThrown(error)}`);
+    } catch {
+      // The caller may have no right to read the item, so it gets neither the key nor the error.
+      return this.keys.defer(`an item of ${this.name} cannot be migrated: see paxos status`);
     }
   }
 
