@@ -160,6 +160,17 @@ for (const [mode, options] of Object.entries(MODES)) {
   });
 }
 
+Deno.test("the pause before the lease moves for a failed switch doubles", () => {
+  const cluster = new Deployment(First, { nodeClass: MasterNode });
+  cluster.deploy(Failing, ...cluster.order.slice(0, 2));
+  const minutes = [1, 2, 3, 4, 5, 6, 7, 8].filter(() => {
+    const { handovers } = cluster;
+    cluster.run(60_000);
+    return cluster.handovers > handovers;
+  });
+  assertEquals(minutes, [2, 4, 8]);
+});
+
 Deno.test("other source text is a notice, but only on the same runtime", () => {
   const cluster = new Deployment(First);
   const notices = () =>

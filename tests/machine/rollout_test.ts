@@ -49,6 +49,15 @@ Deno.test("a switch that fails changes nothing, and goes on after a repair", () 
   ], []]);
 });
 
+Deno.test("a repair during a conversion is refused for good, so that no client repeats it", () => {
+  const cluster = new MachineCluster(Euros, { latencyMs: 50 });
+  cluster.command("fill", 500);
+  deploy(cluster, Cents, "B", "A");
+  const { cause, text } = cluster.command(".repair", { key: "_machine/orders/#a9", value: null });
+  assertEquals(cause, "refused");
+  assert(/a migration is running.*Read the item again/.test(text!), text!);
+});
+
 const Mail = defineMachine({
   name: "mail",
   timeLimitMs: 1000,
@@ -78,6 +87,7 @@ Deno.test("a halted conversion serves the other items, and a timer that needs th
   assert(cluster.logged("_machine/texts/#a8 has failed").length > 0);
   assertEquals([cluster.command("copy", 8).code, cluster.command("copy", 9).outcome], ["unavailable", "chosen"]);
   assertEquals(cluster.command(".repair", { key: "_machine/texts/#b50", value: '"a"' }).outcome, "not_chosen");
+  assertEquals(cluster.command("copy", 8).text, "an item of texts cannot be migrated: see paxos status");
   cluster.command("later", [1, "copy", 8]);
   assertEquals(cluster.everywhere("text", 108), null);
   deploy(cluster, mail3(each("texts", (text: string) => `${text}!`)), ...NAMES);

@@ -157,6 +157,10 @@ export const REFUSALS = {
     text: "migrations have changed the state machine's version: restore it with paxos 0.7 or later",
   }),
   unavailable: (text: string) => ({ code: "unavailable", text }),
+  untimelyRepair: ({ text, next }: Readonly<{ text: string; next: string }>) => ({
+    code: "invalid",
+    text: `${text}: ${next}. Read the item again afterwards, because its shape may have changed`,
+  }),
   reservedKey: (key: string) => ({ code: "machine", text: `no value can be called ${quote(key)}` }),
   noTransactions: () => ({ code: "invalid", text: "this state machine has no transactions" }),
   noReason: () => ({ code: "machine", text: "the state machine has refused it" }),

@@ -4,7 +4,7 @@ import type { Hello } from "../../protocol/messages.ts";
 import { DATA_VERSION } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
-import { isMigration } from "../../state/keyed/built_ins.ts";
+import { isMigration, parseBuiltIn, REPAIR } from "../../state/keyed/built_ins.ts";
 import { unavailable } from "../../state/keyed/data_version.ts";
 import { isCommand, type Program } from "../../state/keyed/program.ts";
 import { type Refusal, REFUSALS } from "../../state/refusals.ts";
@@ -185,6 +185,8 @@ export class CallRouting {
   /** Returns why this node must not run a command or timer now. */
   refusalOf(update: Update): Refusal | null {
     const hindrance = this.rollout.hindranceTo(update);
-    return hindrance === null ? this.refusalOfName("commands", update.value ?? "") : unavailable(hindrance);
+    if (hindrance === null) return this.refusalOfName("commands", update.value ?? "");
+    // Clients repeat an unavailable call, and a repair would then store the old shape in the new version.
+    return parseBuiltIn(update.value)[0] === REPAIR ? REFUSALS.untimelyRepair(hindrance) : unavailable(hindrance);
   }
 }

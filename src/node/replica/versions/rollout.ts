@@ -17,13 +17,14 @@ const RETRY_MS = 5000;
 const OVERLONG_RETRY_MS = 60_000;
 /** The further pause before a node asks for the lease to retry a switch. Calls stall briefly whenever it moves. */
 const LEASE_RETRY_MS = 60_000;
+const MAX_LEASE_RETRY_MS = 30 * 60_000;
 /** The highest version that a heartbeat can name. */
 const ANY_VERSION = 2 ** 52;
 
 const MIGRATING: Hindrance = {
   kind: "closed",
   text: "a migration is running, and may convert the item at any time",
-  next: "repair it once that has finished or failed, and see paxos status",
+  next: "wait until that has finished or failed, and see paxos status",
 };
 
 export function indexesHash({ indexes }: Pick<Build, "indexes">): number {
@@ -35,6 +36,10 @@ export interface MigrationFailure {
   readonly text: string;
   readonly code: string | undefined;
   readonly retryAtMs: number;
+  /** When the first attempt at this position failed. */
+  readonly sinceMs: number;
+  /** When to ask for the lease again, if this is a switch. */
+  readonly leaseAtMs: number;
   /** The position of the migration. A snapshot or a restore can change it, and the failure is then obsolete. */
   readonly at: object | null;
 }
@@ -80,7 +85,7 @@ export class Rollout {
 
   get #standing(): { hasMistake: boolean; wantsLease: boolean } {
     const wantsLease = this.work === "switch" &&
-      this.node.env.now() >= (this.failure?.retryAtMs ?? -Infinity) + LEASE_RETRY_MS;
+      this.node.env.now() >= (this.failure?.leaseAtMs ?? -Infinity);
     return { hasMistake: this.hindrance?.kind === "mistake", wantsLease };
   }
 
@@ -147,7 +152,10 @@ export class Rollout {
           out.put({ kind: "trouble", text: `version ${build.version} has halted: ${text}` });
         }
         const retryAtMs = env.now() + (code === "overlong" ? OVERLONG_RETRY_MS : RETRY_MS);
-        this.#failure = { text, code, retryAtMs, at: state[DATA_VERSION] };
+        const sinceMs = this.failure?.sinceMs ?? env.now();
+        // Adding the time since the first failure doubles the pause with each attempt.
+        const leaseAtMs = retryAtMs + Math.min(LEASE_RETRY_MS + env.now() - sinceMs, MAX_LEASE_RETRY_MS);
+        this.#failure = { text, code, retryAtMs, sinceMs, leaseAtMs, at: state[DATA_VERSION] };
       }
     }
   }
