@@ -226,6 +226,11 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     fails: [],
     next: "Deploy the newer file.",
   },
+  older_majority: {
+    meaning: "A majority, including this node, has files that are older than the data, as after a late rollback.",
+    fails: NOT_READY,
+    next: "Deploy the newer file, or [restore a backup](../guides/recovery.md#back-up-and-restore) of the old version.",
+  },
   one_way_connection: {
     meaning: "Messages between two nodes arrive in only one direction.",
     fails: ["doctor", "status"],

@@ -116,6 +116,7 @@ const SETUPS: Record<Exclude<FindingCode, `${"out_of" | "token"}_${string}`>, Se
   not_a_member: about("A", NO_VOTE),
   not_running: down({ port: "free", state: "usable" }),
   older_file: refused,
+  older_majority: about("A"),
   one_way_connection: cut("AB"),
   other: having({ troubles: [{ kind: "other", about: "A", text: "what" }] }),
   other_configuration: about("C"),

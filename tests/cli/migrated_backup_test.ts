@@ -2,7 +2,7 @@ import { defineMachine } from "@paxos/paxos/machine";
 import { RESTORES } from "../../src/client/calls/writes.ts";
 import { DATA_VERSION } from "../../src/node/state/chain_state.ts";
 import { assertEquals, assertRejects, assertStringIncludes } from "../assert.ts";
-import { ByPrice } from "../machine/shops.ts";
+import { ByPrice, Euros } from "../machine/shops.ts";
 import { systemTest } from "../permissions.ts";
 import { fileOf, start } from "./backup_cluster.ts";
 import { encodeKey } from "../../src/machine/keyed/key_encoding.ts";
@@ -99,6 +99,30 @@ systemTest("a machine with migrations is restored and repaired in place", async 
     await run(0, [...put, "--repair", "--expect", await read(keyOf(2))]);
     for (const code of [0, 1]) await run(code, ["kv", "del", keyOf(1), "--repair"]);
     assertEquals([await ask("cents"), await ask("of", "ann"), await ask("of", "bob")], [800, [2], []]);
+  });
+
+  await t.step("a restore lets a rollback go on that has stopped at a majority", async () => {
+    const deploy = async (Machine: typeof Euros | typeof ByPrice) => {
+      for (const name of "BC") {
+        await servers.stop(name);
+        await servers.start(name, { createMachine: () => new Machine() });
+      }
+    };
+    const hasStopped = () =>
+      servers.running.get("C")!.node.health.status(null).troubles.some(({ code }) => code === "older_majority");
+    await deploy(Euros);
+    await servers.until("the rollback has stopped", hasStopped);
+    await restore(
+      0,
+      backupOf(1, {
+        ...ORDERS,
+        "_machine/.layout": JSON.stringify({ indexes: { "orders.byEmail": 0 }, unfilled: [], steps: [] }),
+      }),
+      ...REPLACE,
+    );
+    assertEquals([await ask("cents"), await read("_machine/"), hasStopped()], [300, headerOf(1), false]);
+    await deploy(ByPrice);
+    await migrated();
   });
 
   await t.step("a file without migrations gets its own backup back after a switch", async () => {

@@ -70,14 +70,19 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     return cluster;
   };
 
-  Deno.test(`a rollout passes all checks, and doctor fails once no file fits the data, ${mode}`, async () => {
+  Deno.test(`a rollout passes all checks, and a late rollback stops at a majority, ${mode}`, async () => {
     const cluster = shop(3);
     deploy(cluster, Cents, "A");
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file", "version 1; version 2", "not yet on B, C");
     deploy(cluster, Cents, "B");
     await assertSeen(cluster, "ABC ready, nothing fails: older_file", "shop, version 2\n");
-    deploy(cluster, Euros, "A", "B");
-    await assertSeen(cluster, "ABC ready, doctor fails: no_usable_file");
+    cluster.crash("A");
+    cluster.run(20_000);
+    assertEquals(nodeOf(cluster, "C").health.status(null).troubles, []);
+    deploy(cluster, Euros, "A");
+    await assertSeen(cluster, "B ready, status fails: older_majority,older_file");
+    deploy(cluster, Euros, "B");
+    await assertSeen(cluster, " ready, status fails: older_majority,no_usable_file");
   });
 
   Deno.test(`a failing switch keeps the new nodes unready from their start until the rollback, ${mode}`, async () => {

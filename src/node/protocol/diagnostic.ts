@@ -36,6 +36,7 @@ export interface Diagnostic {
     | "migration_halted"
     | "migration_mistake"
     | "newer_copy"
+    | "older_majority"
     | "other_machine"
     | "other_machine_code"
     | "outdated_release"

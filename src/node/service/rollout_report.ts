@@ -68,6 +68,15 @@ function mayHaveMajority(node: ChainView, awaited: readonly string[]): boolean {
     node.state.members.hasQuorum((name) => !lacking.includes(name) || awaited.includes(name));
 }
 
+/** For a node with an older file. Silent peers do not count, so that one straggler stays ready while a peer is down. */
+function hasOlderMajority({ name: self, heartbeats, state }: ChainView): boolean {
+  return state.members.hasQuorum((name) => {
+    if (name === self) return true;
+    const hello = heartbeats.of(name);
+    return hello !== null && (hello.build?.version ?? state.runner.version) < state[DATA_VERSION]!.version;
+  });
+}
+
 /** Returns what keeps a deploy from going on. `awaited` are the peers whose files are not known yet. */
 export function rolloutTroubles(node: ChainView, awaited: readonly string[]): Diagnostic[] {
   const { name, state } = node;
@@ -76,6 +85,10 @@ export function rolloutTroubles(node: ChainView, awaited: readonly string[]): Di
   if (hindrance?.kind === "mistake") {
     const text = `the file of node ${name} has a mistake: ${hindrance.text}`;
     return [diagnostic("migration_mistake", name, text, hindrance.next)];
+  }
+  if (hindrance?.kind === "older" && hasOlderMajority(node)) {
+    const text = `a majority, including node ${name}, has files that are older than the data`;
+    return [diagnostic("older_majority", name, text, "deploy the newer file, or restore a backup of the old version")];
   }
   const version = state.runner.program?.build?.version;
   if (version === undefined || !state.rules.hasBuiltIns) return [];

@@ -18,7 +18,13 @@ const TRANSFER_POLL_MS = 25;
 /**
  * Besides a stall, these are the problems at which a rollout must stop before it replaces the nodes that still work.
  */
-const NOT_READY: readonly Diagnostic["code"][] = ["stalled", "migration_mistake", "switch_due", "switch_failed"];
+const NOT_READY: readonly Diagnostic["code"][] = [
+  "stalled",
+  "migration_mistake",
+  "older_majority",
+  "switch_due",
+  "switch_failed",
+];
 
 interface Clock {
   now(): number;
