@@ -22,6 +22,14 @@ const MAX_PER_ENTRY = 256;
  * a quick timer takes longer than running it, which a slice does not count.
  */
 const MAX_BESIDE_CLIENTS = 64;
+const PAGES = {
+  /**
+   * It should end by size. A slower retry of a failed switch could otherwise stop short of the item, and take effect.
+   */
+  first: { ms: 250, writes: Infinity },
+  besideClients: { ms: 3, writes: MAX_BESIDE_CLIENTS },
+  alone: { ms: 10, writes: Infinity },
+};
 /** How long after an update its client is expected to send another. */
 const CLIENTS_WITHIN_MS = 1000;
 /** How much of a timer's command is logged, in characters. */
@@ -78,6 +86,16 @@ export class DueTimers {
   get first(): Update | undefined {
     const [next] = this.#timers(this.time.forQuery);
     return next;
+  }
+
+  /** Where the next page of a migration ends, unless its size ends it sooner. */
+  get pageLimits(): { readonly ms: number; readonly writes: number } {
+    if (this.rollout.work === "switch") return PAGES.first;
+    return this.#hasClients && this.rollout.hindrance === null ? PAGES.besideClients : PAGES.alone;
+  }
+
+  get #hasClients(): boolean {
+    return this.node.env.now() - this.#clientSeenAtMs < CLIENTS_WITHIN_MS;
   }
 
   get #isHeld(): boolean {
@@ -149,8 +167,7 @@ export class DueTimers {
   due(now: number, maxBytes: number, others: number): readonly Update[] {
     if (now < this.#nextAt || this.#isHeld) return [];
     if (others > 0) this.#clientSeenAtMs = this.node.env.now();
-    const hasClients = this.node.env.now() - this.#clientSeenAtMs < CLIENTS_WITHIN_MS;
-    const maxCount = hasClients ? Math.max(MAX_BESIDE_CLIENTS, others) : MAX_PER_ENTRY;
+    const maxCount = this.#hasClients ? Math.max(MAX_BESIDE_CLIENTS, others) : MAX_PER_ENTRY;
     const due: Update[] = [];
     let bytes = 0;
     for (const update of this.#timers(now)) {

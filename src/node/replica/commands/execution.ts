@@ -44,13 +44,6 @@ import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
-/** The time for a page of a migration. It leaves the rest of the slice to commands. */
-const PAGE_MS = SLICE_MS / 2;
-/**
- * The first page should end by size. If a switch has failed, a slower retry could otherwise stop short of the same
- * item, and take effect.
- */
-const SWITCH_MS = 250;
 
 type Batch = Pick<CommandRun, "updates" | "outputs"> & { readonly tookMs: number; readonly reserves: boolean };
 
@@ -190,7 +183,7 @@ export class Execution {
     let reserves = false;
     // No command starts after the slice, so one timeout can cover the entry, and still give each command its limit.
     const limitMs = runner.policyOf()!.timeLimitMs + SLICE_MS;
-    const pageMs = this.rollout.work === "switch" ? Math.min(SWITCH_MS, limitMs / 4) : PAGE_MS;
+    const page = this.timers.pageLimits;
     const commands = entry.updates!.filter((update) => this.#isCommand(update));
     const switches = this.rollout.work === "switch" && commands.some(isMigration);
     callGuard?.announce("command", commands.map(({ value }) => value ?? ""), limitMs);
@@ -202,7 +195,7 @@ export class Execution {
       let written = 0;
       let usedMs = 0;
       const endsPage = (writes: number): boolean =>
-        elapsedMs() - usedMs >= pageMs || writes >= (this.node.sizes.pageWrites ?? Infinity);
+        elapsedMs() - usedMs >= Math.min(page.ms, limitMs / 4) || writes >= (this.node.sizes.pageWrites ?? page.writes);
       for (const update of entry.updates!) {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
         let output: Output | null = null;
