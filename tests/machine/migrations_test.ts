@@ -118,7 +118,7 @@ Deno.test("an index is read in pages among equal keys, with inferred types", () 
   for (const line of [0, 1, 2, 10]) carts.do("add", ["ann", line]);
   assertEquals([carts.ask("page"), carts.ask("page", ["ann", 2])], [[["ann", 10], ["ann", 2]], [["ann", 1]]]);
   assertEquals(carts.ask("after"), [10, 0]);
-  assertThrows(() => carts.ask("bare"), Error, 'scan it with ["tea"]');
+  assertThrows(() => carts.ask("bare"), Error, "must be a list");
 });
 
 function words(

@@ -168,7 +168,7 @@ export interface UntypedCollection extends Collection<Key, unknown> {
   /** Returns the value; `undefined` if there is none. */
   get<Value>(key: Key): Value | undefined;
   /** Returns the items of a {@link Range} in key order. */
-  scan<K extends Key, Value>(range?: Range<Key>): [key: K, value: Value][];
+  scan<Value, K extends Key = Key>(range?: Range<Key>): [key: K, value: Value][];
 }
 
 /** A step of a migration that runs in pages: see {@link each}, {@link walk} and {@link eachTimer}. */

@@ -53,7 +53,10 @@ export class Indexes {
     }
     for (const bound of [range?.prefix, range?.from, range?.after, range?.before]) {
       if (Array.isArray(bound ?? [])) continue;
-      throw new Error(`the keys of the index ${index.fullName} are lists: scan it with [${JSON.stringify(bound)}]`);
+      throw new Error(
+        `a bound of the index ${index.fullName} must be a list that starts with the index key, ` +
+          "as in { prefix: [email], after: [email, lastId] }",
+      );
     }
     this.checkFunctions(layout);
     const base = `${this.#prefix}${index.name}/`;

@@ -27,7 +27,9 @@ function decodePart(text: string): string | number {
 /** The empty list is valid only as a bound, because it has the text of the empty string. */
 export function encodeKey(key: unknown, isBound = false): string {
   if (!Array.isArray(key) || (key.length === 0 && !isBound)) return encodePart(key);
-  return Array.from(key, (part) => `${encodePart(part)}!`).join("");
+  let text = "";
+  for (const part of key) text += `${encodePart(part)}!`;
+  return text;
 }
 
 /**
