@@ -61,9 +61,17 @@ longTest("json.md lists the fields of every command's JSON output", async () => 
   const stragglers = [{ host: "", fingerprint: "", signs: true, heardMs: 1 }];
   const secrets = { fingerprints: [], allowsSigned: true, stragglers };
   const credentials = { tokens: "none", certificateExpiresMs: 1, warnings: [{ text: "", next: "" }] };
+  const machine = {
+    name: "shop",
+    version: 2,
+    next: null,
+    lacking: [],
+    file: { version: 2, oldest: 1, indexes: {}, steps: [{ id: "" }] },
+    migration: { step: "each", target: "orders", done: 0, total: 1, later: 0, closed: false },
+  };
   const withSecrets = statusToJson(
     "A",
-    { ...(await (await servers.client()).status("A"))!, secrets, credentials },
+    { ...(await (await servers.client()).status("A"))!, secrets, credentials, machine },
     null,
   );
   const steps = join(servers.directory, "steps.json");
