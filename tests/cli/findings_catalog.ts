@@ -171,12 +171,14 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
     next: "Keep all state files, start the missing members, make one write, and look again.",
   },
   migration_halted: {
-    meaning: "A migration has failed at an item, or waits for room. Its version is already in effect.",
+    meaning: "A migration has failed at an item, or waits for room. Its version is already in effect. " +
+      "`/healthz` fails too if all calls have to wait.",
     fails: PROBLEM,
-    next: "Fix the function and restart the nodes, correct the item with `paxos kv put --repair`, or make room.",
+    next: "Fix the function and restart the nodes, correct the item with `paxos kv put --repair`, cancel the " +
+      "timer with `.timers.cancel`, or make room.",
   },
   migration_mistake: {
-    meaning: "The node's file lacks a migration, adds or removes an index without a new version, or has " +
+    meaning: "The node's file lacks a migration, adds, changes or removes an index without a new version, or has " +
       "`previous` although the data uses `migrations`.",
     fails: NOT_READY,
     next: "Correct the file as the finding says, or go back to the old one. The data is unchanged.",
@@ -208,7 +210,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   },
   no_usable_file: {
     meaning: "Neither the node nor a member that it hears has a file that can run the state machine's calls.",
-    fails: WARNING,
+    fails: ["/healthz", ...WARNING],
     next: "Start a node with the data's version, or deploy one newer file to a majority.",
   },
   not_a_member: {

@@ -1,16 +1,18 @@
 import { isAboutSpace } from "../../src/cli/status.ts";
 import { codeOf, findingsOf, noticesOf } from "../../src/client/diagnosis/findings.ts";
 import { summaryOf } from "../../src/client/diagnosis/summary.ts";
-import { collection, defineMachine, each } from "../../src/machine/machine.ts";
+import { collection, defineMachine, each, eachTimer } from "../../src/machine/machine.ts";
 import type { StatusResult } from "../../src/node/protocol/requests.ts";
 import { partsOf } from "../../src/node/service/service_parts.ts";
 import { migrationUpdate } from "../../src/node/state/keyed/built_ins.ts";
+import { LAYOUT_KEY, NO_LAYOUT } from "../../src/node/state/keyed/layout.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
 import { publicStatus } from "../../src/server/http/access/redaction.ts";
 import { Health } from "../../src/server/http/health.ts";
+import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";
 import { assert, assertEquals } from "../assert.ts";
-import { MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
+import { InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { ByPrice, Cents, Euros } from "./shops.ts";
 
 function deploy(cluster: MachineCluster, Machine: MachineCluster["Machine"], ...names: string[]) {
@@ -28,14 +30,17 @@ async function observe(cluster: MachineCluster) {
   cluster.run(500);
   const reports = NAMES.map((name, index) => ({ name, status: asked[index]![0] as StatusResult }));
   let ready = "";
+  let healthy = "";
   for (const { name, status } of reports) {
     const health = new Health({ status: () => Promise.resolve(status) } as never, name);
     if ((await health.readyz(false)).status === 200) ready += name;
+    if ((await health.healthz()).status === 200) healthy += name;
   }
   const findings = findingsOf(reports, {});
   const all = [...findings, ...noticesOf(reports)];
   const fails = findings.length === 0 ? "nothing" : findings.every(isAboutSpace) ? "doctor" : "status";
   return {
+    healthy,
     verdict: `${ready} ready, ${fails} fails: ${[...new Set(all.map(codeOf))]}`,
     text: [...summaryOf(reports), ...all.map(({ text }) => text)].join("\n"),
     shown: JSON.stringify(reports.map(({ status }) => publicStatus(status))),
@@ -47,6 +52,21 @@ async function assertSeen(cluster: MachineCluster, expected: string, ...parts: s
   assertEquals(verdict, expected, text);
   for (const part of parts) assert(text.includes(part), text);
   assert(!/negative|orders\//.test(shown), shown);
+}
+
+function changesLoggedBy(cluster: MachineCluster, name: string): string[] {
+  const changes: string[] = [];
+  new ClusterLog(nodeOf(cluster, name), (change) => changes.push(change)).check();
+  return changes;
+}
+
+function indexedBy(keyOf: (order: { email: string }) => [string], { definition }: { definition: object } = Euros) {
+  const orders = collection<number, { email: string; euros: number }>().index("byEmail", keyOf);
+  return defineMachine({ ...definition as typeof Euros.definition, collections: { orders } });
+}
+
+function fail(): never {
+  throw new Error("a bug");
 }
 
 let itemMs = 0;
@@ -83,6 +103,19 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     await assertSeen(cluster, "B ready, status fails: older_majority,older_file");
     deploy(cluster, Euros, "B");
     await assertSeen(cluster, " ready, status fails: older_majority,no_usable_file");
+    assertEquals((await observe(cluster)).healthy, "");
+  });
+
+  Deno.test(`a changed index function makes its nodes unready, and others run the calls, ${mode}`, async () => {
+    const cluster = shop(3);
+    deploy(cluster, indexedBy(({ email }) => [email.toUpperCase()]), "A");
+    deploy(cluster, indexedBy(fail), "B");
+    await assertSeen(cluster, "C ready, status fails: migration_mistake", "orders.byEmail was changed");
+    assertEquals(NAMES.map((name) => changesLoggedBy(cluster, name)), [["trouble"], ["trouble"], ["ready"]]);
+    assertEquals(cluster.command("put", [7, "ann", 100]).outcome, "chosen");
+    assertEquals(partsOf(nodeOf(cluster, "A")).routing.peerForQuery('["of","ann"]'), "C");
+    deploy(cluster, indexedBy((renamed) => [renamed.email]), "A", "B");
+    await assertSeen(cluster, "ABC ready, nothing fails: ");
   });
 
   Deno.test(`a failing switch keeps the new nodes unready from their start until the rollback, ${mode}`, async () => {
@@ -94,6 +127,9 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
       assert(nodeOf(cluster, "B").health.status(null).troubles.some(({ code }) => code?.startsWith("switch_")));
     }
     await assertSeen(cluster, "C ready, status fails: switch_failed", "_machine/orders/", "negative", "--repair");
+    assert((await observe(cluster)).text.includes("version 1; a majority has a new file, but the switch"));
+    assert(partsOf(nodeOf(cluster, "B")).rollout.hindrance!.next.includes("has failed"));
+    assertEquals(changesLoggedBy(cluster, "B"), []);
     deploy(cluster, Euros, "B");
     await assertSeen(cluster, "ABC ready, nothing fails: newer_file");
   });
@@ -110,6 +146,7 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     log.check();
     const progress = ["migration: indexing orders, 2", "of 300 items done, then 1 more step"];
     await assertSeen(cluster, "ABC ready, status fails: migration_halted", "negative", ...progress);
+    assertEquals((await observe(cluster)).healthy, "ABC");
     // Shorter pages get closer to the item, which is no recovery.
     itemMs = 2;
     for (let count = 0; count < 3000; count++, cluster.run(2)) {
@@ -139,6 +176,59 @@ Deno.test("a node whose file has a mistake is unready, and says which", async ()
     deploy(cluster, Machine, "A");
     await assertSeen(cluster, "BC ready, status fails: migration_mistake", text);
   }
+});
+
+Deno.test("neither an unfilled index nor an unconvertible item counts as a changed function", async () => {
+  const cluster = new MachineCluster(Euros);
+  cluster.command("fill", 3);
+  cluster.command("put", [3, "ann", -100]);
+  itemMs = 200;
+  deploy(cluster, SlowCents, ...NAMES);
+  itemMs = 0;
+  deploy(cluster, indexedBy(({ email }) => [email.toUpperCase()], SlowCents), "A");
+  await assertSeen(cluster, "ABC ready, status fails: migration_halted");
+});
+
+Deno.test("the time limit ends the sample of an index", () => {
+  const cluster = new InterruptingCluster(Euros);
+  cluster.command("fill", 1);
+  deploy(cluster, indexedBy(() => (spend(Infinity), [""])), "A");
+  assertEquals(changesLoggedBy(cluster, "A"), ["ready"]);
+});
+
+Deno.test("a halted step that closes the machine fails /healthz, and its advice fits the step", async () => {
+  const Timed = defineMachine({
+    name: "timed",
+    timeLimitMs: 1000,
+    migrations: {},
+    collections: {},
+    commands: { ring: (_, _argument, { now }, timers) => timers.schedule(now + 1e9, "ring") },
+  });
+  const cluster = new MachineCluster(Timed);
+  cluster.command("ring");
+  const migrations = { 2: [() => spend(600), eachTimer("ring", fail), fail] };
+  deploy(cluster, defineMachine({ ...Timed.definition, version: 2, migrations }), ...NAMES);
+  const { verdict, healthy, text, shown } = await observe(cluster);
+  assertEquals([verdict, healthy], ["ABC ready, status fails: migration_halted", ""]);
+  const [name, timer] = JSON.parse(/paxos propose '(.*?)'/.exec(text)![1]!);
+  assert(!text.includes("--repair") && !shown.includes(timer.id), text + shown);
+  cluster.command(name, timer);
+  cluster.run(6000);
+  const later = (await observe(cluster)).text;
+  assert(later.includes("migration 2 has failed") && !later.includes("or run"), later);
+});
+
+Deno.test("a file with previous is no mistake if it has no upgrade left and fits the data", async () => {
+  const plain = { name: "shop", collections: { orders: collection() }, commands: { nothing() {} } };
+  const cluster = new MachineCluster(defineMachine({ ...plain, version: 2, previous: defineMachine(plain) }));
+  const layout = { key: LAYOUT_KEY, value: JSON.stringify(NO_LAYOUT) };
+  assertEquals(cluster.write({ value: null, steps: [{ op: "set", ...layout }], restores: true }).outcome, "chosen");
+  await assertSeen(cluster, "ABC ready, nothing fails: ");
+});
+
+Deno.test("the 503 of a command has its cause, like that of a query", () => {
+  const { status, body } = writeResponse({} as never, { outcome: "not_chosen", cause: "busy", reason: "", node: "A" });
+  assertEquals([status, JSON.parse(body as string).cause], [503, "busy"]);
 });
 
 Deno.test("pages count neither towards a busy machine nor towards a suspension", () => {

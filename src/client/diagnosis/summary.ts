@@ -93,6 +93,9 @@ function machine(answers: readonly Answer[]): string[] {
   if (report === undefined) return [];
   const { name, version, next, lacking } = report;
   const runs = `machine: ${name}, version ${version}`;
+  if (next !== null && answers.some(({ troubles }) => troubles.some(({ code }) => code === "switch_failed"))) {
+    return [`${runs}; a majority has a new file, but the switch to it has failed`];
+  }
   if (lacking.length === 0) return [runs];
   if (report.file !== undefined) {
     return [`${runs}; version ${next} needs the new file on a majority (not yet on ${lacking.join(", ")})`];

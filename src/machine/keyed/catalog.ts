@@ -29,6 +29,22 @@ export class Catalog {
     return this.#cached.layout;
   }
 
+  /** Skips collections with pending steps: a corrected function may differ there, and its node must run the pages. */
+  changedIndex(keys: Keys): string | undefined {
+    const layout = this.layoutIn(keys);
+    for (const [name, declared] of this.collections) {
+      if (layout.steps.some(({ target }) => target === name)) continue;
+      for (const index of declared) {
+        try {
+          new Indexes(new Items(keys, name), [index]).checkFunctions(layout);
+        } catch {
+          // An error of the function is a difference too, because the one that filled the index accepted every item.
+          return index.fullName;
+        }
+      }
+    }
+  }
+
   /** Returns the collections for a command or query. */
   open(keys: Keys): Record<string, StoredCollection> {
     const layout = this.layoutIn(keys);

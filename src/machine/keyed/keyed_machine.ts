@@ -46,6 +46,7 @@ function createProgram(definition: KeyedFunctions): Program {
       source: sourceOf(definition.commands) + sourceOf(definition.queries),
     },
     migrate: (keys, place) => new Page(catalog, keys, place).run(),
+    changedIndex: (keys) => catalog.changedIndex(keys),
     repair: (keys, key, value) => repair(catalog, keys, key, value),
     recurring: periodsOf(definition.commands, definition.recurring),
     hasCommand: (name) => Object.hasOwn(definition.commands, name),

@@ -125,6 +125,11 @@ export function isDivergence({ code }: Diagnostic): boolean {
   return code === "diverged";
 }
 
+/** Returns whether a rollout must stop at this problem, before it replaces the nodes that still work. */
+export function stopsRollout({ code }: Diagnostic): boolean {
+  return code === "migration_mistake" || code === "older_majority" || code === "switch_due" || code === "switch_failed";
+}
+
 /** Returns whether the problem is that a node's updates are not being decided. */
 export function isStall({ code }: Diagnostic): boolean {
   return code === "stalled";

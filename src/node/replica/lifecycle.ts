@@ -78,6 +78,7 @@ export function resumeWaitingWork(node: Parts): void {
 function reviewTime(node: Parts): void {
   if (!node.state.runner.wantsTime) return;
   node.time.review?.();
+  node[PARTS].rollout.sampleIndexes(node[PARTS].timeLimit);
   node[PARTS].rollout.announce();
   node[PARTS].dueTimers.review();
 }

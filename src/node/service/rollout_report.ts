@@ -6,6 +6,7 @@ import type { MigrationFailure } from "../replica/versions/rollout.ts";
 import { DATA_VERSION, DEFERS_COMMANDS, DEFERS_UPGRADE } from "../state/chain_state.ts";
 import { closesMachine, type Hindrance, type PendingStep, plainBuild } from "../state/keyed/layout.ts";
 import { MACHINE_PREFIX } from "../state/keyed/program.ts";
+import { ALL_TIMERS } from "../state/keyed/timer_rows.ts";
 import { causeOfCode } from "../state/refusals.ts";
 import type { Store } from "../state/store/store.ts";
 import type { ChainView } from "./chain_view.ts";
@@ -57,7 +58,7 @@ function progressOf(steps: readonly PendingStep[], { rows }: Store): MigrationRe
 function hindranceOf(node: ChainView): Hindrance | null {
   const { state, state: { runner, rules } } = node;
   const isDeferredForGood = runner.program?.build === undefined && rules.hasBuiltIns && state[DEFERS_UPGRADE] &&
-    !state[DEFERS_COMMANDS];
+    !state[DEFERS_COMMANDS] && runner.version < runner.identity.newest;
   return isDeferredForGood ? HAS_PREVIOUS : partsOf(node).rollout.hindrance;
 }
 
@@ -102,11 +103,19 @@ function failureOf({ code, text }: MigrationFailure, version: number, work: "swi
   const error = text.length > MAX_ERROR_LENGTH ? `${text.slice(0, MAX_ERROR_LENGTH).toWellFormed()}...` : text;
   const [what, next] = causeOfCode(code) === "no_room"
     ? ["waits for room", "delete keys, or raise the quota or the limit that is named"]
-    : ["has halted", "fix the function and restart the nodes, or run `paxos kv put|del --repair KEY`"];
+    : ["has halted", `fix the function and restart the nodes${otherRemedy(text)}`];
   const description = `to version ${version} ${what} (${error})`;
   return work === "page"
     ? diagnostic("migration_halted", null, `the migration ${description}`, next)
     : diagnostic("switch_failed", null, `the switch ${description}`, `go back to the old file, ${next}`);
+}
+
+/** Reads the row from the error of `Page`, because a refusal carries only text. A plain function has no row. */
+function otherRemedy(error: string): string {
+  const key = /migration (?:\d+|of (\S+)) has failed/.exec(error)?.[1];
+  if (key === undefined) return "";
+  if (!key.startsWith(ALL_TIMERS)) return ", or run `paxos kv put|del --repair KEY`";
+  return `, or run \`paxos propose '[".timers.cancel",{"id":"${key.split("/").at(-1)}"}]'\``;
 }
 
 /** Only a notice, because every deploy without a version causes it, and so can another bundler. */

@@ -1,4 +1,4 @@
-import { type Diagnostic, isDivergence, isStall } from "../../node/protocol/diagnostic.ts";
+import { type Diagnostic, isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import type { ReplicatedValue } from "../../node/service/replicated_value.ts";
 
@@ -55,7 +55,7 @@ export class ClusterLog {
     const { name: self, health, heartbeats, quorumCheck, settings, state: { members } } = this.node;
     const { peers, votes, uptimeMs, transfer, troubles, machine } = health.status(null);
     this.#checkMembers(uptimeMs);
-    this.#checkTroubles(troubles.filter(({ code }) => code === "migration_mistake"));
+    this.#checkTroubles(troubles.filter(({ code }) => code === "migration_mistake" || code === "older_majority"));
     // A restore hides the migration, which would pass for its end.
     if (!troubles.some(({ code }) => code === "restoring")) this.#checkMachine(machine);
     // The text changes with every checksum, so only a new code is logged.
@@ -89,7 +89,7 @@ export class ClusterLog {
     const hasQuorum = quorumCheck.hasQuorum && this.node.machines.code.verdict === null &&
       members.hasQuorum((name) => voters.includes(name));
     if (this.#hasQuorum === null) {
-      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined) return;
+      if (!hasQuorum || !votes || members.isFounding || transfer !== undefined || troubles.some(stopsRollout)) return;
       this.log("ready", `node ${self} is ready: it votes and reaches a quorum of ${members.names.join(", ")}`);
     } else if (hasQuorum !== this.#hasQuorum) {
       if (hasQuorum) this.log("quorum_regained", "quorum regained");

@@ -2,7 +2,7 @@
 import type { PaxosClient } from "../../client/client.ts";
 import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
-import { type Diagnostic, isDivergence } from "../../node/protocol/diagnostic.ts";
+import { isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
 import { hasQuorum } from "./findings.ts";
 import { publicStatus } from "./access/redaction.ts";
@@ -14,17 +14,6 @@ const PEER_WAIT_MS = 60;
 const TRANSFER_WAIT_MS = 500;
 /** How often a waiting check looks whether the transfer has ended. */
 const TRANSFER_POLL_MS = 25;
-
-/**
- * Besides a stall, these are the problems at which a rollout must stop before it replaces the nodes that still work.
- */
-const NOT_READY: readonly Diagnostic["code"][] = [
-  "stalled",
-  "migration_mistake",
-  "older_majority",
-  "switch_due",
-  "switch_failed",
-];
 
 interface Clock {
   now(): number;
@@ -60,11 +49,14 @@ export class Health {
     // the store.
     if (status.transfer !== undefined) return text(503, reasons.join("\n"));
     if (!hasQuorum(status)) return text(503, [noQuorum(status), ...reasons].join("\n"));
+    const unusable = status.refusals?.find(({ code }) => code === "no_usable_file");
+    if (unusable !== undefined) return text(503, [unusable.text, ...reasons].join("\n"));
     // Like a peer that is down, a misconfigured or impersonated peer does not make this node unhealthy.
-    // Nor does a restore or a halted migration, which may need a load balancer to keep the node, or a file that waits
-    // for the operator.
+    // Nor does a restore, which may need a load balancer to keep the node, a file that waits for the operator, or a
+    // halted migration that leaves the machine open.
     const isHealthy = status.troubles.every(({ about, code }) =>
-      (about ?? this.name) !== this.name || code === "restoring" || code === "migration_halted" || code === "kept_state"
+      (about ?? this.name) !== this.name || code === "restoring" || code === "kept_state" ||
+      (code === "migration_halted" && !status.machine?.migration?.closed)
     );
     return isHealthy ? text(200, "ok") : text(503, reasons.join("\n"));
   }
@@ -89,7 +81,7 @@ export class Health {
     const isWrong = status.outvoted || status.troubles.some(isDivergence);
     if (isWrong || status.transfer !== undefined) return text(503, reasons, TRY_AGAIN);
     if (!hasQuorum(status)) return text(503, noQuorum(status), TRY_AGAIN);
-    const isReady = status.votes && !status.troubles.some(({ code }) => NOT_READY.includes(code));
+    const isReady = status.votes && !status.troubles.some((trouble) => isStall(trouble) || stopsRollout(trouble));
     return isReady ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 

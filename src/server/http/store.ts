@@ -171,5 +171,5 @@ export function writeResponse(
     return json(504, { ...body, node: outcome.node ?? name, ...(stopping.aborted && { reason }) });
   }
   const status = outcome.unsupported ? 501 : REFUSED[outcome.cause ?? "refused"];
-  return json(status, body, status === 503 ? TRY_AGAIN : {});
+  return status === 503 ? json(status, { ...body, cause: outcome.cause }, TRY_AGAIN) : json(status, body);
 }

@@ -67,7 +67,9 @@ export class CallRouting {
     const { program } = this.node.state.runner;
     const hello = program && this.heartbeats.of(peer);
     if (hello === null || (hello.build ?? program!.build) === undefined) return false;
-    return (hello.file?.shape !== this.#file?.shape || hello.build?.wantsLease === true) &&
+    // The shape does not cover the functions of indexes.
+    const hasMistake = hello.build?.hasMistake || this.rollout.hasChangedIndex;
+    return (hello.file?.shape !== this.#file?.shape || hasMistake || hello.build?.wantsLease === true) &&
       this.node.state[DATA_VERSION] !== null;
   }
 

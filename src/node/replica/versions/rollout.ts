@@ -3,11 +3,13 @@ import { DATA_VERSION } from "../../state/chain_state.ts";
 import type { Update } from "../../state/entry.ts";
 import { fnv1a } from "../../state/hash.ts";
 import { isMigration, migrationUpdate, parseBuiltIn, REPAIR } from "../../state/keyed/built_ins.ts";
-import { dueWork } from "../../state/keyed/data_version.ts";
-import type { Hindrance } from "../../state/keyed/layout.ts";
-import type { Build } from "../../state/keyed/program.ts";
+import { type DataVersion, dueWork } from "../../state/keyed/data_version.ts";
+import { type Hindrance, indexMistake } from "../../state/keyed/layout.ts";
+import { type Build, MACHINE_PREFIX } from "../../state/keyed/program.ts";
+import { Workspace } from "../../state/keyed/workspace.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
+import type { TimeLimit } from "../commands/time_limit.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
@@ -52,6 +54,12 @@ export interface MigrationFailure {
 export class Rollout {
   #failure: MigrationFailure | null = null;
   #announced = { hasMistake: false, wantsLease: false };
+  #indexMistake: Hindrance | null = null;
+  #sampled: DataVersion | null = null;
+  /** The prefixes of the collections that had no item to sample, as on a node that has yet to catch up. */
+  #unsampled: readonly string[] = [];
+  /** Such a sample proves nothing. It is not repeated, because it would block the node after every page. */
+  #wasSampleOverlong = false;
 
   constructor(protected readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
@@ -60,7 +68,37 @@ export class Rollout {
   }
 
   get hindrance(): Hindrance | null {
-    return this.node.state[DATA_VERSION]?.hindrance ?? null;
+    return this.node.state[DATA_VERSION]?.hindrance ?? this.#indexMistake;
+  }
+
+  get hasChangedIndex(): boolean {
+    return this.#indexMistake !== null;
+  }
+
+  /** Looks for an index function that has changed without a version, once for each layout. */
+  sampleIndexes(timeLimit: TimeLimit): void {
+    const build = this.#build;
+    if (build === undefined) return;
+    const { runner, store, [DATA_VERSION]: data } = this.node.state;
+    if (this.#sampled === data && !this.#unsampled.some((prefix) => this.#hasRows(prefix))) return;
+    this.#sampled = data;
+    this.#unsampled = [];
+    this.#indexMistake = null;
+    if (data === null || data.hindrance !== null || data.isRestoring || this.#wasSampleOverlong) return;
+    const suspects = Object.keys(build.indexes).filter((name) => build.indexes[name] !== data.layout.indexes[name]);
+    if (suspects.length === 0) return;
+    const prefixes = suspects.map((name) => `${MACHINE_PREFIX}${name.split(".")[0]}/`);
+    this.#unsampled = prefixes.filter((prefix) => !this.#hasRows(prefix));
+    const tookMs = timeLimit.run(runner.policyOf()!.timeLimitMs, () => {
+      const name = runner.program!.changedIndex?.(new Workspace(store!.rows, false, Infinity));
+      if (name !== undefined) this.#indexMistake = indexMistake(name, "changed", data.version);
+    });
+    this.#wasSampleOverlong = tookMs === Infinity;
+  }
+
+  #hasRows(prefix: string): boolean {
+    const [row] = this.node.state.store!.rows.from(prefix);
+    return row?.[0].startsWith(prefix) ?? false;
   }
 
   /** The last failure of a build with this node's version. */
@@ -111,7 +149,7 @@ export class Rollout {
   /** What this node has to do. A switch waits for a majority, so that every quorum has a node that can run calls. */
   get work(): "switch" | "page" | null {
     const { state, state: { members, rules } } = this.node;
-    if (this.#build === undefined || !rules.hasBuiltIns) return null;
+    if (this.#build === undefined || !rules.hasBuiltIns || this.hasChangedIndex) return null;
     const work = dueWork(state[DATA_VERSION]!);
     if (work !== "switch") return work;
     const { lacking } = this;

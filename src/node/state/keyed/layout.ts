@@ -73,6 +73,11 @@ export function plainBuild(version: number): Build {
   return { version, oldest: version, indexes: {}, steps: [] };
 }
 
+export function indexMistake(name: string, how: "added" | "changed" | "removed", version: number): Hindrance {
+  const text = `the index ${name} was ${how} without a new version`;
+  return { kind: "mistake", text, next: `set version to ${version + 1}, and add ${version + 1}: [] to migrations` };
+}
+
 export function hindranceOf(build: Declared, version: number, { indexes, steps }: Layout): Hindrance | null {
   const versions = `the state machine's file has version ${build.version}, and its data has version ${version}`;
   if (build.version < version) {
@@ -88,12 +93,11 @@ export function hindranceOf(build: Declared, version: number, { indexes, steps }
     return { kind: "mistake", text, next: "put its steps back, and change only their functions" };
   }
   if (build.version > version) {
-    return { kind: "newer", text: versions, next: "wait until a majority has the new file, and see paxos status" };
+    return { kind: "newer", text: versions, next: "see in paxos status whether the switch is waiting or has failed" };
   }
   for (const name in { ...indexes, ...build.indexes }) {
     if (name in indexes && name in build.indexes) continue;
-    const text = `the index ${name} was ${name in indexes ? "removed" : "added"} without a new version`;
-    return { kind: "mistake", text, next: `set version to ${version + 1}, and add ${version + 1}: [] to migrations` };
+    return indexMistake(name, name in indexes ? "removed" : "added", version);
   }
   if (!steps.some(closesMachine)) return null;
   const text = `the state machine is migrating to version ${version}`;

@@ -84,6 +84,8 @@ export interface Program {
   readonly build?: Build | undefined;
   /** Switches the data to the build's version if need be, and runs one page of the pending steps. */
   migrate?(keys: Keys, place: CommandPlace): void;
+  /** Returns an index whose function disagrees with a sample of its stored entries. */
+  changedIndex?(keys: Keys): string | undefined;
   command(keys: Keys, update: Omit<Update, "session">, place: CommandPlace): string | undefined;
   query(keys: Keys, key: string, place: CommandPlace): string | null;
   /** `old` is the state of a previous version that was not keyed. */

@@ -26,7 +26,13 @@ export function publicStatus<T extends StatusResult>(status: T): T {
   const troubles = status.troubles.map((trouble) => {
     // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
     if (trouble.code === "switch_failed" || trouble.code === "migration_halted") {
-      return { ...trouble, text: "a migration of the state machine cannot go on: the node's log says why" };
+      // A timer's ID has its time.
+      const next = trouble.next?.replace(/"id":".*"/, '"id":"ID"');
+      return {
+        ...trouble,
+        ...(next && { next }),
+        text: "a migration of the state machine cannot go on: the node's log says why",
+      };
     }
     const text = trouble.code === "upgrade_failed" && machine !== undefined
       ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +
