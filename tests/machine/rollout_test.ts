@@ -167,3 +167,13 @@ Deno.test("a node that has accepted a command for every node to run refuses a fi
   const { machines, paxos } = cluster.node("A");
   assertEquals(machines[OUTPUTS_REFUSAL](paxos.acceptor.acceptedValue)?.code, "other_machine");
 });
+
+Deno.test("small pages stop short of the quota too", () => {
+  const cluster = new MachineCluster(Mail2, {}, { logsChanges: true });
+  for (let id = 0; id < 20; id++) cluster.command("put", [id, "a"]);
+  cluster.write({ value: null, steps: [], quota: 5000 });
+  cluster.Machine = mail3(each("texts", () => "a".repeat(300)));
+  cluster.restart(NAMES, { logsChanges: true, sizes: { ...DEFAULT_SIZES, pageWrites: 2 } });
+  assertEquals(versions(cluster), [3, 3, 3]);
+  assertEquals(cluster.write({ key: "x", value: "1" }).outcome, "chosen");
+});

@@ -13,6 +13,7 @@ import {
 import type { Command, CommandPlace } from "../state_machine.ts";
 import { DirectWriter } from "../store/direct_writer.ts";
 import { POSITIONS, revisionAt, type Step } from "../store/steps.ts";
+import { rowBytes } from "../store/row.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreLimits, StoreSize } from "../store/writer.ts";
 import { isLong, keepResult } from "./long_results.ts";
@@ -31,7 +32,7 @@ const MAX_RESULT_SHARE = 0.75;
  * The share of the store that a migration may fill, so that commands and other writes go on while it waits for room.
  */
 const MAX_PAGE_SHARE = 0.95;
-/** A page may always grow the store by this much, so that a full store can record a version and a cursor. */
+/** The reserve in which a full store records a version and a cursor. */
 const LAYOUT_BYTES = 2000;
 
 /**
@@ -44,6 +45,7 @@ export class CommandWriter extends DirectWriter {
   readonly dataVersion: () => DataVersion;
   #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
   #resultGrowth = 0;
+  #layoutBytesBefore = 0;
   /**
    * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
    */
@@ -85,6 +87,7 @@ export class CommandWriter extends DirectWriter {
     const { timer } = update;
     if (timer !== undefined && hasEnded(this.store.rows, timer)) return { applied: false };
     if (timer === UPKEEP_TIMER) this.#origin = isMigration(update) ? "page" : "upkeep";
+    if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
     const { writes = [], result, refusal, code } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     const outcome = refusal === undefined
@@ -125,6 +128,11 @@ export class CommandWriter extends DirectWriter {
     } finally {
       this.store.wastedWeight += keys.weight / READS_PER_CHANGE;
     }
+  }
+
+  get #layoutBytes(): number {
+    const rows = [this.row(MACHINE_PREFIX), this.row(LAYOUT_KEY)];
+    return rows.reduce((sum, row) => sum + (row === undefined ? 0 : rowBytes(row)), 0);
   }
 
   #checkVersion(): void {
@@ -220,7 +228,7 @@ export class CommandWriter extends DirectWriter {
     if (shortage && rowGrowth > 0 && (rows.size > before.keys || rows.bytes > shortage.maxBytes)) {
       return { code: "shortage", text: shortage.result };
     }
-    if (this.#origin === "page" && rowGrowth > LAYOUT_BYTES) {
+    if (this.#origin === "page" && rowGrowth > this.#layoutBytes - this.#layoutBytesBefore) {
       const maxBytes = Math.floor(MAX_PAGE_SHARE * (this.limits.quota ?? Infinity));
       if (this.store.bytes > maxBytes) return REFUSALS.valuesFull(this.store.bytes, maxBytes);
       if (rows.size > Math.max(MAX_PAGE_SHARE * MAX_KEYS, before.keys)) {
