@@ -5,6 +5,8 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
   "storms": [
     "tests/long/storms_test.ts",
     "tests/sim/storms/storms_test.ts",
+    "tests/sim/storms/keyed_test.ts",
+    "tests/sim/storms/liveness_test.ts",
     "tests/long/counterexamples_test.ts",
     "tests/long/standard_models_test.ts",
     "tests/sim/model_checker/gallery_test.ts",
