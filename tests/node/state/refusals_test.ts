@@ -4,8 +4,8 @@ import { truncatedResult } from "../../../src/node/state/results.ts";
 import { NEWEST_VERSION, rulesOf } from "../../../src/node/state/rules.ts";
 import { assertEquals } from "../../assert.ts";
 
-/** `unavailable` has no wording of its own. */
-type Kind = Exclude<keyof typeof REFUSALS, "unavailable">;
+/** The two exceptions get their text from the state of a rollout. */
+type Kind = Exclude<keyof typeof REFUSALS, "unavailable" | "untimelyRepair">;
 type StepKind = keyof typeof STEP_FAILURES;
 
 /** The details of each refusal, with `x` for every key or value, and the released wording if that is "x". */
