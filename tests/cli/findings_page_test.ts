@@ -9,8 +9,7 @@ import { type Diagnostic, diagnostic, type DiagnosticCode } from "../../src/node
 import type { StatusResult } from "../../src/node/protocol/requests.ts";
 import { REACH_MS } from "../../src/node/service/health.ts";
 import { MAX_KEYS } from "../../src/node/state/limits.ts";
-import { publicStatus } from "../../src/server/http/access/redaction.ts";
-import { type NodeFinding, nodeFindings } from "../../src/server/http/findings.ts";
+import { type NodeFinding, nodeFindings, publicStatus } from "../../src/server/http/findings.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { assert, assertEquals } from "../assert.ts";
 import { systemTest } from "../permissions.ts";

@@ -7,7 +7,7 @@ import { partsOf } from "../../src/node/service/service_parts.ts";
 import { migrationUpdate } from "../../src/node/state/keyed/built_ins.ts";
 import { LAYOUT_KEY, NO_LAYOUT } from "../../src/node/state/keyed/layout.ts";
 import { ClusterLog } from "../../src/server/host/cluster_log.ts";
-import { publicStatus } from "../../src/server/http/access/redaction.ts";
+import { publicStatus } from "../../src/server/http/findings.ts";
 import { Health } from "../../src/server/http/health.ts";
 import { writeResponse } from "../../src/server/http/store.ts";
 import { IdleFilter } from "../../src/server/logs/idle_filter.ts";

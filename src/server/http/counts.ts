@@ -1,6 +1,5 @@
 // What a node counts for `/metrics`.
 import type { NodeEvent } from "../host/log.ts";
-import type { RequestTarget } from "./request_target.ts";
 
 /** The upper bounds of the histogram of save times, in milliseconds. */
 export const SAVE_BOUNDS_MS: readonly number[] = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500];
@@ -62,7 +61,12 @@ export class RequestCounts {
     write: new Histogram(REQUEST_BOUNDS_MS),
   };
 
-  add(method: string, { pathname, searchParams }: RequestTarget, status: number, tookMs: number): void {
+  add(
+    method: string,
+    { pathname, searchParams }: Pick<URL, "pathname" | "searchParams">,
+    status: number,
+    tookMs: number,
+  ): void {
     const kind = KINDS.get(method);
     const key = `${kind === undefined ? "other" : method} ${status}`;
     this.answers.set(key, (this.answers.get(key) ?? 0) + 1);
@@ -72,3 +76,18 @@ export class RequestCounts {
     }
   }
 }
+
+/** What is not counted for a user, or not limited, is `null`. */
+export const USER_FIELDS = {
+  stored_bytes: "Size of the keys that the token may write",
+  limit_bytes: "Size at which the token's writes are refused",
+  keys: "Number of keys that the token may write",
+  leases: "Number of leases that the token has granted",
+  limit_leases: "Number of leases at which the token's grants are refused",
+  connections: "Open HTTP connections on this node",
+  requests: "HTTP requests in progress on this node",
+  polls: "Long polls on this node",
+  transfer_bytes: "Size of the large bodies in transit on this node",
+} as const;
+
+export type UserReport = { readonly name: string } & Readonly<Record<keyof typeof USER_FIELDS, number | null>>;

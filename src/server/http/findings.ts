@@ -1,5 +1,6 @@
 // All that one node knows to be wrong, for `/status`, `/ui` and the metrics.
 import type { Diagnostic, DiagnosticCode, ShortageReport } from "../../node/protocol/diagnostic.ts";
+import { withoutMigrationError } from "../../node/protocol/legacy_wording.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { timeAheadNotice } from "../../node/protocol/time_ahead.ts";
 import { shortageFindings } from "./node_view.ts";
@@ -60,4 +61,29 @@ export function nodeFindings(name: string, status: StatusResult): NodeFinding[] 
 function problemOf({ kind, code, text, next = RUN_DOCTOR }: Diagnostic): NodeFinding {
   const codes = code && RELEASED_AS_OTHER.includes(code) ? { code: "other", detail: code } : { code: code ?? kind };
   return { ...codes, level: "problem", text, next };
+}
+
+/**
+ * Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state.
+ */
+export function publicStatus<T extends StatusResult>(status: T): T {
+  const { machine } = status;
+  const troubles = status.troubles.map((trouble) => {
+    // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
+    if (trouble.code === "switch_failed" || trouble.code === "migration_halted") {
+      // A timer's ID has its time.
+      const next = trouble.next?.replace(/"id":".*"/, '"id":"ID"');
+      return {
+        ...trouble,
+        ...(next && { next }),
+        text: "a migration of the state machine cannot go on: the node's log says why",
+      };
+    }
+    const text = trouble.code === "upgrade_failed" && machine !== undefined
+      ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +
+        "the node's log says why"
+      : withoutMigrationError(trouble.text);
+    return { ...trouble, text };
+  });
+  return { ...status, value: null, troubles };
 }

@@ -4,8 +4,7 @@ import { within } from "../../system/platform/within.ts";
 import type { StatusResult } from "../../node/protocol/requests.ts";
 import { isDivergence, isStall, stopsRollout } from "../../node/protocol/diagnostic.ts";
 import { type HttpResponse, text, TRY_AGAIN } from "./responses.ts";
-import { hasQuorum } from "./findings.ts";
-import { publicStatus } from "./access/redaction.ts";
+import { hasQuorum, publicStatus } from "./findings.ts";
 
 const STATUS_TIMEOUT_MS = 1000;
 /** How long to wait for all peers before settling for a quorum. */

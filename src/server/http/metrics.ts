@@ -3,9 +3,8 @@ import type { CapacityReport, StatusResult } from "../../node/protocol/requests.
 import type { Traffic } from "../host/messenger.ts";
 import { isStall } from "../../node/protocol/diagnostic.ts";
 import { VERSION } from "../../version.ts";
-import type { Counts, Histogram, RequestCounts } from "./counts.ts";
+import { type Counts, type Histogram, type RequestCounts, USER_FIELDS, type UserReport } from "./counts.ts";
 import { hasQuorum, nodeFindings } from "./findings.ts";
-import { USER_FIELDS, type UserReport } from "./users.ts";
 
 const CLASSIC = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN_METRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8";

@@ -6,13 +6,13 @@ import type { EventFeed } from "./event_feed.ts";
 import { stateFields } from "./event_json.ts";
 import type { TokenLimits } from "./access/token_limits.ts";
 import { nodeFindings } from "./findings.ts";
-import { type UserReport, userReports } from "./users.ts";
+import { userReports } from "./users.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
 import { defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
 import type { Shares } from "./shares.ts";
-import { RequestCounts } from "./counts.ts";
+import { RequestCounts, type UserReport } from "./counts.ts";
 import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
 import type { HttpRequest, RequestHeaders } from "./requests.ts";
 

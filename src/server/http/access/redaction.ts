@@ -1,8 +1,8 @@
 // Leaves out of answers what their caller may not read.
-import { withoutMigrationError } from "../../../node/protocol/legacy_wording.ts";
 import type { StatusResult } from "../../../node/protocol/requests.ts";
 import { jsonBytes } from "../../../node/state/limits.ts";
 import { MAX_LIST_BYTES } from "../../../node/state/store/listing.ts";
+import { publicStatus } from "../findings.ts";
 import type { Access, Leases, LeaseViewer } from "./access.ts";
 import { EVERY_KEY } from "./rights.ts";
 
@@ -16,31 +16,6 @@ const SCAN_LEASES = 1000;
 
 export function shownStatus<T extends StatusResult>(access: Access, status: T): T {
   return access.may("read", EVERY_KEY) ? status : publicStatus(status);
-}
-
-/**
- * Removes the value from a status, and the error text of a state machine's failed migration, which can quote its state.
- */
-export function publicStatus<T extends StatusResult>(status: T): T {
-  const { machine } = status;
-  const troubles = status.troubles.map((trouble) => {
-    // `next` can stay, because a node never puts the error there. The relay also passes on the status of older nodes.
-    if (trouble.code === "switch_failed" || trouble.code === "migration_halted") {
-      // A timer's ID has its time.
-      const next = trouble.next?.replace(/"id":".*"/, '"id":"ID"');
-      return {
-        ...trouble,
-        ...(next && { next }),
-        text: "a migration of the state machine cannot go on: the node's log says why",
-      };
-    }
-    const text = trouble.code === "upgrade_failed" && machine !== undefined
-      ? `the state machine of node ${trouble.about} cannot be upgraded to version ${machine.version + 1}: ` +
-        "the node's log says why"
-      : withoutMigrationError(trouble.text);
-    return { ...trouble, text };
-  });
-  return { ...status, value: null, troubles };
 }
 
 /**
