@@ -41,7 +41,7 @@ import {
 import { writeTimeoutMs } from "./transport/large_writes.ts";
 import { readQuota, setQuota } from "./calls/quota.ts";
 import { RollCall } from "./routing/roll_call.ts";
-import { Router } from "./routing/router.ts";
+import { ROUTER, Router } from "./routing/router.ts";
 import type { Member } from "../node/state/members.ts";
 import { watchEvents } from "./calls/watching.ts";
 import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
@@ -177,7 +177,7 @@ export class PaxosClient extends ComposedCalls {
     this.outages = outages;
     this.kv = createKvClient({
       ask: (request, options, judge) => this.#read(request, options, judge),
-      propose: async (steps, options) => this.#withAuthFailure(await proposeUpdate(router, null, options, steps)),
+      propose: async (steps, options) => router.withAuthFailure(await proposeUpdate(router, null, options, steps)),
       watch: (options) => this.watch(options),
       changes: (options) => this.changes(options),
       isClosed: () => router.exchange.closed,
@@ -232,6 +232,11 @@ export class PaxosClient extends ComposedCalls {
     return this.#router.relay(member, request, timeoutMs, signal);
   }
 
+  /** @internal */
+  get [ROUTER](): Router {
+    return this.#router;
+  }
+
   /** The nodes known so far. */
   override get nodes(): readonly string[] {
     return this.#router.nodes.names;
@@ -265,7 +270,7 @@ export class PaxosClient extends ComposedCalls {
     const untilMs = performance.now() + timeoutMs;
     const attempt = (leftMs: number) =>
       proposeUpdate(this.#router, value, leftMs === timeoutMs ? options : { ...options, timeoutMs: leftMs });
-    const outcome = this.#withAuthFailure(await this.#router.rideOut(timeoutMs, attempt, options));
+    const outcome = this.#router.withAuthFailure(await this.#router.rideOut(timeoutMs, attempt, options));
     if (!options.current || outcome.outcome !== "not_chosen") return outcome;
     const found = await this.get(readOptions(options, untilMs - performance.now()));
     if (found.outcome !== "value") return outcome;
@@ -309,13 +314,16 @@ export class PaxosClient extends ComposedCalls {
     { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions & WatchOptions,
     judge: (response: ClientResponse) => Verdict<T>,
     hint?: string,
-  ): Promise<T | Extract<GetOutcome, { outcome: "unknown" }>> {
+  ): Promise<T | Exclude<GetOutcome, { outcome: "value" }>> {
+    if (this.#router.isStopping) return { outcome: "refused", ...await this.#router.stopRefusal() };
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#router.candidates(node, hint);
     const asking = this.#router.askWithinBudget(nodes, request, untilMs, judge, signal);
     const waitedMs = () => this.#router.waitedMs(timeoutMs, untilMs);
     const found = await this.#rollCall.explain(asking, nodes, timeoutMs, waitedMs);
-    return typeof found === "string" ? this.#withAuthFailure({ outcome: "unknown", reason: found }) : found.value;
+    if (typeof found !== "string") return found.value;
+    if (this.#router.isStopping) return { outcome: "refused", ...await this.#router.stopRefusal() };
+    return this.#router.withAuthFailure({ outcome: "unknown", reason: found });
   }
 
   /** @deprecated Use `watch({ node })`. */
@@ -415,7 +423,7 @@ export class PaxosClient extends ComposedCalls {
    * ```
    */
   async setQuota(bytes: number, options: CallOptions = {}): Promise<ProposeOutcome> {
-    return this.#withAuthFailure(await setQuota(this.#router, bytes, options));
+    return this.#router.withAuthFailure(await setQuota(this.#router, bytes, options));
   }
 
   /**
@@ -442,12 +450,5 @@ export class PaxosClient extends ComposedCalls {
   override close(): void {
     super.close();
     this.#router.close();
-  }
-
-  /** Appends a recent authentication failure to the reason of an unknown outcome. */
-  #withAuthFailure<T extends GetOutcome | ProposeOutcome>(result: T): T {
-    if (result.outcome !== "unknown") return result;
-    const [failure] = this.nodes.flatMap((node) => this.objectionOf(node) ?? []);
-    return failure === undefined ? result : { ...result, reason: `${result.reason}; ${failure.text}` };
   }
 }

@@ -31,7 +31,10 @@ import { ClusterLog } from "../server/host/cluster_log.ts";
 import { COMMANDS_RUN_ONCE } from "../server/host/execution_notice.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
-import { catchingErrors, openLocalClient, untilReady } from "./own_node.ts";
+import { ROUTER } from "../client/routing/router.ts";
+import { Counts } from "../server/http/counts.ts";
+import { monitoringOf } from "./monitoring.ts";
+import { catchingErrors, drain, openLocalClient, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
@@ -84,8 +87,38 @@ export interface RunningNode {
   readonly finished: Promise<Error | null>;
   /** A readable reason for the exit: stop, removal or an error message. `null` while the node is running. */
   readonly endReason?: string | null;
-  /** Stops the node. */
+  /**
+   * Stops the node, once the calls of its client have finished, or after 5 s. Later calls are refused with the cause
+   * `busy`.
+   */
   stop(): Promise<Error | null>;
+}
+
+/**
+ * The node that `runNode` returns.
+ *
+ * ```ts
+ * import { type EmbeddedNode, runNode } from "@paxos/paxos/server";
+ *
+ * const node: EmbeddedNode = await runNode();
+ * console.log((await node.health()).status); // 200
+ * console.log((await (await node.metrics()).text()).includes("paxos_quorum 1")); // true
+ * await node.stop();
+ * console.log((await node.health()).status); // 503
+ * ```
+ */
+export interface EmbeddedNode extends RunningNode, AsyncDisposable {
+  /** A client that prefers this node, and closes when it ends. */
+  readonly client: PaxosClient;
+  /** The address at which other nodes and clients reach it. */
+  readonly address: NodeAddress;
+  /**
+   * Answers like the route of this name in `paxos serve --http`: with 200, or with 503 and the reason. The default is
+   * `readyz`, which fails as soon as `stop` is called.
+   */
+  health(check?: "readyz" | "livez" | "healthz"): Promise<Response>;
+  /** Answers like `/metrics`, for Prometheus. Pass the request's `Accept` header to offer OpenMetrics too. */
+  metrics(accept?: string | null): Promise<Response>;
 }
 
 /** The state machines of running nodes. If two nodes shared one, it would apply every command twice. */
@@ -99,14 +132,14 @@ const SINGLE_NODE: ClusterDescription = { cluster: "embedded", nodes: { A: { hos
  */
 export function runNode(
   options?: Partial<RunOptions>,
-): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
+): Promise<EmbeddedNode>;
 /**
  * Starts a named node. This overload is the last, because programs of 0.4 expect a name in
  * `Parameters<typeof runNode>`.
  */
 export function runNode(
   options: RunOptions,
-): Promise<RunningNode & AsyncDisposable & { readonly client: PaxosClient; readonly address: NodeAddress }>;
+): Promise<EmbeddedNode>;
 export function runNode(options: Partial<RunOptions> = {}) {
   return Resources.acquire((resources) => start(options, resources));
 }
@@ -141,7 +174,9 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   const stateDir = options.stateDir ?? configuration.stateDir ??
     (isDefault ? temporary() : defaultStateDir(platform.os, platform.env));
   let removal: string | null = null;
+  const counts = new Counts();
   const event = (event: NodeEvent) => {
+    counts.add(event);
     if (event.kind === "retired") removal = event.text;
     // Copying runs the event's getters now, before the node's state changes.
     if (options.log) log({ ...event });
@@ -166,7 +201,10 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     server.stop();
     await server.finished;
   });
-  const client = resources.adopt(await openLocalClient(server, configuration), (client) => client.close());
+  const client = resources.adopt(await openLocalClient(server, configuration), (client) => {
+    client[ROUTER].isStopping = true;
+    client.close();
+  });
   if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
   let isObserved = options.log !== undefined;
   const notice = (change: string, text: string) => event({ kind: "notice", text, change });
@@ -179,8 +217,10 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     if (error !== null) log({ kind: "trouble", text: `node ${name} has ended: ${error.message}` });
     if (unexpected !== null && !isObserved) console.error(`Node ${name} has ended: ${unexpected}`);
   });
+  const stopping = new AbortController();
   const stop = () => {
-    server.stop();
+    if (!stopping.signal.aborted && endReason === null) drain(client).then(() => server.stop());
+    stopping.abort();
     return finished;
   };
   return {
@@ -193,6 +233,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     get endReason() {
       return endReason;
     },
+    ...monitoringOf(server, client, counts, stopping.signal),
     stop,
     [Symbol.asyncDispose]: async () => void await stop(),
   };

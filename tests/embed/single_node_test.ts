@@ -56,7 +56,7 @@ systemTest("temporary nodes are independent, serve other clients, and leave noth
     const directory = Deno.realPathSync(file.replace(/embedded.A\.json$/, ""));
     assertEquals(await node.stop(), null);
     assertThrows(() => Deno.statSync(directory), Deno.errors.NotFound);
-    assertEquals((await node.client.get()).outcome, "unknown");
+    assertEquals((await node.client.get()).outcome, "refused");
   }));
 }, SANITIZED);
 

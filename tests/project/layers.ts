@@ -67,7 +67,8 @@ const LAYERS: Readonly<Record<string, readonly string[]>> = {
   "server/consul": [STATE, PROTOCOL, WIRE, NET, SECURITY, "client", HTTP, "version.ts"],
   "server/logs": [STATE, PROTOCOL, REPLICA, "node/service", PLATFORM, HOST, HTTP],
   "server/ui": [STATE, JOBS],
-  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, "client"],
+  // Of HTTP, it uses only health and metrics. The server itself would fail the check for Node.js.
+  "embed": [STATE, REPLICA, "mod.ts", ...SYSTEM, STORAGE, HOST, HTTP, "client"],
   "sim": [...CONSENSUS, "machine"],
   // The model checker uses the simulator's reports and planted bugs.
   "sim/model_checker": [...CONSENSUS, "machine", "sim"],

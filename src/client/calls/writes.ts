@@ -29,6 +29,7 @@ export async function proposeUpdate(
   steps?: readonly Step[],
   quota?: number,
 ): Promise<ProposeOutcome> {
+  if (router.isStopping) return await notSent(router);
   const { node, timeoutMs = writeTimeoutMs(steps ?? value), key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
   const { epoch } = router.tracker;
@@ -56,6 +57,7 @@ export async function proposeUpdate(
     if (session === null) {
       const open = { operation: "open", ...(isRenewal(steps) && { renews: true }) } as const;
       const opened = await router.ask(nodes, open, untilMs, judgeOpened);
+      if (opened === null && router.isStopping) return await notSent(router);
       if (opened === null) return timeoutOutcome(nodes, router.waitedMs(timeoutMs, untilMs), MAY_BE_CHOSEN);
       const { value: tag, allRefused } = opened;
       // Unless all nodes have refused, report `busy`, because a node that has not answered may accept a retry.
@@ -76,6 +78,7 @@ export async function proposeUpdate(
     }
     const namesWrite = expectInstance !== undefined || steps?.some((step) => "ifRevision" in step && step.ifRevision);
     if (namesWrite && epoch !== router.tracker.epoch) return OTHER_CLUSTER;
+    if (router.isStopping && router.exchange.closed) return await notSent(router);
     const update: Update = { ...command, session };
     const request = {
       operation: "propose",
@@ -97,6 +100,10 @@ export async function proposeUpdate(
   }
 }
 
+async function notSent(router: Router): Promise<ProposeOutcome> {
+  return { outcome: "not_chosen", ...await router.stopRefusal(), node: null };
+}
+
 async function firstStatus(
   router: Router,
   nodes: readonly string[],
@@ -114,6 +121,7 @@ export async function removeMember(
   member: string,
   options: CallOptions & { readonly force?: boolean },
 ): Promise<ProposeOutcome> {
+  if (router.isStopping) return await notSent(router);
   const { node, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const untilMs = performance.now() + timeoutMs;
   const nodes = await router.candidates(node);

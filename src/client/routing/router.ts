@@ -16,7 +16,7 @@ import { LongTask } from "../transport/long_task.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions, UrlOptions } from "../api/options.ts";
 import { BEFORE_RETRY, ON_PAUSE } from "../api/on_behalf.ts";
-import type { OutcomeCode } from "../api/outcomes.ts";
+import type { GetOutcome, OutcomeCode, ProposeOutcome } from "../api/outcomes.ts";
 import { isLongPoll } from "../transport/retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
 import { SocketLink } from "../transport/socket_link.ts";
@@ -37,8 +37,13 @@ const MAX_PAUSE_MS = 1000;
 const RESERVE_SHARE = 1 / 5;
 /** Further calls are refused at once, so that they cannot use up the HTTP service's room for other requests. */
 const MAX_PAUSED = 256;
+/** Without this delay, a caller that retries in a loop would keep the event loop from finishing the other calls. */
+const STOPPED_PAUSE_MS = 10;
 const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { operation: "status", reach: true };
+
+/** The key of a client's router. It is a symbol, because it is not part of the API. */
+export const ROUTER: unique symbol = Symbol("router");
 
 /** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
 export class Router {
@@ -48,6 +53,8 @@ export class Router {
   readonly sessions: SessionPool = new SessionPool();
   /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
+  /** Set once the embedded node that owns this client stops. New calls are then refused. */
+  isStopping = false;
   /** The number of calls that wait to be repeated, because the state machine is unavailable. */
   #pausedCalls = 0;
   #returnAtMs = 0;
@@ -112,6 +119,13 @@ export class Router {
   close(): void {
     this.tracker.close();
     this.exchange.close();
+  }
+
+  /** Returns the details of the refusal for a call that has had no effect, because the embedded node stops. */
+  async stopRefusal(): Promise<{ reason: string; cause: "busy"; code: OutcomeCode }> {
+    await pause(STOPPED_PAUSE_MS);
+    const reason = `node ${this.exchange.options.local?.name} is shutting down: try again at another node`;
+    return { reason, cause: "busy", code: "unavailable" };
   }
 
   /** Returns the nodes to ask. If the name is unknown, looks for it in the list of members. */
@@ -196,7 +210,7 @@ export class Router {
     let outcome = await attempt(timeoutMs);
     for (let pauseMs = FIRST_PAUSE_MS; outcome.code === "unavailable"; pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)) {
       const spareMs = untilMs - performance.now() - RESERVE_SHARE * timeoutMs;
-      if (spareMs < FIRST_PAUSE_MS || this.#pausedCalls >= MAX_PAUSED) break;
+      if (spareMs < FIRST_PAUSE_MS || this.#pausedCalls >= MAX_PAUSED || this.isStopping) break;
       options[ON_PAUSE]?.();
       this.#pausedCalls++;
       await pause(Math.min(pauseMs * (1 + Math.random()) / 2, spareMs));
@@ -221,6 +235,13 @@ export class Router {
     const copies: Pending[] = [];
     signal.addEventListener("abort", () => copies[0]?.finish(null));
     return this.exchange.ask(name, request, { timeoutMs, copies, isRelayed: true });
+  }
+
+  /** Appends a recent authentication failure to the reason of an unknown outcome. */
+  withAuthFailure<T extends GetOutcome | ProposeOutcome>(result: T): T {
+    if (result.outcome !== "unknown") return result;
+    const [failure] = this.nodes.names.flatMap((node) => this.exchange.link.authFailureOf(node) ?? []);
+    return failure === undefined ? result : { ...result, reason: `${result.reason}; ${failure.text}` };
   }
 
   /** Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. */

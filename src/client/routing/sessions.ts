@@ -17,6 +17,10 @@ export class SessionPool {
   #outstanding = 0;
   #waiting = new Map<(granted: boolean) => void, { readonly untilMs: number; readonly timeoutMs: number }>();
 
+  get hasOutstanding(): boolean {
+    return this.#outstanding > 0;
+  }
+
   /** Waits for an in-flight slot, which the caller must `release`. Returns `false` on timeout. */
   async acquire(timeoutMs: number): Promise<boolean> {
     if (this.#outstanding < MAX_OUTSTANDING) {

@@ -84,6 +84,12 @@ export class Health {
     return isReady ? text(200, "ok") : text(503, reasons, TRY_AGAIN);
   }
 
+  /** Like `readyz`, but the node may begin to stop while the check waits for its peers or for a transfer. */
+  async readiness(stopping: AbortSignal): Promise<HttpResponse> {
+    const answer = await this.readyz(stopping.aborted);
+    return stopping.aborted ? await this.readyz(true) : answer;
+  }
+
   /**
    * A busy node often fetches an instance that it has missed. That takes a moment, and must not take it out of service.
    */

@@ -20,7 +20,8 @@ export interface MetricSources {
   readonly status: StatusResult | null;
   readonly counts: Counts;
   readonly traffic: Traffic;
-  readonly requests: RequestCounts;
+  /** An embedded node has no HTTP service. */
+  readonly requests?: RequestCounts;
   readonly users?: readonly UserReport[];
 }
 
@@ -44,11 +45,6 @@ export function metricsText(sources: MetricSources, type: string): string {
 function familiesOf({ name, status, counts, traffic, requests, users = [] }: MetricSources): Family[] {
   const { learned, updates, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
-  const { read, write } = requests.durations;
-  const answers = [...requests.answers].map(([key, count]): Sample => {
-    const [method = "", code = ""] = key.split(" ");
-    return [{ method, code }, count];
-  });
   return [
     family("info", "paxos_build", "Program version and node name", [[{ version: VERSION, node: name }, 1]]),
     ...status === null ? [] : statusGauges(name, status),
@@ -62,6 +58,17 @@ function familiesOf({ name, status, counts, traffic, requests, users = [] }: Met
     counter("paxos_received_bytes", "Payload bytes received", receivedBytes),
     counter("paxos_drops", "Dropped messages, by reason", byLabel("reason", [...drops])),
     histogram("paxos_save_seconds", "How long saves took", samplesOf(saves)),
+    ...requests === undefined ? [] : httpFamilies(requests, users),
+  ];
+}
+
+function httpFamilies(requests: RequestCounts, users: readonly UserReport[]): Family[] {
+  const { read, write } = requests.durations;
+  const answers = [...requests.answers].map(([key, count]): Sample => {
+    const [method = "", code = ""] = key.split(" ");
+    return [{ method, code }, count];
+  });
+  return [
     counter("paxos_http_requests", "HTTP requests, by method and status", answers),
     histogram("paxos_http_request_seconds", "How long reads and writes of values over HTTP took", [
       ...samplesOf(read, { operation: "read" }),

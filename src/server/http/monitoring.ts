@@ -53,10 +53,8 @@ export class Monitoring {
     return json(status === null ? 503 : 200, { ...statusToJson(name, shown, value), ...more });
   }
 
-  /** The node may begin to stop while the check waits for its peers or for a transfer. */
-  async readiness(stopping: AbortSignal): Promise<HttpResponse> {
-    const answer = await this.health.readyz(stopping.aborted);
-    return stopping.aborted ? await this.health.readyz(true) : answer;
+  readiness(stopping: AbortSignal): Promise<HttpResponse> {
+    return this.health.readiness(stopping);
   }
 
   #users(): UserReport[] {

@@ -1,0 +1,32 @@
+// The health checks and metrics of `paxos serve --http`, for the application's own web server.
+import type { PaxosClient } from "../client/client.ts";
+import type { Server } from "../server/host/server.ts";
+import type { Counts } from "../server/http/counts.ts";
+import { Health } from "../server/http/health.ts";
+import { metricsText, metricsType } from "../server/http/metrics.ts";
+import { type HttpResponse, text } from "../server/http/responses.ts";
+
+export function monitoringOf(
+  { node: { name }, traffic }: Server,
+  client: PaxosClient,
+  counts: Counts,
+  stopping: AbortSignal,
+): { health(check?: string): Promise<Response>; metrics(accept?: string | null): Promise<Response> } {
+  const health = new Health(client, name);
+  return {
+    async health(check: string = "readyz"): Promise<Response> {
+      if (check === "readyz") return toResponse(await health.readiness(stopping));
+      if (check === "livez" || check === "healthz") return toResponse(await health[check]());
+      throw new RangeError(`the health check is ${check}: use "readyz", "livez" or "healthz"`);
+    },
+    async metrics(accept: string | null = null): Promise<Response> {
+      const type = metricsType(accept);
+      const body = metricsText({ name, status: await health.status(), counts, traffic }, type);
+      return toResponse(text(200, body, { "content-type": type }));
+    },
+  };
+}
+
+function toResponse({ body, status, headers }: HttpResponse): Response {
+  return new Response(body, { status, headers: Object.fromEntries(headers) });
+}
