@@ -1,6 +1,7 @@
 // The encoding of commands and queries: `["add",{"item":"chair"}]`, or a bare name if there is no argument.
 import type { Command } from "../node/state/state_machine.ts";
 import { tryParse } from "../node/state/json.ts";
+import { invalidArgument, RefusalError } from "../node/state/refusals.ts";
 
 export type Call = readonly [name: string, argument?: unknown];
 
@@ -25,9 +26,11 @@ export function parseCommands(
   names: readonly string[],
   isObject = true,
 ): { readonly calls: readonly Call[]; readonly isList: boolean } {
-  if (value === null) throw new Error(`this machine deletes nothing: ${usageHint("command", names)}`);
+  if (value === null) throw invalidArgument(`this machine deletes nothing: ${usageHint("command", names)}`);
   if (key || expect !== undefined || expectInstance !== undefined) {
-    throw new Error("commands of this machine have neither a key nor a condition: check the condition in the command");
+    throw invalidArgument(
+      "commands of this machine have neither a key nor a condition: check the condition in the command",
+    );
   }
   const json = names.includes(value) ? [value] : tryParse(value);
   const isList = Array.isArray(json) && json.length > 0 && json.every(Array.isArray);
@@ -46,13 +49,18 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
     return call as unknown as Call;
   }
   const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
-  throw new Error(`${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`);
+  throw new RefusalError({
+    code: "unknown_name",
+    text: `${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`,
+  });
 }
 
 function checkArgument(part: unknown, depth: number, isObject: boolean): void {
-  if (isObject && INHERITED.has(part)) throw new Error(`every object of JavaScript has a "${part}": use another name`);
+  if (isObject && INHERITED.has(part)) {
+    throw invalidArgument(`every object of JavaScript has a "${part}": use another name`);
+  }
   if (typeof part !== "object" || part === null) return;
-  if (depth >= MAX_DEPTH) throw new Error(`the argument is nested more than ${MAX_DEPTH} levels deep`);
+  if (depth >= MAX_DEPTH) throw invalidArgument(`the argument is nested more than ${MAX_DEPTH} levels deep`);
   for (const [key, value] of Object.entries(part)) {
     checkArgument(key, depth + 1, isObject);
     checkArgument(value, depth + 1, isObject);

@@ -90,6 +90,7 @@ export type * from "./definition.ts";
 export type * from "./keyed/definition.ts";
 export { migrate, type OldData } from "./migrations/migrate.ts";
 export { each, eachTimer, walk } from "./migrations/steps.ts";
+export { Refusal } from "./refusal.ts";
 export { type StandardSchema, withSchema } from "./schema.ts";
 export type { Applied, Command, StateMachine } from "../node/state/state_machine.ts";
 

@@ -1,4 +1,5 @@
 // Validates arguments with any library that implements Standard Schema v1 (https://standardschema.dev).
+import { invalidArgument, machineFailure } from "../node/state/refusals.ts";
 
 /** The part of a Standard Schema that `withSchema` uses. Zod, Valibot and ArkType implement it. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -48,7 +49,7 @@ function parse(schema: StandardSchema, argument: unknown): unknown {
   const omitted = argument === null ? validate(schema, undefined) : null;
   if (omitted !== null && !omitted.issues) return omitted.value;
   const { message = "the schema gave no reason", path = [] } = issues[0] ?? {};
-  throw new Error(`invalid argument${path.length === 0 ? "" : ` at ${formatPath(path)}`}: ${message}`);
+  throw invalidArgument(`invalid argument${path.length === 0 ? "" : ` at ${formatPath(path)}`}: ${message}`);
 }
 
 function validate(schema: StandardSchema, argument: unknown): Validation {
@@ -56,7 +57,7 @@ function validate(schema: StandardSchema, argument: unknown): Validation {
   if (!(result instanceof Promise)) return result as Validation;
   result.catch(() => {});
   // Zod also returns a promise if a refinement throws.
-  throw new Error("the argument's schema returned a promise: its checks must neither be async nor throw");
+  throw machineFailure("the argument's schema returned a promise: its checks must neither be async nor throw");
 }
 
 /** Formats a path as in `guests[1].name`. */

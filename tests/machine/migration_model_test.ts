@@ -5,7 +5,7 @@ import { closesMachine, LAYOUT_KEY, parseLayout } from "../../src/node/state/key
 import { Overlay } from "../../src/node/state/keyed/overlay.ts";
 import { programOf } from "../../src/node/state/keyed/program.ts";
 import { Workspace } from "../../src/node/state/keyed/workspace.ts";
-import { RefusalError } from "../../src/node/state/refusals.ts";
+import { markOf } from "../../src/node/state/refusals.ts";
 import { Contents } from "../../src/node/state/store/contents.ts";
 import { assert, assertEquals } from "../assert.ts";
 
@@ -71,7 +71,7 @@ function play(random: Random, seen: Set<string>) {
       assertEquals(ask("indexed", name), indexed.reverse());
       if (layout().steps[0]?.kind === "each") seen.add("an index during a conversion");
     } catch (error) {
-      if (RefusalError.codeOf(error) !== "unavailable" || !layout().unfilled.includes(`${name}.${index}`)) throw error;
+      if (markOf(error).code !== "unavailable" || !layout().unfilled.includes(`${name}.${index}`)) throw error;
     }
     return indexed.length;
   };

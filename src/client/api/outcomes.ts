@@ -1,4 +1,5 @@
 // The results of the client. "Not chosen" is final: such a value will not be chosen later either.
+import type { RefusalCode } from "../../node/state/refusals.ts";
 import type { StepFailure } from "../../node/state/store/steps.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 
@@ -8,6 +9,12 @@ import { ReportedError } from "../../system/platform/errors.ts";
  * again later.
  */
 export type RefusalCause = "condition" | "too_large" | "no_room" | "refused" | "busy";
+
+/**
+ * Why a command or query has failed. `refusal`: the machine has refused it on purpose. `argument`: its name or argument
+ * is wrong. `bug`: the machine's code or the client's set-up is faulty. `unavailable`: it may succeed later.
+ */
+export type FailureKind = "refusal" | "argument" | "bug" | "unavailable";
 
 /** The outcome of a proposal. */
 export type ProposeOutcome =
@@ -45,6 +52,8 @@ export type ProposeOutcome =
     readonly unsupported?: true;
     /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
     readonly denied?: true;
+    /** The data of the `Refusal` that the state machine has thrown, if it has thrown one. */
+    readonly data?: unknown;
     /** @internal */
     readonly code?: OutcomeCode;
     /** The index of the step that made a transaction fail. */
@@ -72,7 +81,7 @@ export type ProposeOutcome =
  *
  * @internal
  */
-export type OutcomeCode = "machine_key" | "binary_value" | "other_cluster_name" | "tcp_blocked" | "unavailable";
+export type OutcomeCode = RefusalCode | "binary_value" | "other_cluster_name" | "tcp_blocked";
 
 /** The outcome of `update`: that of its last proposal, with the new value if it was chosen. */
 export type UpdateOutcome =
@@ -105,6 +114,8 @@ export type GetOutcome =
     readonly unsupported?: true;
     /** Set if the client's token is not valid, or lacks the right. `cause` is then `refused`. */
     readonly denied?: true;
+    /** The data of the `Refusal` that the state machine has thrown, if it has thrown one. */
+    readonly data?: unknown;
     /** @internal */
     readonly code?: OutcomeCode;
   }

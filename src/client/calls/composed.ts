@@ -10,7 +10,8 @@ import {
   type UpdateOptions,
   type WatchOptions,
 } from "../api/options.ts";
-import type { GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
+import type { FailureKind, GetOutcome, ProposeOutcome, UpdateOutcome, WatchEvent } from "../api/outcomes.ts";
+import { kindOf } from "../transport/answers.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError, queryTooLong } from "../../node/state/limits.ts";
 import { fromJson } from "../../node/state/json.ts";
@@ -23,15 +24,16 @@ export interface MachineType {
   readonly definition: { readonly commands: object; readonly queries?: object };
 }
 
-/** A proposal outcome with the command's parsed result. */
+/** A proposal outcome with the command's parsed result. `unknown` has no `kind`, because it may have succeeded. */
 export type CommandOutcome<Result> =
   | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly answer: Result }
-  | Exclude<ProposeOutcome, { outcome: "chosen" }>;
+  | Extract<ProposeOutcome, { outcome: "not_chosen" }> & { readonly kind: FailureKind }
+  | Extract<ProposeOutcome, { outcome: "unknown" }> & { readonly kind?: undefined; readonly data?: undefined };
 
 /** A read outcome with the query's parsed result. */
 export type QueryOutcome<Result> =
   | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
-  | Exclude<GetOutcome, { outcome: "value" }>;
+  | Exclude<GetOutcome, { outcome: "value" }> & { readonly kind: FailureKind; readonly data?: unknown };
 
 /** A typed proxy for the cluster's state machine. {@link ComposedCalls.machine} has an example. */
 export interface MachineClient<Machine extends MachineType> {
@@ -193,14 +195,16 @@ export abstract class ComposedCalls extends DeprecatedCalls {
     return {
       do: async (name: string, ...argument: readonly unknown[]) => {
         const outcome = await this.propose(JSON.stringify([name, ...argument]), options);
+        if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
         return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
       },
       ask: async (name: string, ...argument: readonly unknown[]) => {
         const key = JSON.stringify([name, ...argument]);
         const reason = queryTooLong(key);
-        if (reason !== null) return { outcome: "refused", reason, cause: "refused" };
+        if (reason !== null) return { outcome: "refused", reason, cause: "refused", kind: "argument" };
         const outcome = await this.get({ ...options, key });
-        return outcome.outcome === "value" ? { ...outcome, answer: fromJson(outcome.value ?? "null") } : outcome;
+        if (outcome.outcome !== "value") return { ...outcome, kind: kindOf(outcome) };
+        return { ...outcome, answer: fromJson(outcome.value ?? "null") };
       },
     } as MachineClient<Machine>;
   }

@@ -2,8 +2,17 @@
 import type { ClientResponse, ExplainedResult, OpenedResult, UpdatesResult } from "../../node/protocol/requests.ts";
 import { isIpv6, isLoopback } from "../../system/net/addresses.ts";
 import { codeOfResponse, isKeyTooLong, legacyCauseOf } from "../../node/protocol/legacy_wording.ts";
+import { tryParse } from "../../node/state/json.ts";
+import { isRefusalCode, kindOfCode } from "../../node/state/refusals.ts";
 import { isDenial } from "./link.ts";
-import type { GetOutcome, OutcomeCode, ProposeOutcome, RefusalCause } from "../api/outcomes.ts";
+import type {
+  FailureKind,
+  GetOutcome,
+  OutcomeCode,
+  ProposeOutcome,
+  ReadFailure,
+  RefusalCause,
+} from "../api/outcomes.ts";
 import type { BestResponse, Verdict } from "./failover.ts";
 
 /** Maximum margin by which a node times out before its client, so that the node's reason still arrives. */
@@ -54,13 +63,26 @@ function permanentCause(response: ClientResponse): { cause: "refused"; unsupport
   return wireCauseOf(response) === "unsupported" ? { cause: "refused", unsupported: true } : null;
 }
 
-function detailOf(response: ClientResponse): { code: OutcomeCode } | null {
+function detailOf(response: ClientResponse): { code?: OutcomeCode; data?: unknown } | null {
+  if ("data" in response) return { data: tryParse(response.data!) };
   // The link passes this cause on only if it could not ask again over TCP.
   if (wireCauseOf(response) === "use_tcp") return { code: "tcp_blocked" };
   const code = codeOfResponse(response);
-  return code === "machine_key" || code === "binary_value" || code === "other_cluster_name" || code === "unavailable"
-    ? { code }
-    : null;
+  if (code === "binary_value" || code === "other_cluster_name" || code === "unavailable") return { code };
+  // `kindOf` needs a code only where the cause would suggest a deliberate refusal.
+  return isRefusalCode(code) && code !== "machine" && wireCauseOf(response) === "refused" ? { code } : null;
+}
+
+/** Classifies a command that was not chosen, or a query without an answer. */
+export function kindOf(failure: NotChosen | ReadFailure): FailureKind {
+  if (failure.outcome === "unknown" || failure.unsupported) return "unavailable";
+  const { outcome, cause, code, denied } = failure;
+  if (denied) return "bug";
+  if (code !== undefined) return kindOfCode(code) ?? "bug";
+  const hasRun = outcome === "refused" || failure.instanceNumber !== undefined;
+  if (cause === "too_large") return hasRun ? "bug" : "argument";
+  if (cause === "refused" || cause === "condition") return hasRun ? "refusal" : "bug";
+  return "unavailable";
 }
 
 function wireCauseOf(response: ClientResponse): string | undefined {

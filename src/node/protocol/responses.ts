@@ -60,6 +60,8 @@ export interface ProposedResult extends Result<"proposed"> {
   readonly cause?: string;
   /** Refines `cause`. Nodes before 0.7 omit it, and later releases may add codes. */
   readonly code?: string;
+  /** The data of a state machine's `Refusal`, as JSON. */
+  readonly data?: string;
   /**
    * The revision of a chosen update, also after a retry. Absent before protocol version 3 and for custom state
    * machines.
@@ -302,6 +304,8 @@ export interface RefusedResult extends Result<"refused"> {
   readonly cause?: string;
   /** Refines `cause`. Nodes before 0.7 omit it, and later releases may add codes. */
   readonly code?: string;
+  /** The data of a state machine's `Refusal`, as JSON. */
+  readonly data?: string;
 }
 
 /** Names the master, which the client should ask instead. */

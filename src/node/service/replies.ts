@@ -50,14 +50,14 @@ export function refuseOverBudget(node: ChainView, asker: Asker): void {
 
 /** Refuses a read for which the state machine has thrown. */
 export function refuseUnreadable(node: ChainView, asker: Asker, key: string, error: unknown): void {
-  const code = attributesOf(node.state.store?.rows.get(key)).binary ? "binary_value" : refusalOf(error).code;
-  refuse(
-    node,
-    asker,
-    "refused",
-    `the state machine cannot read ${JSON.stringify(key)}: ${describeThrown(error)}`,
-    code,
-  );
+  const { code, data } = refusalOf(error);
+  respond(node, asker, {
+    result: "refused",
+    reason: `the state machine cannot read ${JSON.stringify(key)}: ${describeThrown(error)}`,
+    cause: "refused",
+    code: attributesOf(node.state.store?.rows.get(key)).binary ? "binary_value" : code,
+    ...(data && { data }),
+  });
 }
 
 /** A query may have failed only because of this node's file, or only for now. */

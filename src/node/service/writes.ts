@@ -172,7 +172,7 @@ export class Writes {
 
   /** Builds the response for an update's result. */
   protected outcomeOf(
-    { update, applied, expired, result, instanceNumber, revision, code: storedCode }: UpdateResult,
+    { update, applied, expired, result, instanceNumber, revision, code: storedCode, data }: UpdateResult,
   ): ProposedResult {
     if (expired) return { result: "proposed", outcome: "unknown", instanceNumber: null, text: EXPIRED };
     // A keyed machine limits its results itself, and keeps them whole for a retry over TCP.
@@ -206,6 +206,7 @@ export class Writes {
       text: cause === "no_room" ? this.#reportNoRoom(code, text!) : code === "sessions_full" ? SESSIONS_FULL : text,
       cause,
       code: code ?? "machine",
+      ...(data && { data }),
       ...(code === "step" && update.steps && failedStepOf(text!)),
     };
   }

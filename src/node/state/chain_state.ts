@@ -315,7 +315,7 @@ export class ChainState {
   }
 
   #snapshotOf(content: SessionsState, digest?: Snapshot["digest"]): Snapshot {
-    const { sessions, watermark, machine, closedUpTo, store, refusalCodes } = content;
+    const { sessions, watermark, machine, closedUpTo, store, refusalCodes, refusalData } = content;
     const runs = this.runner.running(this.rules);
     const saved: Draft<Snapshot> = { members: this.members.save(), sessions, watermark, machine };
     // Omit default values, so that protocol version 1 nodes can read the snapshot until the cluster upgrades.
@@ -332,8 +332,9 @@ export class ChainState {
     if (leaseClock !== undefined) saved.leaseClock = leaseClock;
     if (this.#quota !== undefined) saved.quota = this.#quota;
     if (digest !== undefined) saved.digest = digest;
-    // This key comes and goes often, and a save rewrites the whole snapshot if a key appears anywhere but at its end.
+    // These keys come and go often, and a save rewrites the whole snapshot if a key appears anywhere but at its end.
     if (refusalCodes !== undefined) saved.refusalCodes = refusalCodes;
+    if (refusalData !== undefined) saved.refusalData = refusalData;
     return saved;
   }
 
@@ -388,12 +389,13 @@ export class ChainState {
   }
 
   #contentOf(machine: unknown, isHead: boolean): SessionsState {
-    const { sessions, watermark, closedUpTo, refusalCodes } = this.sessions.saveTable();
+    const { sessions, watermark, closedUpTo, refusalCodes, refusalData } = this.sessions.saveTable();
     const content: Draft<SessionsState> = { sessions, watermark, machine };
     const store = this.#storeRunner?.store.save(isHead);
     if (closedUpTo !== undefined) content.closedUpTo = closedUpTo;
     if (store !== undefined) content.store = store;
     if (refusalCodes !== undefined) content.refusalCodes = refusalCodes;
+    if (refusalData !== undefined) content.refusalData = refusalData;
     return content;
   }
 

@@ -59,6 +59,8 @@ export interface Output {
   readonly refusal?: string;
   /** The `RefusalCode` of that. Proposers of 0.6 omit it. */
   readonly code?: string;
+  /** The data of a `Refusal`, as JSON. */
+  readonly data?: string;
   /** Set if the refusal is for lack of room, so that a timer stays. */
   readonly lacksRoom?: boolean;
   /** Set if the entry has only the start of the command, to make room for the output. */

@@ -130,6 +130,9 @@ export const MAX_NAMED = 16;
 /** Maximum size of the result that a session caches for retries. */
 export const MAX_RESULT_BYTES = 1_000;
 
+/** Maximum JSON size of the data of a `Refusal`, which a session caches too. */
+export const MAX_REFUSAL_DATA_BYTES = 4_000;
+
 /** Maximum JSON size of a result in a response. It fits in a datagram, so UDP-only clients learn the outcome too. */
 export const MAX_ANSWER_BYTES: number = MAX_DATAGRAM_BYTES - ENVELOPE_BYTES;
 

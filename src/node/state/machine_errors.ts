@@ -1,5 +1,5 @@
 // Converts exceptions from a state machine into refusal reasons and log messages.
-import { type Refusal, RefusalError, REFUSALS } from "./refusals.ts";
+import { markOf, type Refusal, REFUSALS } from "./refusals.ts";
 
 /** Built-in error types. Their messages vary between engines, so they must stay out of the replicated state. */
 const BUILT_IN = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
@@ -11,10 +11,14 @@ const MAX_REASON = 300;
 /** Returns the reason why a command was refused. It enters the chain, so it must be the same on every node. */
 export function refusalOf(error: unknown): Refusal {
   if (isBuiltIn(error)) return REFUSALS.machineFailed(error.name);
+  const { code, data } = markOf(error);
+  return { code, text: reasonOf(error), ...(data && { data }) };
+}
+
+function reasonOf(error: unknown): string {
   const reason = error instanceof Error ? error.message : error;
-  if (typeof reason !== "string" || reason === "") return REFUSALS.noReason();
-  const text = reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
-  return { code: RefusalError.codeOf(error), text };
+  if (typeof reason !== "string" || reason === "") return REFUSALS.noReason().text;
+  return reason.length <= MAX_REASON ? reason.toWellFormed() : `${reason.slice(0, MAX_REASON).toWellFormed()}...`;
 }
 
 /** Describes an error in full. The text may differ between nodes. */

@@ -85,8 +85,8 @@ export class MachineRunner extends ActiveVersion {
     return result;
   }
 
-  applyOutput({ patch, result, refusal, code }: Output): Outcome {
-    if (refusal !== undefined) return { applied: false, result: refusal, ...(code && { code }) };
+  applyOutput({ patch, result, refusal, code, data }: Output): Outcome {
+    if (refusal !== undefined) return { applied: false, result: refusal, ...(code && { code }), ...(data && { data }) };
     if (patch !== undefined) this.#patched = applyPatch(this.#patched, patch);
     return result === undefined ? { applied: true } : { applied: true, result };
   }
@@ -116,7 +116,9 @@ export class MachineRunner extends ActiveVersion {
       if (!isBuiltIn) this.#catchRejection(outcome);
       const checked = isBuiltIn ? outcome : checkedResult(outcome, rules);
       if (checked === null) throw new RefusalError(REFUSALS.noResult());
-      return checked.applied ? checked : { ...checked, code: codeOfReturned(checked.result) };
+      if (checked.applied) return checked;
+      const { applied, result } = checked;
+      return { applied, ...(result !== undefined && { result }), code: codeOfReturned(result) };
     } catch (error) {
       this.refusalFor(error);
       throw error;

@@ -5,76 +5,113 @@ import type { Output } from "./entry.ts";
 import type { Applied } from "./state_machine.ts";
 import type { StepFailure } from "./store/steps.ts";
 
-/** The codes, each with the `cause` that clients get for it. */
-const CAUSES = {
+/** The codes, each with the `cause` and the `kind` that clients get for it. */
+const CODES = {
   /** A step of a transaction has failed. */
-  step: "condition",
+  step: ["condition", "refusal"],
   /** The condition of a plain write has failed. */
-  mismatch: "condition",
-  values_full: "no_room",
-  leases_full: "no_room",
-  too_many_keys: "no_room",
+  mismatch: ["condition", "refusal"],
+  values_full: ["no_room", "unavailable"],
+  leases_full: ["no_room", "unavailable"],
+  too_many_keys: ["no_room", "unavailable"],
   /** No quorum has enough disk space or memory (see `stand_in.ts`). */
-  shortage: "no_room",
-  too_large: "too_large",
-  sessions_full: "busy",
-  results_full: "busy",
+  shortage: ["no_room", "unavailable"],
+  too_large: ["too_large", "bug"],
+  sessions_full: ["busy", "unavailable"],
+  results_full: ["busy", "unavailable"],
   /** The call awaits a deploy, a migration or an index. */
-  unavailable: "busy",
+  unavailable: ["busy", "unavailable"],
   /** The call has exceeded its time limit, or is suspended for that. */
-  overlong: "refused",
+  overlong: ["refused", "bug"],
   /** The call has crashed a node. */
-  fatal: "refused",
-  machine_key: "refused",
-  restoring: "refused",
+  fatal: ["refused", "bug"],
+  machine_key: ["refused", "argument"],
+  restoring: ["refused", "unavailable"],
   /** This state machine cannot take such an update. */
-  invalid: "refused",
+  invalid: ["refused", "argument"],
   /** The state machine has refused it, by throwing or by returning `applied: false`. */
-  machine: "refused",
+  machine: ["refused", "refusal"],
   /** The state machine has thrown a built-in error such as `TypeError`, or has broken its contract. */
-  machine_failed: "refused",
+  machine_failed: ["refused", "bug"],
+  /** The argument is malformed, or does not match its schema. */
+  argument: ["refused", "argument"],
+  /** The active version of the state machine has no such command or query. */
+  unknown_name: ["refused", "argument"],
+  /** The call needs the next version of the machine or the protocol. Unlike `unavailable`, clients do not repeat it. */
+  awaits_upgrade: ["refused", "unavailable"],
 } as const;
 
 export const OVERLONG_ADVICE = "check it for an endless loop, or raise the machine's timeLimitMs";
 
-export type RefusalCode = keyof typeof CAUSES;
+export type RefusalCode = keyof typeof CODES;
 
 /** Returns the cause that clients get. A proposer with a later release may have sent a code that is unknown here. */
-export function causeOfCode(code: string | undefined): typeof CAUSES[RefusalCode] {
-  return code !== undefined && Object.hasOwn(CAUSES, code) ? CAUSES[code as RefusalCode] : "refused";
+export function causeOfCode(code: string | undefined): typeof CODES[RefusalCode][0] {
+  return isRefusalCode(code) ? CODES[code][0] : "refused";
+}
+
+export function kindOfCode(code: string | undefined): typeof CODES[RefusalCode][1] | undefined {
+  return isRefusalCode(code) ? CODES[code][1] : undefined;
+}
+
+export function isRefusalCode(code: string | undefined): code is RefusalCode {
+  return code !== undefined && Object.hasOwn(CODES, code);
 }
 
 export interface Refusal {
   readonly code: RefusalCode;
   readonly text: string;
+  /** The JSON that the machine has attached. It is for the caller, and must stay out of logs and events. */
+  readonly data?: string;
 }
 
 /** What an update has done. A refusal lacks its code only if a proposer of 0.6 has run the command. */
 export interface Outcome extends Applied {
   readonly code?: string;
+  readonly data?: string;
 }
 
-export function refused({ code, text }: Refusal): Outcome {
-  return { applied: false, result: text, code };
+export function refused({ code, text, data }: Refusal): Outcome {
+  return { applied: false, result: text, code, ...(data && { data }) };
 }
 
-export function refusedOutput({ code, text }: Refusal): Output {
-  return { refusal: text, code };
+export function refusedOutput({ code, text, data }: Refusal): Output {
+  return { refusal: text, code, ...(data && { data }) };
 }
 
-/** Carries one of the node's own refusals through the code of a state machine. */
+/** A symbol marks these errors, not a class, because a machine may bundle its own copy of the library. */
+const MARK: unique symbol = Symbol.for("paxos.refusal") as never;
+
+interface Mark extends Omit<Refusal, "text"> {
+  /** The value that `data` encodes, for `sim` to check. */
+  readonly original?: unknown;
+}
+
+export function markRefusal(error: Error, mark: Mark): void {
+  Object.defineProperty(error, MARK, { value: mark });
+}
+
+/** Takes anything that was thrown. An application's errors often have a `code` or `data` of their own. */
+export function markOf(error: unknown): Mark {
+  return Object(error)[MARK] ?? { code: "machine" };
+}
+
+/** Carries one of the library's own refusals through the code of a state machine. */
 export class RefusalError extends Error {
-  readonly #code: RefusalCode;
-
-  constructor({ code, text }: Refusal) {
+  constructor({ text, ...mark }: Refusal) {
     super(text);
-    this.#code = code;
+    markRefusal(this, mark);
   }
+}
 
-  /** Returns the code of anything that was thrown. An application's errors often have a `code` of their own. */
-  static codeOf(error: unknown): RefusalCode {
-    return error instanceof Error && #code in error ? error.#code : "machine";
-  }
+/** Returns the error for a mistake of the caller. */
+export function invalidArgument(text: string): Error {
+  return new RefusalError({ code: "argument", text });
+}
+
+/** Returns the error for a mistake in the machine's code. */
+export function machineFailure(text: string): Error {
+  return new RefusalError({ code: "machine_failed", text });
 }
 
 /** The result of an update refused by a full session table. It is short because sessions may cache it. */
@@ -137,7 +174,7 @@ export const REFUSALS = {
     text: "a node has crashed twice while it ran: check it for unbounded use of memory",
   }),
   noTimers: () => ({
-    code: "invalid",
+    code: "awaits_upgrade",
     text: "timers need protocol version 5: upgrade all nodes, and see paxos status",
   }),
   machineKey: (key: string) => ({

@@ -69,7 +69,7 @@ export interface Rules {
    */
   readonly carriesOutputs?: boolean;
   /**
-   * Whether a session keeps the code of a refusal beside its text.
+   * Whether a session keeps the code and data of a refusal beside its text.
    *
    * @internal
    */

@@ -30,6 +30,12 @@ export interface SessionsState {
    * @internal
    */
   readonly refusalCodes?: readonly (readonly [id: string, code: string])[];
+  /**
+   * The same for the data of refusals, as JSON.
+   *
+   * @internal
+   */
+  readonly refusalData?: readonly (readonly [id: string, data: string])[];
   /** The state of the state machine. */
   readonly machine: unknown;
   /**
@@ -45,7 +51,7 @@ export interface SessionsState {
  *
  * @internal
  */
-export type SessionTable = Pick<SessionsState, "sessions" | "watermark" | "closedUpTo" | "refusalCodes">;
+export type SessionTable = Omit<SessionsState, "machine" | "store">;
 
 /** The result of an update. */
 export interface UpdateResult extends Applied {
@@ -65,4 +71,10 @@ export interface UpdateResult extends Applied {
    * @internal
    */
   readonly code?: string;
+  /**
+   * The data of a `Refusal`, as JSON. It may be absent in the same case.
+   *
+   * @internal
+   */
+  readonly data?: string;
 }

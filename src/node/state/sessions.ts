@@ -27,6 +27,8 @@ export class Sessions extends DeprecatedSessionMembers {
   #sessionBytes = 0;
   /** By session ID. They do not count towards the table's size, so they never decide whether an update is applied. */
   #refusalCodes = new Map<string, readonly [id: string, code: string]>();
+  /** By session ID. It counts towards the size of its session. */
+  #refusalData = new Map<string, readonly [id: string, data: string]>();
   readonly #maxSessions: number | undefined;
   #watermark = -1;
   #closedUpTo = -1;
@@ -98,7 +100,8 @@ export class Sessions extends DeprecatedSessionMembers {
       return kept === undefined ? expired(update, instanceNumber) : { ...cached, result: kept };
     }
     const code = this.#refusalCodes.get(id)?.[1];
-    return result === undefined ? cached : { ...cached, result, ...(code !== undefined && { code }) };
+    const data = this.#refusalData.get(id)?.[1];
+    return result === undefined ? cached : { ...cached, result, ...(code && { code }), ...(data && { data }) };
   }
 
   /**
@@ -130,7 +133,8 @@ export class Sessions extends DeprecatedSessionMembers {
    *
    * @internal
    */
-  record(update: Update, instanceNumber: number, { applied, result, code }: Outcome, revision?: number): UpdateResult {
+  record(update: Update, instanceNumber: number, given: Outcome, revision?: number): UpdateResult {
+    const { applied, result, code, data } = given;
     const [openedAt, id, sequence] = update.session;
     if (applied && revision !== undefined && result === undefined) {
       this.#remember([openedAt, id, sequence, instanceNumber, applied, revision % POSITIONS]);
@@ -140,9 +144,9 @@ export class Sessions extends DeprecatedSessionMembers {
       this.#remember([openedAt, id, sequence, instanceNumber, applied]);
       return { applied, update, instanceNumber, expired: false, isNew: true };
     }
-    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)], code);
+    this.#remember([openedAt, id, sequence, instanceNumber, applied, truncatedResult(result, this.state.rules)], given);
     const outcome = { applied, result, update, instanceNumber, expired: false, isNew: true };
-    if (!applied && code !== undefined) return { ...outcome, code };
+    if (!applied && code !== undefined) return { ...outcome, code, ...(data && { data }) };
     // The session has room for a subclass's result or for the position, so a retry gets no revision.
     return applied && revision !== undefined ? { ...outcome, revision } : outcome;
   }
@@ -165,10 +169,13 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   /** Stores a session. A fixed-size table then evicts the least recently used ones. */
-  #remember(session: SessionState, code?: string): void {
+  #remember(session: SessionState, outcome?: Outcome): void {
     const id = session[1];
-    if (code !== undefined && this.state.rules.keepsRefusalCodes) this.#refusalCodes.set(id, [id, code]);
+    const kept = this.state.rules.keepsRefusalCodes ? outcome : undefined;
+    if (kept?.code !== undefined) this.#refusalCodes.set(id, [id, kept.code]);
     else this.#refusalCodes.delete(id);
+    if (kept?.data !== undefined) this.#refusalData.set(id, [id, kept.data]);
+    else this.#refusalData.delete(id);
     this.#put(session);
     while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
   }
@@ -183,6 +190,7 @@ export class Sessions extends DeprecatedSessionMembers {
     this.#sessionBytes -= known.bytes;
     this.#sessions.delete(state[1]);
     this.#refusalCodes.delete(state[1]);
+    this.#refusalData.delete(state[1]);
     invariant((this.#sessions.size === 0) === (this.#sessionBytes === 0), "the sessions' size matches their number");
     this.#list = null;
     this.#watermark = this.raise(this.#watermark, state);
@@ -190,7 +198,8 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   #put(state: SessionState): void {
-    const bytes = valueBytes(state) + 1;
+    const data = this.#refusalData.get(state[1]);
+    const bytes = valueBytes(state) + 1 + (data === undefined ? 0 : valueBytes(data) + 1);
     const known = this.#sessions.get(state[1]);
     this.#sessionBytes += bytes - (known?.bytes ?? 0);
     if (known?.state[3] === this.#oldestUse || state[3] < (this.#oldestUse ?? 0)) this.#oldestUse = null;
@@ -218,6 +227,7 @@ export class Sessions extends DeprecatedSessionMembers {
     const table: Draft<SessionTable> = { sessions: this.#states().slice(), watermark: this.#watermark };
     if (this.#closedUpTo >= 0) table.closedUpTo = this.#closedUpTo;
     if (this.#refusalCodes.size > 0) table.refusalCodes = [...this.#refusalCodes.values()];
+    if (this.#refusalData.size > 0) table.refusalData = [...this.#refusalData.values()];
     return table;
   }
 
@@ -226,13 +236,14 @@ export class Sessions extends DeprecatedSessionMembers {
    *
    * @internal
    */
-  restoreTable({ sessions, watermark, closedUpTo = -1, refusalCodes = [] }: SessionTable): void {
+  restoreTable({ sessions, watermark, closedUpTo = -1, refusalCodes = [], refusalData = [] }: SessionTable): void {
     this.#sessions.clear();
     this.#list = this.#oldestUse = null;
     this.#sessionBytes = 0;
     this.#watermark = watermark;
     this.#closedUpTo = closedUpTo;
     this.#refusalCodes = new Map(refusalCodes.map((pair) => [pair[0], pair]));
+    this.#refusalData = new Map(refusalData.map((pair) => [pair[0], pair]));
     for (const session of sessions) this.#put(session);
   }
 }

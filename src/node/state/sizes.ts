@@ -78,6 +78,7 @@ export function updateBytes(update: Update): number {
 export function outputBytes(output: Output | null): number {
   if (output === null) return 0;
   let bytes = valueBytes(output.result ?? output.refusal ?? "");
+  if (output.data !== undefined) bytes += valueBytes(output.data);
   for (const part of output.writes ?? output.patch ?? []) bytes += valueBytes(part) + 1;
   return bytes;
 }

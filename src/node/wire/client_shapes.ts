@@ -156,6 +156,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
     }, {
       cause: text(),
       code: text(),
+      data: text(),
       revision,
       replaced: flag,
       deletedCount: whole(),
@@ -224,7 +225,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       tcp: openRecord({ links: listOf(tcpLink) }, { listens: flag }),
     }],
     explained: [{ nodeInstanceNumber: whole(), decision: orNull(decision) }, { members: listOf(name) }],
-    refused: [{ reason: text() }, { cause: text(), code: text() }],
+    refused: [{ reason: text() }, { cause: text(), code: text(), data: text() }],
     redirected: [{ master: name, address: text(300) }],
   },
 );

@@ -56,6 +56,7 @@ const output = recordOf<Output>("keep", {}, {
   result: text(),
   refusal: text(),
   code: refusalCode,
+  data: text(),
   lacksRoom: flag,
   isCut: flag,
 });
@@ -106,6 +107,7 @@ const snapshot = recordOf<Snapshot>("keep", {
   now: whole(),
   closedUpTo: whole(),
   refusalCodes: listOf(tuple([text(16), refusalCode])),
+  refusalData: listOf(tuple([text(16), text()])),
   changedIn: whole(),
   leaseWindowMs: whole(1),
   store: storeState,

@@ -19,14 +19,14 @@ export function comparedState(state: ChainState): Snapshot {
  * Returns the text to hash. Under protocol versions 2 and 3 (releases 0.2 and 0.3), peers hash only the state machine.
  */
 export function checksumText(
-  { machine, members, sessions, refusalCodes: _, ...rest }: Snapshot,
+  { machine, members, sessions, refusalCodes: _codes, refusalData: _data, ...rest }: Snapshot,
   { checksumsWholeState }: Rules,
 ): string {
   if (!checksumsWholeState) return JSON.stringify(machine);
   // The address of a member that was never admitted comes from each node's own configuration.
   const seats = [members.members, members.removed]
     .map((list) => list.map((member) => member.memory === null ? { ...member, address: "" } : member));
-  // Leave out the text and code of results, so that rewording one does not get a node outvoted.
+  // Leave out the text, code and data of results, so that rewording one does not get a node outvoted.
   const outcomes = sessions.map((session) => typeof session[5] === "string" ? session.slice(0, 5) : session);
   // A state machine can observe the order of its keys. Elsewhere it depends on whether the node built or received a
   // record.

@@ -88,11 +88,11 @@ export class CommandWriter extends DirectWriter {
     if (timer !== undefined && hasEnded(this.store.rows, timer)) return { applied: false };
     if (timer === UPKEEP_TIMER) this.#origin = isMigration(update) ? "page" : "upkeep";
     if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
-    const { writes = [], result, refusal, code } = given ?? this.#run(update, place);
+    const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
     const outcome = refusal === undefined
       ? this.#commit(writes, header, place, revision)
-      : { applied: false, result: refusal, ...(code && { code }) };
+      : { applied: false, result: refusal, ...(code && { code }), ...(data && { data }) };
     if (outcome.applied) return result === undefined ? outcome : { applied: true, result };
     const lacksRoom = refusal === undefined ? causeOfCode(outcome.code) === "no_room" : given?.lacksRoom;
     if (timer !== undefined && timer !== UPKEEP_TIMER && !lacksRoom && code !== "unavailable") {

@@ -1,0 +1,58 @@
+import { fromJson } from "../node/state/json.ts";
+import { MAX_REFUSAL_DATA_BYTES, utf8Bytes } from "../node/state/limits.ts";
+import { machineFailure, markRefusal, REFUSALS } from "../node/state/refusals.ts";
+
+/**
+ * Refuses a command or query with data for the caller, whose outcome then has `kind: "refusal"` and this `data`.
+ *
+ * ```ts
+ * import { defineMachine, Refusal } from "@paxos/paxos/machine";
+ *
+ * const Stock = defineMachine({
+ *   name: "stock",
+ *   initial: { left: 2 },
+ *   commands: {
+ *     take(state, count: number) {
+ *       if (count > state.left) throw new Refusal({ left: state.left }, "not enough in stock");
+ *       state.left -= count;
+ *     },
+ *   },
+ * });
+ * try {
+ *   new Stock().do("take", 3);
+ * } catch (error) {
+ *   if (error instanceof Refusal) console.log(error.data); // { left: 2 }
+ * }
+ * ```
+ */
+export class Refusal extends Error {
+  /** The data as the caller gets it, after a round trip through JSON. */
+  readonly data: unknown;
+
+  /**
+   * `message` becomes the outcome's `reason`. Unlike the data, it may be logged.
+   *
+   * @throws If the data takes more than 4,000 bytes as JSON, or contains a cycle or a `bigint`.
+   */
+  constructor(data: unknown, message: string = REFUSALS.noReason().text) {
+    super(message);
+    this.name = "Refusal";
+    const json = encode(data);
+    this.data = fromJson(json);
+    markRefusal(this, { code: "machine", data: json, original: data });
+  }
+}
+
+function encode(data: unknown): string {
+  let json: string;
+  try {
+    json = JSON.stringify(data) ?? "null";
+  } catch {
+    throw machineFailure("the data of a Refusal cannot be written as JSON: check it for a cycle or a bigint");
+  }
+  const bytes = utf8Bytes(json);
+  if (bytes <= MAX_REFUSAL_DATA_BYTES) return json;
+  throw machineFailure(
+    `the data of a Refusal takes ${bytes} bytes, and ${MAX_REFUSAL_DATA_BYTES} is the limit: use a query for the rest`,
+  );
+}
