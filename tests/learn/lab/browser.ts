@@ -3,7 +3,7 @@ import type { Browser, BrowserContext, Page } from "playwright-core";
 import { bundleScript, ENTRY, loadPage, type PageFiles, ROOT } from "../../../src/cli/lab/page.ts";
 import { answer } from "../../../src/cli/lab/serving.ts";
 import { assertEquals } from "../../assert.ts";
-import { hasPermissions, longTest } from "../../permissions.ts";
+import { hasPermissions, longTest, type Requirement } from "../../permissions.ts";
 
 const PLACES = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
@@ -41,9 +41,13 @@ export function browserTest(name: string, run: (lab: LabPage) => Promise<void>, 
   chromiumTest(name, () => withLab(run, fromSource));
 }
 
-export function chromiumTest(name: string, run: () => Promise<void>): void {
+export function chromiumTest(
+  name: string,
+  run: () => Promise<void>,
+  needs: readonly (string | Requirement)[] = [],
+): void {
   longTest(name, run, {
-    needs: [{ name: "chromium", isMet: () => executablePath !== undefined }],
+    needs: [{ name: "chromium", isMet: () => executablePath !== undefined }, ...needs],
     // The browser's pipes outlive it by a moment.
     sanitizeOps: false,
     sanitizeResources: false,
