@@ -87,11 +87,12 @@ export function importsOf(tokens: readonly Token[]): Token[] {
 
 export const ROOT = new URL("../../", import.meta.url);
 
-/** Returns the TypeScript files under a folder, by their paths from the root. */
+/** Returns the TypeScript files under a folder, by their paths from the root. The manual's examples are left out. */
 export function sourceFiles(folder = "src"): Map<string, string> {
   const files = new Map<string, string>();
   for (const { name, isDirectory } of Deno.readDirSync(new URL(folder, ROOT))) {
     const path = `${folder}/${name}`;
+    if (path === "src/docs") continue;
     if (isDirectory) { for (const [inner, text] of sourceFiles(path)) files.set(inner, text); }
     else if (name.endsWith(".ts")) files.set(path, Deno.readTextFileSync(new URL(path, ROOT)));
   }
