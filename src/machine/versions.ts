@@ -23,6 +23,14 @@ export const DUE: unique symbol = Symbol.for("paxos.due") as never;
 
 /** The highest allowed `timeLimitMs`, one day. The runtime's timeout must fit in 32 bits. */
 const MAX_TIME_LIMIT_MS = 86_400_000;
+const MAX_IDEMPOTENCY_TTL_MS = 365 * 86_400_000;
+
+function checkIdempotency(name: string, ttlMs: number, isSupported: boolean): void {
+  if (!isSupported) throw new Error(`${name} cannot have idempotencyTtlMs: that needs collections, and no everyNode`);
+  if (Number.isInteger(ttlMs) && ttlMs >= 1000 && ttlMs <= MAX_IDEMPOTENCY_TTL_MS) return;
+  const advice = `use a whole number from 1000 to ${MAX_IDEMPOTENCY_TTL_MS}`;
+  throw new Error(`idempotencyTtlMs of ${name} is ${JSON.stringify(ttlMs)}: ${advice}`);
+}
 
 /**
  * With `migrations`, the version is in the data. The chain's version is 1, or what it was before, and never changes.
@@ -46,7 +54,7 @@ export class Versions implements VersionedMachine, PlacedMachine {
   readonly #previous: Partial<VersionedMachine & PlacedMachine> & StateMachine | null;
   #place: CommandPlace = { instanceNumber: 0, position: 0, now: 0 };
 
-  constructor(edition: Edition & RunPolicy, readonly own: StateMachine) {
+  constructor(edition: Edition & RunPolicy & Pick<Policy, "idempotencyTtlMs">, readonly own: StateMachine) {
     const { name, version = 1, previous, upgrade, timeLimitMs = DEFAULT_TIME_LIMIT_MS, everyNode = false } = edition;
     // Peers would reject messages with an invalid name or version as malformed.
     if (typeof name !== "string" || !/^.{1,100}$/.test(name) || name === USUAL_MACHINE.name) {
@@ -65,7 +73,9 @@ export class Versions implements VersionedMachine, PlacedMachine {
     if (typeof everyNode !== "boolean") {
       throw new Error(`everyNode of ${name} is ${JSON.stringify(everyNode)}: use true or false`);
     }
-    const policy = isKeyed || own instanceof FunctionMachine ? { timeLimitMs, everyNode } : null;
+    const { idempotencyTtlMs } = edition;
+    if (idempotencyTtlMs !== undefined) checkIdempotency(name, idempotencyTtlMs, isKeyed && !everyNode);
+    const policy = isKeyed || own instanceof FunctionMachine ? { timeLimitMs, everyNode, idempotencyTtlMs } : null;
     const before: Partial<VersionedMachine> & StateMachine | null = previous === undefined ? null : new previous();
     const older = before?.[VERSIONS] ??
       { oldest: version - 1, newest: version - 1, current: version - 1, upgrade() {} };

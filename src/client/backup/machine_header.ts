@@ -6,15 +6,24 @@ import { tryParse } from "../../node/state/json.ts";
 import type { Backup, Item, Items } from "./item.ts";
 import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
 import { DROPPED_KEY, FAILED_PREFIX } from "../../node/state/keyed/timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "../../node/state/keyed/kept_answers.ts";
 
 /** Returns the first item under the machine's prefix. That is the header, if there is one. */
 export function firstOfMachine(source: Pick<Items, "items">): Item | undefined {
   return Iterator.from(source.items()).find(({ key }) => key.startsWith(MACHINE_PREFIX));
 }
 
-/** Returns whether nodes write this key by themselves, so that a machine may have it before any client has called. */
+/** Returns whether nodes write this key by themselves, so that a machine without items may have it. */
 export function isBookkeeping(key: string): boolean {
-  return isRecurrenceKey(key) || key.startsWith(FAILED_PREFIX) || key === DROPPED_KEY || key === LAYOUT_KEY;
+  return isTiedToState(key) || key.startsWith(FAILED_PREFIX) || key === DROPPED_KEY;
+}
+
+/**
+ * Returns whether a restore must delete this key if its source lacks it: a recurrence would run twice, a layout would
+ * describe other items, and a kept answer would confirm a command whose effect is gone.
+ */
+export function isTiedToState(key: string): boolean {
+  return isRecurrenceKey(key) || key === LAYOUT_KEY || key.startsWith(IDEMPOTENCY_PREFIX);
 }
 
 /** Returns the machine that a header names; `null` for any other item. */

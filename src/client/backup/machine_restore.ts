@@ -22,9 +22,8 @@ import {
 import { timerOf } from "../../node/state/keyed/timer_calls.ts";
 import { FAILED_PREFIX } from "../../node/state/keyed/timer_rows.ts";
 import type { Item, Items } from "./item.ts";
-import { headerProblem, isBookkeeping, machineOf } from "./machine_header.ts";
+import { headerProblem, isBookkeeping, isTiedToState, machineOf } from "./machine_header.ts";
 import { orThrow, pairedWith, ReadError, type StoredItem } from "./store_contents.ts";
-import { isRecurrenceKey } from "../../node/state/keyed/recurrences.ts";
 
 type Running = Pick<NonNullable<StatusResult["machine"]>, "name" | "version" | "file">;
 
@@ -36,10 +35,7 @@ export class MachineRestore implements AsyncDisposable {
   isPartial = false;
   /** Whether this restore may have closed the machine, and has not opened it. */
   isClosed = false;
-  /**
-   * The stored bookkeeping that the source lacks, and that must go: a recurrence would run twice, and a layout would
-   * describe other items.
-   */
+  /** The stored bookkeeping that the source lacks, and that must go. */
   staleRows: StoredItem[] = [];
   #running: Running = { name: "", version: 0 };
   /** The source's header and layout. */
@@ -130,7 +126,7 @@ export class MachineRestore implements AsyncDisposable {
     const refusal = new ReadError({ outcome: "refused", cause: "refused", reason: NO_MERGE });
     let stored = 0;
     for await (const [old, item] of pairedWith(source, this.client, { ...this.call, prefix: key })) {
-      if (item === undefined && (isRecurrenceKey(old.key) || old.key === LAYOUT_KEY)) this.staleRows.push(old);
+      if (item === undefined && isTiedToState(old.key)) this.staleRows.push(old);
       // A migration would take the argument of this timer for one of the source's version.
       if (item === undefined && mayConvertTimers && isFailureWithArgument(old)) throw refusal;
       if (isBookkeeping(old.key)) continue;

@@ -15,6 +15,7 @@ import { kindOf } from "../transport/answers.ts";
 import { UpdateQueues, type ValueChange } from "./update.ts";
 import { ALL_VALUES, keyError, queryTooLong } from "../../node/state/limits.ts";
 import { fromJson } from "../../node/state/json.ts";
+import { idempotencyOptions } from "./writes.ts";
 
 const CLOSED = "the client is closed";
 
@@ -37,10 +38,16 @@ export type QueryOutcome<Result> =
 
 /** A typed proxy for the cluster's state machine. {@link ComposedCalls.machine} has an example. */
 export interface MachineClient<Machine extends MachineType> {
-  /** Runs a command. */
+  /**
+   * Runs a command. If the machine has `idempotencyTtlMs`, a repeat with the same `idempotencyKey` gets the first
+   * answer, and does not run. Pass `undefined` before the options if the command has no argument.
+   */
   do<Name extends Names<Machine["definition"]["commands"]>>(
     name: Name,
-    ...argument: Arguments<Machine["definition"]["commands"][Name]>
+    ...argument: Arguments<Machine["definition"]["commands"][Name]> | [
+      argument: Arguments<Machine["definition"]["commands"][Name]>[0],
+      options: { readonly idempotencyKey?: string | undefined },
+    ]
   ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
   /** Runs a query. */
   ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
@@ -193,8 +200,16 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    */
   machine<Machine extends MachineType>(options: CallOptions = {}): MachineClient<Machine> {
     return {
-      do: async (name: string, ...argument: readonly unknown[]) => {
-        const outcome = await this.propose(JSON.stringify([name, ...argument]), options);
+      do: async (name: string, ...given: readonly unknown[]) => {
+        const { idempotencyKey, ...others } = Object(given[1]);
+        // With any other second argument, such as a misspelt option, the machine refuses the call.
+        const hasOptions = given.length === 2 && typeof given[1] === "object" && Object.keys(others).length === 0;
+        const argument = hasOptions ? given.slice(0, given[0] === undefined ? 0 : 1) : given;
+        const call = JSON.stringify([name, ...argument]);
+        const outcome = await this.propose(
+          call,
+          hasOptions ? { ...options, ...idempotencyOptions(idempotencyKey) } : options,
+        );
         if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
         return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
       },

@@ -1,7 +1,7 @@
 // The requests that change the cluster: updates, removals of members, and moves of the instance number.
 import type { Update } from "../../node/state/entry.ts";
 import type { ClientResponse, StatusResult } from "../../node/protocol/requests.ts";
-import { MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../../node/state/limits.ts";
+import { idempotencyKeyError, MAX_COMMAND_BYTES, stepsTooLarge, tooLarge } from "../../node/state/limits.ts";
 import { isRenewal, type Step } from "../../node/state/store/steps.ts";
 import { judgeOpened, judgeProposed, nodeTimeoutMs, outcomeOf, timeoutOutcome } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
@@ -12,6 +12,7 @@ import type { ProposeOutcome } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
 import { OTHER_CLUSTER } from "./same_cluster.ts";
 import { MAX_OUTSTANDING } from "../routing/sessions.ts";
+import { unknownFieldIn } from "../../node/protocol/legacy_wording.ts";
 
 const MAY_BE_CHOSEN = "the value may still be chosen";
 const MAY_BE_REMOVED = "the member may still be removed";
@@ -20,6 +21,18 @@ const MAY_BE_REMOVED = "the member may still be removed";
  * The option that lets a transaction write a keyed machine's items. It is a symbol, because it is not part of the API.
  */
 export const RESTORES: unique symbol = Symbol("restores");
+
+const IDEMPOTENCY: unique symbol = Symbol("idempotency");
+const OLD_NODE = "idempotency keys need release 0.7: upgrade all nodes";
+
+type Idempotency = Pick<Update, "idempotencyKey" | "mayIgnoreKey">;
+
+/** Returns the options of `propose` for a command that may have an idempotency key. */
+export function idempotencyOptions(idempotencyKey: string | undefined, mayIgnoreKey = false): object {
+  return idempotencyKey === undefined
+    ? {}
+    : { [IDEMPOTENCY]: { idempotencyKey, ...(mayIgnoreKey && { mayIgnoreKey }) } };
+}
 
 /** Proposes one update in a session, so that it is applied only once however often it is sent. */
 export async function proposeUpdate(
@@ -42,7 +55,12 @@ export async function proposeUpdate(
     ...(steps && { steps }),
     ...(RESTORES in options && { restores: true as const }),
     ...(quota !== undefined && { quota }),
+    ...(IDEMPOTENCY in options && options[IDEMPOTENCY] as Idempotency),
   };
+  const keyError = command.idempotencyKey === undefined ? null : idempotencyKeyError(command.idempotencyKey);
+  if (keyError !== null) {
+    return { outcome: "not_chosen", reason: keyError, cause: "refused", code: "argument", node: null };
+  }
   const largeBytes = largeBytesOf(command);
   const sizeError = steps ? stepsTooLarge(steps, largeBytes) : tooLarge(largeBytes);
   if (sizeError !== null) return { outcome: "not_chosen", reason: sizeError, cause: "too_large", node: null };
@@ -94,7 +112,9 @@ export async function proposeUpdate(
     // Discard the session after "unknown" (it may have expired) and after overload (it may be permanently refused).
     isReusable = outcome.outcome === "chosen" ||
       (outcome.outcome === "not_chosen" && (outcome.cause !== "busy" || outcome.code === "unavailable"));
-    return outcome;
+    const isOldNode = outcome.outcome === "not_chosen" && outcome.instanceNumber === undefined &&
+      unknownFieldIn(outcome.reason) === "idempotencyKey";
+    return isOldNode ? { ...outcome, reason: OLD_NODE, unsupported: true } : outcome;
   } finally {
     router.sessions.release(isReusable ? session : null, performance.now() - enteredMs);
   }

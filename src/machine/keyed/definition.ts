@@ -203,6 +203,11 @@ export interface KeyedDefinition<
   readonly migrations?: Readonly<
     Record<number, MigrationStep<Migrated> | readonly MigrationStep<Migrated>[]>
   >;
+  /**
+   * Lets commands have an idempotency key. For at least this many milliseconds, a repeat with that key gets the first
+   * answer, and does not run. It cannot be combined with `everyNode`.
+   */
+  readonly idempotencyTtlMs?: number;
   /** The functions that change the collections. One that throws changes nothing. */
   readonly commands: Calls;
   /** The functions that read the collections. */

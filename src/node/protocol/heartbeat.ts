@@ -37,6 +37,8 @@ export interface Hello {
   >;
   /** A hash of the recurring commands that its active version declares. Absent if there are none. */
   readonly recurring?: number;
+  /** The `idempotencyTtlMs` of its file. */
+  readonly idempotencyTtlMs?: number;
   /** Set if that is a subclass of `Values` without transactions. */
   readonly customValues?: boolean;
   /** Set if the sender keeps a change log of a state machine that allows it, so that the store can have a quota. */

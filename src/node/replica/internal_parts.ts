@@ -65,6 +65,6 @@ export function buildInternalParts(
     routing,
     upkeep,
     dueTimers,
-    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler, rollout, routing),
+    execution: new classes.Execution(node, room, dueTimers, timeLimit, scheduler, rollout, routing, upkeep),
   };
 }

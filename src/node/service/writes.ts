@@ -20,7 +20,7 @@ import type { ChainView } from "./chain_view.ts";
 import { deletedCountOf } from "./deletion_counts.ts";
 import { adviceForFullStore, quotaRefusal } from "./quota.ts";
 import { redirection, refuse, respond } from "./replies.ts";
-import { refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
+import { refuseIdempotencyKey, refuseUntilReceived, refuseWithoutStore } from "./store_replies.ts";
 import { sizeError } from "./update_limits.ts";
 import { randomId } from "../replica/storage_id.ts";
 import { codeOfResult, failedStepOf, lacksIn } from "../protocol/legacy_wording.ts";
@@ -96,6 +96,7 @@ export class Writes {
     if (!node.state.rules.keepsRevisions && steps?.some((step) => "keepRevision" in step)) {
       return refuse(node, asker, "unsupported", "keepRevision needs protocol version 4: omit it, or see paxos status");
     }
+    if (update.idempotencyKey !== undefined && refuseIdempotencyKey(node, asker, update)) return;
     const { rules, runner } = node.state;
     if (!rules.hasBuiltIns && runner.program !== null && isCommand(update) && builtInOf("commands", update.value)) {
       const text = "built-in commands need protocol version 6: upgrade all nodes, and see paxos status";

@@ -57,6 +57,11 @@ export class ActiveVersion {
     return this.versions?.policyOf?.(version) ?? (this.isKeyed(version) ? DEFAULT_POLICY : null);
   }
 
+  /** What the newest version in this node's file declares, or 0. The active one may be older while the node lags. */
+  get idempotencyTtlMs(): number {
+    return this.policyOf(this.versions?.newest)?.idempotencyTtlMs ?? 0;
+  }
+
   programOf(version: number): Program | null {
     const versions = this.versions!;
     const current = this.version;

@@ -79,8 +79,11 @@ export class Batch {
       if (screened === null && output === null && (storeRunner === null || isCommand(update))) break;
       const result = screened ?? this.#applyOne(update, results.length, keepsEach, output ?? undefined);
       results.push(result);
+      // A refusal has writes if it is kept for an idempotency key. If the store refuses those, the code is the store's.
+      const isCommitted = result.isNew &&
+        (result.applied || (output?.code !== undefined && result.code === output.code));
       // The later commands have read these changes, so they stay pending too.
-      if ((output?.writes ?? output?.patch)?.length && !(result.applied && result.isNew)) break;
+      if ((output?.writes ?? output?.patch)?.length && !isCommitted) break;
     }
     return results;
   }

@@ -35,6 +35,18 @@ export interface Update extends Command {
    * @internal
    */
   readonly token?: string;
+  /**
+   * A later command with the same key and `token` gets this one's answer. Since protocol version 6.
+   *
+   * @internal
+   */
+  readonly idempotencyKey?: string;
+  /**
+   * Lets the command run although the machine keeps no answers. 0.6 ignored the HTTP header.
+   *
+   * @internal
+   */
+  readonly mayIgnoreKey?: boolean;
 }
 
 /**
@@ -55,7 +67,7 @@ export interface Output {
   /** The changes to the JSON of a machine with `initial`. */
   readonly patch?: TextPatch;
   readonly result?: string;
-  /** Why it changes nothing. */
+  /** Why it has failed. Any `writes` then only keep this answer for an idempotency key. */
   readonly refusal?: string;
   /** The `RefusalCode` of that. Proposers of 0.6 omit it. */
   readonly code?: string;

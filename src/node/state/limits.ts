@@ -216,6 +216,12 @@ export function queryTooLong(key: string): string | null {
     "split its argument, or use a command";
 }
 
+/** Explains why this is no idempotency key; `null` if it is one. */
+export function idempotencyKeyError(key: unknown): string | null {
+  if (typeof key === "string" && /^[^\p{Cc}\p{Cs}]{1,255}$/u.test(key)) return null;
+  return "the idempotency key is invalid: use 1 to 255 printable characters, such as a UUID";
+}
+
 /** Starts the reserved lease IDs under which long results are kept. No client can name one. */
 export const RESULT_MARK = "=";
 

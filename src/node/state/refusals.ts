@@ -16,6 +16,9 @@ const CODES = {
   too_many_keys: ["no_room", "unavailable"],
   /** No quorum has enough disk space or memory (see `stand_in.ts`). */
   shortage: ["no_room", "unavailable"],
+  /** The answers that are kept for idempotency keys have used up their share of the store. */
+  answers_full: ["no_room", "unavailable"],
+  key_reused: ["refused", "argument"],
   too_large: ["too_large", "bug"],
   sessions_full: ["busy", "unavailable"],
   results_full: ["busy", "unavailable"],
@@ -160,6 +163,18 @@ export const REFUSALS = {
   resultsFull: () => ({
     code: "results_full",
     text: "too many long results are kept for retries: try again in a minute, and reuse clients",
+  }),
+  answersFull: (bytes: number, token?: string) => ({
+    code: "answers_full",
+    text: `the idempotency keys${token ? ` of token ${token}` : ""} fill their share of the store with ${bytes} bytes`,
+  }),
+  keyReused: () => ({
+    code: "key_reused",
+    text: "the idempotency key was used for another command or argument: use a new key for each call",
+  }),
+  noIdempotency: () => ({
+    code: "machine_failed",
+    text: "the state machine takes no idempotency keys: deploy it with collections and idempotencyTtlMs",
   }),
   callTooLarge: (limit: number) => ({
     code: "too_large",

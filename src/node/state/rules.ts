@@ -81,7 +81,7 @@ export interface Rules {
    */
   readonly namesTokens?: boolean;
   /**
-   * Whether a keyed machine has built-in commands and recurrences, and keeps its failed timers.
+   * Whether a keyed machine has built-in commands and recurrences, keeps its failed timers, and takes idempotency keys.
    *
    * @internal
    */

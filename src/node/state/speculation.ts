@@ -13,6 +13,7 @@ import { patchBetween } from "./text_patch.ts";
 import { fromJson } from "./json.ts";
 import { Overlay } from "./keyed/overlay.ts";
 import { hasEnded } from "./keyed/timer_rows.ts";
+import { KeptAnswers } from "./keyed/kept_answers.ts";
 
 /**
  * Runs commands in order, each on the writes of those before it. It may be interrupted anywhere, and must not be used
@@ -21,22 +22,30 @@ import { hasEnded } from "./keyed/timer_rows.ts";
 interface Speculation {
   /** The weight of what the commands have read, as it counts towards a full instance. */
   readonly weight: number;
+  /** Returns the output of a command that must not run because of its idempotency key; `null` for any other update. */
+  screen?(update: Update): Output | null;
   /** Returns `null` for a timer that has run or was cancelled. */
   run(update: Update, place: CommandPlace, endsPage?: Workspace["endsPage"]): Output | null;
 }
 
 /** Call `runner.revert` when it has ended. */
-export function speculate(state: ChainState): Speculation {
+export function speculate(state: ChainState, idempotencyTtlMs: number): Speculation {
   const { program } = state.runner;
-  return program === null ? new ObjectSpeculation(state) : new KeyedSpeculation(state, program);
+  return program === null ? new ObjectSpeculation(state) : new KeyedSpeculation(state, program, idempotencyTtlMs);
 }
 
 class KeyedSpeculation implements Speculation {
   weight = 0;
   readonly #rows: Overlay;
+  readonly #answers: KeptAnswers;
 
-  constructor(private readonly state: ChainState, private readonly program: Program) {
+  constructor(private readonly state: ChainState, private readonly program: Program, idempotencyTtlMs: number) {
     this.#rows = new Overlay(state.store!.rows);
+    this.#answers = new KeptAnswers(this.#rows, state.quota ?? state.rules.maxStateBytes, idempotencyTtlMs);
+  }
+
+  screen(update: Update): Output | null {
+    return update.idempotencyKey === undefined ? null : this.#answers.screen(update);
   }
 
   run(update: Update, place: CommandPlace, endsPage?: Workspace["endsPage"]): Output | null {
@@ -53,6 +62,10 @@ class KeyedSpeculation implements Speculation {
       output = withinLimit(runCommand(this.program, keys, value ? { ...update, value } : update, place));
     } catch (error) {
       output = refusedOutput(this.state.runner.refusalFor(error));
+    }
+    if (update.idempotencyKey !== undefined) {
+      const kept = this.#answers.writesFor(update, output, place.now);
+      output = withinLimit({ ...output, writes: [...output.writes ?? [], ...kept] });
     }
     this.weight += keys.weight / READS_PER_CHANGE;
     const endsTimer = timer !== undefined && output.code !== "unavailable";

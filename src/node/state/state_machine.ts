@@ -119,6 +119,7 @@ export const VERSIONS: unique symbol = Symbol.for("paxos.versions") as never;
 export interface Policy {
   readonly timeLimitMs: number;
   readonly everyNode: boolean;
+  readonly idempotencyTtlMs?: number | undefined;
 }
 
 /** A state machine with a name and versions. */

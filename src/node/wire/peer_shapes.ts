@@ -4,7 +4,7 @@ import type { CommandRun, Hello, Overlong, PeerMessage, Progress } from "../prot
 import type { Entry, Holder, Output, Update } from "../state/entry.ts";
 import type { Member } from "../state/members.ts";
 import type { Snapshot } from "../state/snapshot.ts";
-import { MAX_KEY_UNITS, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
+import { idempotencyKeyError, MAX_KEY_UNITS, MAX_NAMED, MAX_STREAM_UNITS } from "../state/limits.ts";
 import {
   anything,
   flag,
@@ -42,6 +42,8 @@ export function update(unknownKeys: UnknownKeys): Shape {
     steps,
     quota,
     restores: flag,
+    idempotencyKey: (json) => idempotencyKeyError(json) && " is invalid",
+    mayIgnoreKey: flag,
     // Only a proposer runs a timer.
     timer: unknownKeys === "refuse" ? () => " is unknown" : text(MAX_KEY_UNITS),
     token: unknownKeys === "refuse" ? () => " is unknown" : name,
@@ -153,6 +155,7 @@ const hello = recordOf<Hello>("remove", { version: whole(1), memory: name, asks:
   code: listOf(tuple([whole(1), whole(), whole(), whole()])),
   runtime: text(16),
   recurring: whole(),
+  idempotencyTtlMs: whole(),
   build: openRecord({ version: whole(1), indexes: whole() }, { hasMistake: flag, wantsLease: flag }),
   file: openRecord({ shape: whole(), source: whole() }, {
     calls: openRecord({ commands: listOf(whole()), queries: listOf(whole()) }),

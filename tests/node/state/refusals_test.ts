@@ -23,6 +23,17 @@ const examples = (
   otherInstance: [[2, 1], "condition", "instance 2 decided the value, not instance 1"],
   sessionsFull: [[], "busy", "too many clients"],
   resultsFull: [[], "busy", "too many long results are kept for retries: try again in a minute, and reuse clients"],
+  answersFull: [[1, "t"], "no_room", "the idempotency keys of token t fill their share of the store with 1 bytes"],
+  keyReused: [
+    [],
+    "refused",
+    "the idempotency key was used for another command or argument: use a new key for each call",
+  ],
+  noIdempotency: [
+    [],
+    "refused",
+    "the state machine takes no idempotency keys: deploy it with collections and idempotencyTtlMs",
+  ],
   callTooLarge: [[1], "too_large", "the call touches more than 1 bytes of items: limit its scans, or split it"],
   machineKey: [[x], "refused", 'the key "x" belongs to the state machine: change it with a command'],
   machinePrefix: [[x], "refused", "the prefix includes the state machine's keys in x: delete narrower prefixes"],
@@ -93,7 +104,9 @@ Deno.test("every refusal keeps its wording, and parses to its code whatever keys
       if (x === "x") assertEquals(text, released);
       // A retry gets what the session has cached.
       for (const result of [text, truncatedResult(text, rulesOf(NEWEST_VERSION))]) {
-        assertEquals(codeOfResult(result), cause === "refused" && code !== "machine_key" ? undefined : code, result);
+        // `answers_full` exists only under protocol version 6, where sessions keep the code.
+        const isParsed = cause === "refused" ? code === "machine_key" : code !== "answers_full";
+        assertEquals(codeOfResult(result), isParsed ? code : undefined, result);
         if (kind !== "step") assertEquals([failedStepOf(result), withoutFailedStep(result)], [null, result]);
       }
     }

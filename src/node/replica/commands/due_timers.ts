@@ -112,7 +112,7 @@ export class DueTimers {
     const page = this.rollout.next();
     if (page !== null && this.#pageGoesFirst) yield page;
     if (this.rollout.hindrance === null) {
-      const upkeep = this.upkeep.next();
+      const upkeep = this.upkeep.next(now);
       if (upkeep !== null) yield upkeep;
       yield* this.#queue.due(now);
     }

@@ -41,6 +41,7 @@ import { EntryOrder } from "./entry_order.ts";
 import { Reservation } from "./reservation.ts";
 import { callOf, type Scheduler, SLICE_MS } from "./scheduler.ts";
 import { SLOW_MS, tellPeers, type TimeLimit } from "./time_limit.ts";
+import type { Upkeep } from "./upkeep.ts";
 
 /** How long a slow command keeps its priority, besides the time to run it again. It covers an election. */
 const PRIORITY_MS = 10_000;
@@ -70,6 +71,7 @@ export class Execution {
     private readonly scheduler: Scheduler,
     private readonly rollout: Rollout,
     private readonly routing: CallRouting,
+    private readonly upkeep: Upkeep,
   ) {
     this.#order = new EntryOrder(node, scheduler, (update) => this.#isCommand(update));
     this.reservation = new Reservation(node, (update) => this.#isCommand(update));
@@ -190,7 +192,7 @@ export class Execution {
     const tookMs = this.timeLimit.run(limitMs, (elapsedMs) => {
       if (running !== undefined || done.length > 0) runner.revert(version);
       [done, ran, running] = [[], [], undefined];
-      const speculation = speculate(state);
+      const speculation = speculate(state, this.upkeep.idempotencyTtlMs);
       let bytes = 0;
       let written = 0;
       let usedMs = 0;
@@ -198,8 +200,9 @@ export class Execution {
         elapsedMs() - usedMs >= Math.min(page.ms, limitMs / 4) || writes >= (this.node.sizes.pageWrites ?? page.writes);
       for (const update of entry.updates!) {
         const isNew = update.timer !== undefined || sessions.resultOf(update, instanceNumber) === null;
-        let output: Output | null = null;
-        if (isNew && this.#isCommand(update)) {
+        // A repeat needs no code, so it is answered even if its command is suspended, or a migration is running.
+        let output = isNew ? speculation.screen?.(update) ?? null : null;
+        if (output === null && isNew && this.#isCommand(update)) {
           if (callGuard?.isOnTrial) return;
           // Commands stay pending until the switch, which may let them run.
           if (switches && !isMigration(update)) continue;

@@ -1,7 +1,7 @@
 import type { Hello } from "../../protocol/messages.ts";
 import type { Update } from "../../state/entry.ts";
 import { describeText } from "../../state/entry_text.ts";
-import { isMigration, recurrenceUpdate, upkeepUpdate } from "../../state/keyed/built_ins.ts";
+import { expiryUpdate, isMigration, recurrenceUpdate, upkeepUpdate } from "../../state/keyed/built_ins.ts";
 import { excessFailures } from "../../state/keyed/failed_timers.ts";
 import { UPKEEP_TIMER } from "../../state/keyed/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
@@ -11,7 +11,7 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 
 /** The pause after a refusal, so that a lasting one does not fill the chain. */
 const RETRY_MS = 5000;
-/** Comparing the recurrences after every entry would slow down commands. */
+/** Looking at the recurrences and the kept answers after every entry would slow down commands. */
 const COMPARE_INTERVAL_MS = 100;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
@@ -29,18 +29,33 @@ export class Upkeep {
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
-  tell(): Pick<Hello, "recurring"> {
-    const periods = this.node.state.runner.program?.recurring ?? [];
-    return periods.length === 0 ? {} : { recurring: fnv1a(JSON.stringify(periods)) };
+  tell(): Pick<Hello, "recurring" | "idempotencyTtlMs"> {
+    const { program, idempotencyTtlMs } = this.node.state.runner;
+    const periods = program?.recurring ?? [];
+    return {
+      ...(periods.length > 0 && { recurring: fnv1a(JSON.stringify(periods)) }),
+      ...(idempotencyTtlMs > 0 && { idempotencyTtlMs }),
+    };
+  }
+
+  /**
+   * The longest that any member's file declares, or 0. Any proposer can keep answers, so the first node of a deploy can
+   * rely on its keys, and so can the last node of a rollback.
+   */
+  get idempotencyTtlMs(): number {
+    const { peers, state: { runner } } = this.node;
+    return Math.max(runner.idempotencyTtlMs, ...peers.map((peer) => this.heartbeats.last(peer)?.idempotencyTtlMs ?? 0));
   }
 
   /** Call this only while a keyed machine runs on the store. */
-  next(): Update | null {
+  next(now: number): Update | null {
     const { env, state: { quota, rules, runner, store } } = this.node;
     if (!rules.hasBuiltIns || env.now() < this.#retryAtMs) return null;
     if (env.now() >= this.#compareAtMs) {
       const update = recurrenceUpdate(store!.rows, runner.program!.recurring);
       if (update !== null && this.#isDeclaredByQuorum) return update;
+      const expiry = expiryUpdate(store!.rows, now);
+      if (expiry !== null) return expiry;
       this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
     }
     const excess = excessFailures(store!.contents, quota ?? rules.maxStateBytes);

@@ -9,6 +9,7 @@ import { setRecurrences } from "./recurrences.ts";
 import { cancelTimers, listTimers, retryTimers } from "./timer_calls.ts";
 import { UPKEEP_TIMER } from "./timer_rows.ts";
 import { type Rows, Workspace } from "./workspace.ts";
+import { expireAnswers, expiredAnswers } from "./kept_answers.ts";
 
 type BuiltIn = (keys: Keys, argument: never, now: number, program: Program) => unknown;
 
@@ -21,7 +22,11 @@ export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", Reado
     REPAIR,
     repair,
   ]]),
-  upkeep: new Map<string, BuiltIn>([[".timers.drop", dropFailures], [".recurring", setRecurrences]]),
+  upkeep: new Map<string, BuiltIn>([
+    [".timers.drop", dropFailures],
+    [".recurring", setRecurrences],
+    [".idempotency.expire", expireAnswers],
+  ]),
 };
 
 /** `expect` is the text that the item must have, or `null` if it must not exist. */
@@ -65,6 +70,12 @@ export function migrationUpdate(version: number): Update {
 
 export function isMigration({ timer, value }: Pick<Update, "timer" | "value">): boolean {
   return timer === UPKEEP_TIMER && parseBuiltIn(value)[0] === ".migrate";
+}
+
+/** Returns the update that deletes expired answers; `null` if there are none. */
+export function expiryUpdate(rows: Rows, now: number): Update | null {
+  const isDue = expiredAnswers(new Workspace(rows, false), now, 1).length > 0;
+  return isDue ? upkeepUpdate(".idempotency.expire", null) : null;
 }
 
 /** Returns the update that makes the stored recurrences match the declared ones; `null` if they do. */

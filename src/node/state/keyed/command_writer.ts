@@ -25,6 +25,7 @@ import { type DataVersion, dataVersionReader, unavailable } from "./data_version
 import { LAYOUT_KEY, parseClosedHeader, versionIn } from "./layout.ts";
 import { countDropped, failedRow } from "./failed_timers.ts";
 import { hasEnded, UPKEEP_TIMER } from "./timer_rows.ts";
+import { IDEMPOTENCY_PREFIX } from "./kept_answers.ts";
 
 /** The share of the room for leases beyond which results are refused, so that they cannot block locks. */
 const MAX_RESULT_SHARE = 0.75;
@@ -45,6 +46,8 @@ export class CommandWriter extends DirectWriter {
   readonly dataVersion: () => DataVersion;
   #origin: "client" | "restore" | "command" | "upgrade" | "upkeep" | "page" = "client";
   #resultGrowth = 0;
+  /** How many rows the current command adds to keep its result for an idempotency key. */
+  #answerRows = 0;
   #layoutBytesBefore = 0;
   /**
    * Stays set after an interruption (see `StepStatus`). A program may query its own replica before the host notices.
@@ -90,6 +93,13 @@ export class CommandWriter extends DirectWriter {
     if (this.#origin === "page") this.#layoutBytesBefore = this.#layoutBytes;
     const { writes = [], result, refusal, code, data } = given ?? this.#run(update, place);
     this.#resultGrowth = isLong(result) ? keepResult(this.store, update.session[1], result, revision) : 0;
+    this.#answerRows = update.idempotencyKey === undefined || refusal !== undefined
+      ? 0
+      : writes.filter(([key]) => key.startsWith(IDEMPOTENCY_PREFIX) && this.row(key) === undefined).length;
+    if (refusal !== undefined && writes.length > 0) {
+      const kept = this.#commit(writes, header, place, revision);
+      if (!kept.applied) return kept;
+    }
     const outcome = refusal === undefined
       ? this.#commit(writes, header, place, revision)
       : { applied: false, result: refusal, ...(code && { code }), ...(data && { data }) };
@@ -117,6 +127,7 @@ export class CommandWriter extends DirectWriter {
   }
 
   #run(update: Update, place: CommandPlace): Output {
+    if (update.idempotencyKey !== undefined && !update.mayIgnoreKey) return refusedOutput(REFUSALS.noIdempotency());
     const keys = this.#workspace();
     try {
       if (!isMigration(update)) this.#checkVersion();
@@ -217,7 +228,9 @@ export class CommandWriter extends DirectWriter {
   reserveBytes(before: StoreSize): number {
     if (this.#origin === "upgrade" || this.#origin === "upkeep") return Infinity;
     if (this.#origin === "page") return COMMAND_RESERVE_BYTES + LAYOUT_BYTES;
-    return this.#origin === "command" && this.store.rows.size <= before.keys ? COMMAND_RESERVE_BYTES : 0;
+    if (this.#origin !== "command" || this.store.rows.size - this.#answerRows > before.keys) return 0;
+    // Kept answers must leave some of the reserve to commands without a key.
+    return this.#answerRows > 0 ? COMMAND_RESERVE_BYTES / 2 : COMMAND_RESERVE_BYTES;
   }
 
   objection(before: StoreSize): Refusal | null {

@@ -58,7 +58,7 @@ export async function relay(access: Access, request: ClientRequest, send: Send):
   }
 }
 
-/** Replaces any token that the caller has named, or it could spend another's share of the time. */
+/** Replaces any token that the caller has named, or it could spend another's share of the time, and get its answers. */
 function withToken<R extends GetRequest | ProposeRequest>(
   token: string | undefined,
   { token: _, ...request }: R,
@@ -75,10 +75,9 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   if (restores) access.expectWrite({ key: MACHINE_PREFIX, prefix: true });
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
     const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
-    const response = await send(store, {
-      ...withToken(isCommand(update) ? access.chargedToken : undefined, request),
-      update,
-    });
+    // The token is the scope of an idempotency key, so it is named even if this node lags at an older protocol version.
+    const token = command.idempotencyKey === undefined ? access.chargedToken : name ?? undefined;
+    const response = await send(store, { ...withToken(isCommand(update) ? token : undefined, request), update });
     const logged = { response, update: `${session[1]}/${session[2]}` };
     if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
     const outcome = response?.result === "refused"
