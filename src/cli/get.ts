@@ -1,5 +1,6 @@
 import type { GetOutcome } from "../client/client.ts";
 import { ALL_VALUES } from "../node/state/limits.ts";
+import { failedQueryToJson } from "../server/http/json.ts";
 import { refuseSeveral, timeoutMs } from "./shared/arguments.ts";
 import { TIMEOUT, withClient } from "./shared/cluster.ts";
 import { type Command, command, CONNECTION, EXIT, JSON_OUTPUT } from "./shared/command.ts";
@@ -54,7 +55,11 @@ export const get: Command = command({
       if (!terminal.print(json ? toJson(found) : found.value!)) return EXIT.unknown;
       found = await explained(client.get({ ...options, key: call }));
     }
-    if (found.outcome !== "value") return reportFailedRead(found, terminal);
+    if (found.outcome !== "value") {
+      const isQuery = key?.startsWith("[") || "data" in found;
+      if (json && isQuery) terminal.print(JSON.stringify(failedQueryToJson(found)));
+      return reportFailedRead(found, terminal);
+    }
     if (all) {
       const code = printAll(found.value, json, terminal);
       const listing = await client.kv.list("", { node: found.node, local: true, keysOnly: true, timeoutMs: NOTE_MS });

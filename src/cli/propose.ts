@@ -1,7 +1,7 @@
 import type { PaxosClient, ProposeOptions, ProposeOutcome } from "../client/client.ts";
 import { unansweredSizeError } from "../client/api/deprecated.ts";
 import { textOf } from "../client/kv/encoding.ts";
-import { outcomeToJson } from "../server/http/json.ts";
+import { outcomeToJson, withKind } from "../server/http/json.ts";
 import { jsonBytes, MAX_UPDATE_BYTES, tooLarge } from "../node/state/limits.ts";
 import { UsageError } from "../system/platform/errors.ts";
 import { integerInRange, LITERAL, refuseGarbled, refuseSeveral, timeoutMs } from "./shared/arguments.ts";
@@ -88,11 +88,12 @@ export const propose: Command = command({
       ...(key !== undefined && { key }),
       ...condition,
     };
+    const mayBeCommand = !key && Object.keys(condition).length === 0;
     for (let sent = value;;) {
       const proposing = client.propose(sent, options).catch(hintKey(value === null ? "del" : "put", node, given.key));
       const outcome = await awaitWrite(explained(proposing));
       if (value === null) hintPrefix("del", key, terminal);
-      if (given.json) terminal.print(JSON.stringify(outcomeToJson(sent, outcome)));
+      if (given.json) terminal.print(JSON.stringify(outcomeToJson(sent, mayBeCommand ? withKind(outcome) : outcome)));
       else terminal.print(escapeLine(outcomeText(sent, outcome), terminal.isInteractive));
       sent = outcome.outcome === "chosen" ? nextPageCall("commands", sent, outcome.result) : null;
       // The exit code reports the outcome even if printing failed.

@@ -50,7 +50,7 @@ function validateCall(kind: string, call: unknown, text: string, names: readonly
   }
   const quoted = text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}...` : text;
   throw new RefusalError({
-    code: "unknown_name",
+    code: Array.isArray(call) && call.length > 2 ? "argument" : "unknown_name",
     text: `${quoted} is no ${kind} of this machine: ${usageHint(kind, names)}`,
   });
 }

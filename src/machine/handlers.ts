@@ -1,3 +1,4 @@
+import { machineFailure } from "../node/state/refusals.ts";
 import { utf8Bytes } from "../node/state/limits.ts";
 import type { Command, CommandPlace } from "../node/state/state_machine.ts";
 import { parseCommands, parseQuery } from "./calls.ts";
@@ -33,17 +34,20 @@ export class Handlers {
         this.#commands[name]!(state, argument, moment, ...timersArgument(this.#commands[name]!, timers)),
       )
     );
+    if (place.onResult) calls.forEach(([name], index) => place.onResult!(name, results[index]));
     const text: string | undefined = JSON.stringify(isList ? results : results[0]);
     const bytes = utf8Bytes(text ?? "");
     if (bytes <= this.maxResultBytes) return text;
-    throw new Error(
+    throw machineFailure(
       `the result takes ${bytes} bytes, and ${this.maxResultBytes} is the limit: use a query for the rest`,
     );
   }
 
   query(state: unknown, key: string, place: CommandPlace): string | null {
     const [name, argument] = parseQuery(key, Object.keys(this.#queries), this.isObject);
-    return JSON.stringify(synchronous(name, this.#queries[name]!(state, argument, momentAt(place)), "query")) ?? null;
+    const result = synchronous(name, this.#queries[name]!(state, argument, momentAt(place)), "query");
+    place.onResult?.(name, result);
+    return JSON.stringify(result) ?? null;
   }
 }
 
@@ -57,7 +61,7 @@ export const RETURNED_PROMISE = "returned_promise";
 export function synchronous(name: string, result: unknown, kind = "command"): unknown {
   if (!(result instanceof Promise)) return result;
   result.catch(() => {});
-  throw Object.assign(new Error(`${name} must not be async: a ${kind} cannot wait`), { code: RETURNED_PROMISE });
+  throw Object.assign(machineFailure(`${name} must not be async: a ${kind} cannot wait`), { code: RETURNED_PROMISE });
 }
 
 export function momentAt({ instanceNumber, position, now }: CommandPlace): Moment {

@@ -30,7 +30,7 @@ export class Refusal extends Error {
   readonly data: unknown;
 
   /**
-   * `message` becomes the outcome's `reason`. Unlike the data, it may be logged.
+   * `message` becomes the outcome's `reason`.
    *
    * @throws If the data takes more than 4,000 bytes as JSON, or contains a cycle or a `bigint`.
    */

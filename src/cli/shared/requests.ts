@@ -25,8 +25,11 @@ export async function awaitWrite<T extends ProposeOutcome>(outcome: Promise<T>):
  * Formats a failed read or write, such as `not chosen: REASON`. `Terminal` escapes direction marks where it writes to a
  * terminal.
  */
-export function failureText({ outcome, reason }: { readonly outcome: string; readonly reason: string }): string {
-  return escapeLine(`${outcome.replace("_", " ")}: ${reason}`, false);
+export function failureText(
+  { outcome, reason, data }: Readonly<{ outcome: string; reason: string; data?: unknown }>,
+): string {
+  const details = data === undefined ? "" : `, data ${JSON.stringify(data)}`;
+  return escapeLine(`${outcome.replace("_", " ")}: ${reason}${details}`, false);
 }
 
 /** Prints why a read failed, and returns the exit code. */

@@ -3,6 +3,7 @@ import { formatCommand } from "../../node/state/entry_text.ts";
 import { Random } from "../../machine/random.ts";
 import { excerpt } from "../../node/protocol/describe_messages.ts";
 import type { StateMachine } from "../../node/state/state_machine.ts";
+import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf } from "./machine_definition.ts";
 import {
   type Diagnosis,
@@ -34,7 +35,11 @@ export interface DryRunResult {
 }
 
 /** Tests a state machine with commands from its definition or, without one, with numbers and edge-case strings. */
-export function dryRun(createMachine: () => StateMachine, createDeployed?: () => StateMachine): DryRunResult {
+export function dryRun(
+  createMachine: () => StateMachine,
+  createDeployed?: () => StateMachine,
+  altered?: AlteredResults,
+): DryRunResult {
   resetTimeLimit();
   const definition = definitionOf(createMachine());
   const random = new Random(1, 6);
@@ -44,7 +49,7 @@ export function dryRun(createMachine: () => StateMachine, createDeployed?: () =>
     const why = `upgrade(old) ${UPGRADE_RULE}`;
     return { mistake: { commands: [UPGRADE], what: runner.upgradeFailure, why }, isGuessed: false, tallies };
   }
-  const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed);
+  const createPair = (): ReplicaPair => new ReplicaPair(createMachine, createDeployed, altered);
   const deployed = createDeployed && definitionOf(createDeployed());
   for (const [round, length] of ROUNDS.entries()) {
     const pair = createPair();
@@ -67,6 +72,7 @@ export function dryRun(createMachine: () => StateMachine, createDeployed?: () =>
       const shrunk = shrink(createPair, commands, mistake);
       return { mistake: shrunk, isGuessed: isGuessed && !shrunk.failsForAnyArgument, tallies };
     }
+    pair.tryQueries(commands);
   }
   return { mistake: null, isGuessed: false, tallies };
 }

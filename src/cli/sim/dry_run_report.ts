@@ -3,6 +3,7 @@ import { escapeForTerminal } from "../../system/platform/escape.ts";
 import { withStubbedTimers } from "../../server/user_code/stubbed_globals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { formatPlace, userFrame, withPlaceFirst } from "../../server/user_code/user_sources.ts";
+import { AlteredResults } from "./altered_results.ts";
 import { definitionOf } from "./machine_definition.ts";
 import { dryRun, type Failure, failureLines } from "./dry_run.ts";
 import { findingLostChanges, lateWriteWarning, type LostChange, lostChangeWarning } from "./lost_changes.ts";
@@ -30,12 +31,16 @@ export function reportDryRun(
     late.add(command);
   };
   const migrations = new MigrationWatch(findingLostChanges(createMachine, lostChanges, onLateWrite));
-  const { mistake, isGuessed, tallies } = withStubbedTimers(() => dryRun(migrations.createMachine, createDeployed));
+  const altered = new AlteredResults();
+  const { mistake, isGuessed, tallies } = withStubbedTimers(() =>
+    dryRun(migrations.createMachine, createDeployed, altered)
+  );
   if (mistake === null && migrations.untried.length > 0) {
     const why = createDeployed ? NO_OLD_DATA : "Name the deployed file with --from OLD.ts";
     terminal.note(`note: migrations not tested: ${migrations.untried.join(", ")}. ${why}`);
   }
   for (const change of lostChanges.values()) terminal.note(escapeForTerminal(lostChangeWarning(change, path)));
+  for (const warning of altered.warnings.values()) terminal.note(escapeForTerminal(warning));
   for (const [name, { varies }] of tallies) if (varies) terminal.note(escapeForTerminal(`note: ${name} ${VARIES}`));
   const definition = definitionOf(createMachine());
   if (definition?.hasSample === false) terminal.note(NO_SAMPLE);

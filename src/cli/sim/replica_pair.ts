@@ -7,11 +7,13 @@ import type { Update } from "../../node/state/entry.ts";
 import { PROGRAM, programOf } from "../../node/state/keyed/program.ts";
 import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
 import { MachineRunner } from "../../node/state/machine_runner.ts";
-import { OVERLONG_ADVICE } from "../../node/state/refusals.ts";
+import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
 import { type Applied, PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
 import { APPLIED } from "../../node/state/store/transactions.ts";
 import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
+import { nameOf } from "../../node/replica/commands/call_names.ts";
+import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
@@ -100,7 +102,11 @@ export class ReplicaPair {
   #nondeterministicCalls = new Map<string, Error>();
 
   /** The replicas run the deployed build until the command `UPGRADE`. */
-  constructor(readonly createMachine: () => StateMachine, createDeployed: () => StateMachine = createMachine) {
+  constructor(
+    readonly createMachine: () => StateMachine,
+    createDeployed: () => StateMachine = createMachine,
+    private readonly altered?: AlteredResults,
+  ) {
     this.#definition = definitionOf(createMachine());
     this.#create = createDeployed;
     this.#view = machineView({ createMachine: createDeployed });
@@ -141,6 +147,19 @@ export class ReplicaPair {
   /** The number of commands and timers so far. */
   get count(): number {
     return this.#count;
+  }
+
+  /** Checks the results of the queries on a copy of the state, which these commands have built. */
+  tryQueries(commands: readonly string[]): void {
+    const names = Object.keys(this.#definition?.queries ?? {});
+    if (this.isOld || names.length === 0) return;
+    const copy = this.#restarted(JSON.stringify(this.#second.save(NO_RESTORE)), this.#second.version);
+    this.altered?.tryQueries(copy, names, commands, { instanceNumber: this.#count + 1, position: 0, now: this.#now });
+  }
+
+  /** Nobody gets the result of a timer. */
+  #checkResult({ timer }: Call, subject: string, value: unknown): void {
+    if (timer === undefined && !this.isOld) this.altered?.check(subject, value, !this.#definition?.hasSample);
   }
 
   /** Migrates the data once, as a proposer does, and restarts both replicas with the new build. */
@@ -213,6 +232,8 @@ export class ReplicaPair {
       return { what: `leaves ${mine}, but ${theirs} ${where}`, why: this.#divergenceAdvice, cause };
     }
     if (this.isOld) return null;
+    const subject = this.#definition === null ? "a Refusal" : `a Refusal of ${nameOf(command)}`;
+    this.#checkResult(call, subject, markOf(restarted.thrown).original);
     if (call.timer !== undefined && other.refusal !== null) return { what: other.response, why: TIMER_RULE };
     if (Object(restarted.thrown).code === RETURNED_PROMISE && restarted.isKeyed()) {
       return { what: other.response, why: ASYNC_RULE, failsForAnyArgument: true };
@@ -227,7 +248,8 @@ export class ReplicaPair {
 
   /** Returns `null` if the call has exceeded the limit. */
   #apply(runner: MachineRunner, call: Call, node: number, limitMs: number | null) {
-    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now };
+    const onResult = (name: string, result: unknown) => this.#checkResult(call, `the result of ${name}`, result);
+    const place = { instanceNumber: this.#count + 1, position: 0, now: this.#now, onResult };
     const calls = this.#nondeterministicCalls;
     return withStubbedGlobals(2 * this.#count + node, (what) => calls.has(what) || calls.set(what, new Error()), () => {
       const upgrades = call.value === UPGRADE && runner.version < runner.identity.newest;

@@ -1,5 +1,6 @@
 // An index has one entry for each item: a row whose key is the index key followed by the item's key, and whose value is
 // the item's ID. Each item also has a record of its entries, so removing them runs no code on its old value.
+import { machineFailure } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { Layout } from "../../node/state/keyed/layout.ts";
 import { MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
@@ -53,7 +54,7 @@ export class Indexes {
     }
     for (const bound of [range?.prefix, range?.from, range?.after, range?.before]) {
       if (Array.isArray(bound ?? [])) continue;
-      throw new Error(
+      throw machineFailure(
         `a bound of the index ${index.fullName} must be a list that starts with the index key, ` +
           "as in { prefix: [email], after: [email, lastId] }",
       );
@@ -66,7 +67,7 @@ export class Indexes {
       if (text === null || this.#prefix + entryOf(index, id, text) !== key) this.#refuse(index);
       // With lists of several lengths, an item's key would otherwise pass for a part of its index key.
       if (key.length - suffixOf(decodeKey(id)).length < prefixLength) {
-        throw new Error(
+        throw machineFailure(
           `the prefix is longer than a key of the index ${index.fullName}: give all keys the same length`,
         );
       }
@@ -106,7 +107,9 @@ export class Indexes {
     const entries = text === null ? [] : this.declared.flatMap((index) => entryOf(index, id, text) ?? []);
     for (const entry of entries) {
       const problem = keyError(this.#prefix + entry);
-      if (problem !== null) throw new Error(`in the index ${this.items.name}.${entry.split("/", 1)[0]}, ${problem}`);
+      if (problem !== null) {
+        throw machineFailure(`in the index ${this.items.name}.${entry.split("/", 1)[0]}, ${problem}`);
+      }
     }
     return entries;
   }
@@ -139,7 +142,7 @@ function entryOf({ name, fullName, keyOf }: DeclaredIndex, id: string, text: str
   const parts = synchronous(`the index ${fullName}`, keyOf(fromJson(text), key), "write") ?? undefined;
   if (parts === undefined) return undefined;
   if (!Array.isArray(parts) || !parts.every((part) => typeof part === "string" || Number.isSafeInteger(part))) {
-    throw new Error(
+    throw machineFailure(
       `the index ${fullName} must return a list of text and whole numbers, or undefined to leave the item out, ` +
         `not ${JSON.stringify(parts)}`,
     );

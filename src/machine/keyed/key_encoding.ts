@@ -3,6 +3,7 @@
 // "!" ends each part of a list, and "#" starts a number. Text escapes every character up to "%", so it sorts after
 // both. A letter gives a number's length: [42, "a b"] becomes `#b42!a%20b!`. A negative number has a capital letter and
 // complemented digits.
+import { machineFailure } from "../../node/state/refusals.ts";
 import type { Key } from "./definition.ts";
 
 const complement = (digits: string): string => digits.replace(/\d/g, (digit) => String(9 - Number(digit)));
@@ -12,7 +13,7 @@ function encodePart(part: unknown): string {
   if (typeof part === "string") return part.replace(/[^&-\uffff]/g, escape);
   if (typeof part !== "number" || !Number.isSafeInteger(part)) {
     const given = typeof part === "object" ? JSON.stringify(part) : String(part);
-    throw new Error(`a key must be text, a whole number or a list of them, not ${given}`);
+    throw machineFailure(`a key must be text, a whole number or a list of them, not ${given}`);
   }
   const digits = String(Math.abs(part));
   const letter = String.fromCharCode(part < 0 ? 91 - digits.length : 96 + digits.length);

@@ -1,3 +1,5 @@
+import { machineFailure } from "../../node/state/refusals.ts";
+
 /**
  * Maximum nesting of a value. It is twice that of an argument, so that a command can store any argument inside another
  * object.
@@ -5,23 +7,26 @@
 const MAX_DEPTH = 128;
 
 /**
- * Refuses what JSON would silently alter, such as `NaN` or a `Map`. A property that is `undefined` counts as absent.
+ * Names the first part that JSON would silently alter, such as "NaN" or "a Map"; `null` if there is none. A property
+ * that is `undefined` counts as absent.
  */
-function checkJson(value: unknown, depth: number): void {
-  if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
-  if (depth >= MAX_DEPTH) throw new Error(`the value is nested more than ${MAX_DEPTH} levels deep: flatten it`);
+export function findNonJson(value: unknown, depth = 0): string | null {
+  if (value === null || typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return null;
+  if (depth >= MAX_DEPTH) throw machineFailure(`the value is nested more than ${MAX_DEPTH} levels deep: flatten it`);
   const prototype = typeof value === "object" ? Object.getPrototypeOf(value) : undefined;
-  if (Array.isArray(value)) {
-    for (const part of value) checkJson(part, depth + 1);
-  } else if (prototype === Object.prototype || prototype === null) {
-    for (const part of Object.values(value!)) if (part !== undefined) checkJson(part, depth + 1);
-  } else {
-    const kind = value === undefined || typeof value === "number" ? value : `a ${value.constructor.name}`;
-    throw new Error(`a collection cannot store ${kind}: use only plain JSON`);
+  const isList = Array.isArray(value);
+  if (!isList && prototype !== Object.prototype && prototype !== null) {
+    return value === undefined || typeof value === "number" ? String(value) : `a ${value.constructor.name}`;
   }
+  for (const part of isList ? value : Object.values(value!)) {
+    const found = isList || part !== undefined ? findNonJson(part, depth + 1) : null;
+    if (found !== null) return found;
+  }
+  return null;
 }
 
 export function toJson(value: unknown): string {
-  checkJson(value, 0);
+  const part = findNonJson(value);
+  if (part !== null) throw machineFailure(`a collection cannot store ${part}: use only plain JSON`);
   return JSON.stringify(value);
 }

@@ -1,3 +1,4 @@
+import { machineFailure } from "../../node/state/refusals.ts";
 import type { Item, Keys } from "../../node/state/keyed/program.ts";
 import { endOfPrefix, isBefore } from "../../node/state/store/key_order.ts";
 import type { Key, Range } from "./definition.ts";
@@ -10,13 +11,13 @@ import { encodeKey, encodeSuccessor } from "./key_encoding.ts";
 export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonly Item[] {
   const { prefix, from, after = null, before = null, limit = Infinity, reverse = null, ...rest } = range ?? {};
   for (const name in rest) {
-    throw new Error(`scan has no option ${name}: use prefix, from, after, before, limit or reverse`);
+    throw machineFailure(`scan has no option ${name}: use prefix, from, after, before, limit or reverse`);
   }
   if (!(limit >= 0 && Math.floor(limit) === limit)) {
-    throw new Error(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
+    throw machineFailure(`the limit of a scan must be a whole number from 0, not ${JSON.stringify(limit)}`);
   }
   if (reverse !== null && typeof reverse !== "boolean") {
-    throw new Error(`reverse must be true or false, not ${JSON.stringify(reverse)}`);
+    throw machineFailure(`reverse must be true or false, not ${JSON.stringify(reverse)}`);
   }
   const bound = (key: unknown): string => base + encodeKey(key ?? "", true);
   const common = bound(prefix);

@@ -2,7 +2,7 @@ import { fromJson } from "../../node/state/json.ts";
 import { hindranceOf, LAYOUT_KEY, versionIn } from "../../node/state/keyed/layout.ts";
 import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
 import { describeThrown } from "../../node/state/machine_errors.ts";
-import { quote } from "../../node/state/refusals.ts";
+import { invalidArgument, quote } from "../../node/state/refusals.ts";
 import { ConvertingItems } from "../migrations/converting_items.ts";
 import { withUnfilled } from "../migrations/plan.ts";
 import type { Catalog } from "./catalog.ts";
@@ -17,7 +17,7 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   const [, name = "", id = ""] = /^([a-zA-Z][\w-]*)\/(.*)$/s.exec(key.slice(MACHINE_PREFIX.length)) ?? [];
   // The items of a collection that the file no longer declares can still be deleted.
   if (!key.startsWith(MACHINE_PREFIX) || name === "" || (value !== null && !(collections.has(name) && isEncoded(id)))) {
-    throw new Error(
+    throw invalidArgument(
       `${quote(key)} is not the key of an item: copy one from paxos kv list ${MACHINE_PREFIX}COLLECTION/`,
     );
   }
@@ -27,7 +27,9 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
   const items = new ConvertingItems(keys, name, build, layout.steps);
   if (text === null) return new Indexes(items).write(id, null);
   if (items.stored(id) === null && layout.steps.some(({ kind, target }) => kind !== "index" && target === name)) {
-    throw new Error(`${quote(key)} does not exist, so its version is unknown: add it once the migration has finished`);
+    throw invalidArgument(
+      `${quote(key)} does not exist, so its version is unknown: add it once the migration has finished`,
+    );
   }
   const version = versionIn(keys.get(MACHINE_PREFIX)) ?? build.version;
   if (hindranceOf(build, version, layout) !== null) {
@@ -40,7 +42,9 @@ export function repair(catalog: Catalog, keys: Keys, key: string, value: string 
     keys.set(key, text);
     new Indexes(items, collections.get(name)).refresh(id, items.converted(id, text));
   } catch (error) {
-    throw new Error(`the value cannot be converted or indexed, so give it the stored shape: ${describeThrown(error)}`);
+    throw invalidArgument(
+      `the value cannot be converted or indexed, so give it the stored shape: ${describeThrown(error)}`,
+    );
   }
 }
 
@@ -53,6 +57,6 @@ function normalized(value: string): string {
   try {
     return toJson(fromJson(value));
   } catch {
-    throw new Error(`an item must be plain JSON, and ${quote(value)} is not: put text in double quotes`);
+    throw invalidArgument(`an item must be plain JSON, and ${quote(value)} is not: put text in double quotes`);
   }
 }

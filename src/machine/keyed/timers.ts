@@ -5,7 +5,7 @@ import type { CommandPlace } from "../../node/state/state_machine.ts";
 import { revisionAt } from "../../node/state/store/steps.ts";
 import { toJson } from "./plain_json.ts";
 import type { Timers } from "./definition.ts";
-import { REFUSALS } from "../../node/state/refusals.ts";
+import { machineFailure, RefusalError, REFUSALS } from "../../node/state/refusals.ts";
 import { parseCommands } from "../calls.ts";
 
 const padded = (number: number, digits: number): string => String(number).padStart(digits, "0");
@@ -17,11 +17,11 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
   let count = 0;
   return {
     schedule(at, name, argument) {
-      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers().text);
+      if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
       // Reject a delay that was passed as a time, which looks like a date in the 1970s, unless the clock is that early
       // too, as in a unit test.
       if (!Number.isFinite(at) || (at < 1e11 && now > 1e12) || Math.ceil(at) >= 10 ** TIME_DIGITS) {
-        throw new Error(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
+        throw machineFailure(`the time of a timer is ${at}: use Unix milliseconds, such as now + 60_000`);
       }
       const value = timerCall(name, argument, Object.keys(commands));
       const time = padded(Math.max(Math.ceil(at), now + 1), TIME_DIGITS);
@@ -34,7 +34,7 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
       }
     },
     cancel(id) {
-      if (keys.lacksTimers) throw new Error(REFUSALS.noTimers().text);
+      if (keys.lacksTimers) throw new RefusalError(REFUSALS.noTimers());
       const isPending = typeof id === "string" && keys.get(TIMER_PREFIX + id) !== null;
       if (isPending) keys.set(TIMER_PREFIX + id, null);
       return isPending;
@@ -45,7 +45,12 @@ export function timersOf(keys: Keys, commands: object, { instanceNumber, positio
 /** Returns the value of a timer's row. Throws unless it is a valid call of one of these commands. */
 export function timerCall(name: string, argument: unknown, commands: readonly string[]): string {
   const value = toJson(argument === undefined ? [name] : [name, argument]);
-  parseCommands({ value }, commands, false);
+  try {
+    parseCommands({ value }, commands, false);
+  } catch (error) {
+    // The machine has written this call, not its client.
+    throw machineFailure((error as Error).message);
+  }
   if (utf8Bytes(value) <= MAX_TIMER_BYTES) return value;
-  throw new Error(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
+  throw machineFailure(`the timer takes more than ${MAX_TIMER_BYTES} bytes: store the data, and pass its key`);
 }

@@ -55,7 +55,9 @@ export function refuseUnreadable(node: ChainView, asker: Asker, key: string, err
     result: "refused",
     reason: `the state machine cannot read ${JSON.stringify(key)}: ${describeThrown(error)}`,
     cause: "refused",
-    code: attributesOf(node.state.store?.rows.get(key)).binary ? "binary_value" : code,
+    code: attributesOf(node.state.store?.rows.get(key)).binary
+      ? "binary_value"
+      : partsOf(node).routing.codeForClient(code, "queries", key),
     ...(data && { data }),
   });
 }

@@ -206,7 +206,7 @@ export class Writes {
       instanceNumber,
       text: cause === "no_room" ? this.#reportNoRoom(code, text!) : code === "sessions_full" ? SESSIONS_FULL : text,
       cause,
-      code: code ?? "machine",
+      code: partsOf(this.node).routing.codeForClient(code ?? "machine", "commands", update.value ?? ""),
       ...(data && { data }),
       ...(code === "step" && update.steps && failedStepOf(text!)),
     };

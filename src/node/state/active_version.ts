@@ -62,6 +62,12 @@ export class ActiveVersion {
     return this.policyOf(this.versions?.newest)?.idempotencyTtlMs ?? 0;
   }
 
+  /** Returns whether the newest version in this node's file has a command or query, whichever version is active. */
+  declares(kind: "commands" | "queries", name: string): boolean {
+    const { definition } = this.given as { readonly definition?: Partial<Record<typeof kind, object>> };
+    return Object.hasOwn(definition?.[kind] ?? {}, name);
+  }
+
   programOf(version: number): Program | null {
     const versions = this.versions!;
     const current = this.version;

@@ -64,7 +64,7 @@ export function isRefusalCode(code: string | undefined): code is RefusalCode {
 export interface Refusal {
   readonly code: RefusalCode;
   readonly text: string;
-  /** The JSON that the machine has attached. It is for the caller, and must stay out of logs and events. */
+  /** The JSON that the machine has attached. It is as confidential as a command's result. */
   readonly data?: string;
 }
 

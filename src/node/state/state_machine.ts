@@ -64,6 +64,12 @@ export interface CommandPlace {
   readonly position: number;
   /** The cluster time in Unix milliseconds. It never decreases, and is 0 until a quorum of clocks is known. */
   readonly now: number;
+  /**
+   * Shows `sim` a result before it becomes JSON.
+   *
+   * @internal
+   */
+  readonly onResult?: (name: string, result: unknown) => void;
 }
 
 /** If a machine has this property, the node sets it to a `CommandPlace` before each `apply` and `read`. */

@@ -7,6 +7,8 @@ import type {
   StoreUsage,
   ValueResult,
 } from "../../node/protocol/requests.ts";
+import type { ReadFailure } from "../../client/api/outcomes.ts";
+import { kindOf } from "../../client/transport/answers.ts";
 import { proposalIdToJson, transferToJson } from "./field_json.ts";
 
 /** Returns the status of a node; most fields are `null` if it does not answer. `current` is the default key's value. */
@@ -86,5 +88,17 @@ export function outcomeToJson(value: string | null, outcome: ProposeOutcome): Re
     node: outcome.node,
     reason: isChosen ? null : outcome.reason,
     ...(isChosen && outcome.result !== null && { result: outcome.result }),
+    ...("kind" in outcome && { kind: outcome.kind }),
+    ...("data" in outcome && { data: outcome.data }),
   };
+}
+
+/** Adds the `kind` to the outcome of a command that was not chosen. */
+export function withKind(outcome: ProposeOutcome): ProposeOutcome & { readonly kind?: string } {
+  return outcome.outcome === "not_chosen" ? { ...outcome, kind: kindOf(outcome) } : outcome;
+}
+
+export function failedQueryToJson(failure: ReadFailure): ReadFailure & { readonly kind: string } {
+  const { code: _internal, ...fields } = { code: null, ...failure };
+  return { ...fields, kind: kindOf(failure) };
 }

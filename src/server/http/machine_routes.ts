@@ -2,6 +2,7 @@
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { Access, Route } from "./access/access.ts";
 import { keyOfCall, takesCalls } from "./access/calls.ts";
+import { failedQueryToJson, withKind } from "./json.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, decodeKey, parseJson, RequestError } from "./requests.ts";
 import { json, notAllowed, text } from "./responses.ts";
@@ -21,7 +22,7 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
     { value },
     ({ client }) => client.propose(value, access.callOptions),
   );
-  if (outcome.outcome !== "chosen") return writeResponse(options, outcome);
+  if (outcome.outcome !== "chosen") return writeResponse(options, withKind(outcome));
   const { instanceNumber, node, revision, result } = outcome;
   const answer: unknown = fromJson(result ?? "null");
   return json(200, { outcome: "chosen", instance_number: instanceNumber, node, revision, answer });
@@ -37,7 +38,8 @@ export const queryRoute: Route = async (access, _, { pathname, searchParams: que
   if (tooLong !== null) return text(413, tooLong);
   const found = await reads.text(key, query.has("local"), access.callOptions);
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
-  return found.outcome === "refused" && found.cause === "refused" ? json(409, found) : readFailureResponse(found);
+  const body = failedQueryToJson(found);
+  return found.outcome === "refused" && found.cause === "refused" ? json(409, body) : readFailureResponse(body);
 };
 
 function nameOf(access: Access, pathname: string): string {

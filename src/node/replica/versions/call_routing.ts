@@ -184,6 +184,19 @@ export class CallRouting {
     return REFUSALS.unavailable(`${text}: try again once all have the same file`);
   }
 
+  /**
+   * Returns the code that a client gets. With `previous`, an unknown name may belong to the next version. Only the
+   * response can say so, because the chain must not depend on this node's file.
+   */
+  codeForClient(code: string, kind: Kind, call: string): string {
+    if (code !== "unknown_name") return code;
+    const { peers, state: { runner } } = this.node;
+    const isOutdated = peers.some((peer) => (this.heartbeats.of(peer)?.machine?.newest ?? 0) > runner.identity.newest);
+    const names = namesIn(call);
+    const isDeclared = names.length > 0 && names.every((name) => runner.declares(kind, name));
+    return isOutdated || isDeclared ? "awaits_upgrade" : code;
+  }
+
   /** Returns why this node must not run a command or timer now. */
   refusalOf(update: Update): Refusal | null {
     const hindrance = this.rollout.hindranceTo(update);

@@ -1,4 +1,5 @@
 // The built-in calls with which an operator lists, cancels and retries timers, one page at a time.
+import { invalidArgument } from "../refusals.ts";
 import { tryParse } from "../json.ts";
 import type { Item, Keys, Program } from "./program.ts";
 import { endTimer, recurrenceOf } from "./recurrences.ts";
@@ -27,7 +28,9 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
   const options = optionsOf(argument, SELECTORS);
   const { id, name, state } = options;
   // With a name alone, an attempt to clear a command's failures would cancel its pending timers too.
-  if ((id ?? state) === undefined) throw new Error(`give the "id" of a timer, or a "state": ${STATES.join(", ")}`);
+  if ((id ?? state) === undefined) {
+    throw invalidArgument(`give the "id" of a timer, or a "state": ${STATES.join(", ")}`);
+  }
   const { timers, after } = select(keys, options, now);
   // The timer of a recurrence is replaced by a later one, which a later page would cancel again.
   const cancelled = timers.filter((timer) => id !== undefined || !isNextRun(keys, timer));
@@ -43,9 +46,15 @@ export function cancelTimers(keys: Keys, argument: unknown, now: number): Paged<
 export function retryTimers(keys: Keys, argument: unknown, now: number, program: Program): Paged<{ retried: number }> {
   const options = optionsOf(argument, [...SELECTORS, "as"]);
   const { id, name, state, as } = options;
-  if ((id ?? name ?? state) === undefined) throw new Error('give the "id", "name" or "state" of the timers to retry');
-  if (as !== undefined && (id ?? name) === undefined) throw new Error('"as" needs the "id" or "name" of the timers');
-  if (as !== undefined && program.hasCommand?.(as) === false) throw new Error(`${as} is no command of this machine`);
+  if ((id ?? name ?? state) === undefined) {
+    throw invalidArgument('give the "id", "name" or "state" of the timers to retry');
+  }
+  if (as !== undefined && (id ?? name) === undefined) {
+    throw invalidArgument('"as" needs the "id" or "name" of the timers');
+  }
+  if (as !== undefined && program.hasCommand?.(as) === false) {
+    throw invalidArgument(`${as} is no command of this machine`);
+  }
   const { timers, after } = select(keys, options, now);
   const retried = timers.filter((timer) => timer.state === "failed" || (as !== undefined && !isNextRun(keys, timer)));
   for (const timer of retried) {
@@ -64,8 +73,12 @@ function optionsOf(argument: unknown, names: readonly string[]): Options {
   const options: Options = argument ?? {};
   const isValid = typeof options === "object" &&
     Object.entries(options).every(([name, value]) => names.includes(name) && typeof value === "string");
-  if (!isValid) throw new Error(`the argument must be an object with text for some of these: ${names.join(", ")}`);
-  if (!STATES.includes(options.state ?? "all")) throw new Error(`"state" must be one of these: ${STATES.join(", ")}`);
+  if (!isValid) {
+    throw invalidArgument(`the argument must be an object with text for some of these: ${names.join(", ")}`);
+  }
+  if (!STATES.includes(options.state ?? "all")) {
+    throw invalidArgument(`"state" must be one of these: ${STATES.join(", ")}`);
+  }
   return options;
 }
 

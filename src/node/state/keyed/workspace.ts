@@ -1,6 +1,6 @@
 import type { Write } from "../entry.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../limits.ts";
-import { RefusalError, REFUSALS } from "../refusals.ts";
+import { machineFailure, RefusalError, REFUSALS } from "../refusals.ts";
 import { OVERHEAD_BYTES } from "../store/changes.ts";
 import { compareKeys } from "../store/key_order.ts";
 import { SortedMap } from "../store/sorted_map.ts";
@@ -64,9 +64,9 @@ export class Workspace implements Keys {
   }
 
   set(key: string, value: string | null): void {
-    if (!this.isWritable) throw new Error("only a command can change a collection: move the write into one");
+    if (!this.isWritable) throw machineFailure("only a command can change a collection: move the write into one");
     const problem = value === null ? null : keyError(key) ?? itemTooLarge({ key, value });
-    if (problem !== null) throw new Error(problem);
+    if (problem !== null) throw machineFailure(problem);
     this.#count(key, value);
     this.#written.set(key, value);
     this.#writtenWeight += key.length + (value?.length ?? 0) + OVERHEAD_BYTES;

@@ -1,0 +1,232 @@
+// The `kind` and `data` of failed commands and queries.
+import { AlteredResults } from "../../src/cli/sim/altered_results.ts";
+import { dryRun } from "../../src/cli/sim/dry_run.ts";
+import { PaxosClient } from "../../src/client/client.ts";
+import { judgeProposed, judgeValue, kindOf } from "../../src/client/transport/answers.ts";
+import { collection, defineMachine, Refusal, withSchema } from "../../src/machine/machine.ts";
+import { type Command, Values } from "../../src/mod.ts";
+import type { ClientResponse } from "../../src/node/protocol/requests.ts";
+import { MAX_ACTIVE_SESSION_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/node/state/limits.ts";
+import { refusalOf } from "../../src/node/state/machine_errors.ts";
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
+import { systemTest } from "../permissions.ts";
+import { TestTokens } from "../server/http/access.ts";
+import { HttpCluster } from "../server/http/service.ts";
+import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
+
+const LONGEST = "é".repeat(MAX_REFUSAL_DATA_BYTES / 2 - 1);
+const NEVER = { "~standard": { version: 1, validate: () => ({ issues: [{ message: "no" }] }) } } as const;
+
+function refuse(_state: unknown, data: unknown): never {
+  throw new Refusal(data, "taken");
+}
+
+const calls = {
+  refuse,
+  plain() {
+    throw Object.assign(new Error("invalid argument"), { data: "1" });
+  },
+  hidden() {
+    throw new Refusal("confidential");
+  },
+  checked: withSchema(NEVER, () => {}),
+  broken: () => JSON.parse("{"),
+  waits: () => Promise.resolve(),
+  long: () => refuse(null, `${LONGEST}x`),
+  bigint: () => refuse(null, 1n),
+};
+const common = { name: "shop", commands: calls, queries: calls };
+const Keyed = defineMachine({ ...common, collections: { items: collection<string, number>() } });
+const Small = defineMachine({ ...common, initial: {} });
+const apply = ({ value }: Command) => refuse(null, JSON.parse(value!)[1]);
+
+function failureOf(response: ClientResponse, judge: typeof judgeProposed | typeof judgeValue): unknown[] {
+  const { value } = judge(response);
+  assert(value.outcome === "not_chosen" || value.outcome === "refused", JSON.stringify(value));
+  return [kindOf(value as never), ..."data" in value ? [value.data] : []];
+}
+
+let requests = 0;
+
+/** Follows redirects. */
+function send(cluster: MachineCluster, node: string, request: object): ClientResponse {
+  const answers = cluster.request(node, { requestId: `+${requests++}`, timeoutMs: 5000, ...request } as never);
+  cluster.runUntil(() => answers.length > 0);
+  return answers[0]!.result === "redirected" ? send(cluster, answers[0]!.master, request) : answers[0]!;
+}
+
+function command(cluster: MachineCluster, call: unknown[], node = "A", session = `s${requests}`): unknown[] {
+  const update = { value: JSON.stringify(call), session: [0, session, 1] };
+  return failureOf(send(cluster, node, { operation: "propose", update }), judgeProposed);
+}
+
+function query(cluster: MachineCluster, call: unknown[], node = "A"): unknown[] {
+  return failureOf(send(cluster, node, { operation: "get", key: JSON.stringify(call), local: false }), judgeValue);
+}
+
+const MACHINES = {
+  "a keyed machine": Keyed,
+  "a keyed machine on every node": defineMachine({ ...Keyed.definition, everyNode: true }),
+  "a machine with initial": Small,
+  "a machine with initial on every node": defineMachine({ ...Small.definition, everyNode: true }),
+  "a class": class {
+    apply = apply;
+    read = () => null;
+    save = () => 0;
+    restore() {}
+  },
+  "a subclass of Values": class extends Values {
+    override apply = apply;
+  },
+};
+
+for (const [subject, Machine] of Object.entries(MACHINES)) {
+  Deno.test(`${subject} gives each failure its kind, and a retry at any node the same data`, () => {
+    const cluster = new MachineCluster(Machine);
+    cluster.crash("C");
+    assertEquals(command(cluster, ["refuse", LONGEST], "A", "same"), ["refusal", LONGEST]);
+    cluster.restart(NAMES);
+    for (const node of NAMES) assertEquals(command(cluster, ["refuse", 0], node, "same"), ["refusal", LONGEST]);
+    if (!("definition" in Machine)) return;
+    const kinds = { refusal: ["plain"], argument: ["checked", "none"], bug: ["broken", "waits", "long", "bigint"] };
+    for (const call of [command, query]) {
+      for (const data of [null, 0, "", { seats: [1] }]) {
+        assertEquals(call(cluster, ["refuse", data]), ["refusal", data]);
+      }
+      for (const [kind, names] of Object.entries(kinds)) {
+        for (const name of names) assertEquals(call(cluster, [name]), [kind], name);
+      }
+      assertEquals(call(cluster, ["refuse", 1, 2]), ["argument"]);
+    }
+  });
+}
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`a call of the next version is unavailable at old and new nodes, ${mode}`, () => {
+    for (const previous of [Keyed, Small]) {
+      const cluster = new MachineCluster(previous, { nodeClass });
+      const more = { ...calls, next: refuse };
+      const definition = { ...previous.definition, version: 2, previous, commands: more, queries: more };
+      cluster.Machine = defineMachine(definition as never);
+      cluster.restart(["A", "B"]);
+      for (const call of [command, query]) {
+        for (const node of NAMES) assertEquals(call(cluster, ["next"], node), ["unavailable"]);
+      }
+      assertEquals(cluster.command("next").cause, "refused");
+      cluster.restart(["C"]);
+      assertEquals([command(cluster, ["next", 1]), command(cluster, ["none"])], [["refusal", 1], ["argument"]]);
+    }
+  });
+}
+
+Deno.test("misusing a collection or a timer is a bug, and a timer's Refusal leaves only its message", () => {
+  const cluster = new MachineCluster(defineMachine({
+    name: "shop",
+    collections: { items: collection<string, number>() },
+    commands: {
+      hidden: calls.hidden,
+      store: ({ items }) => items.set("a", NaN),
+      later: (_, name: string, { now }, timers) => timers.schedule(now + 1, name),
+    },
+  }));
+  assertEquals([command(cluster, ["store"]), command(cluster, ["later", "none"])], [["bug"], ["bug"]]);
+  cluster.command("later", "hidden");
+  assertEquals(cluster.everywhere(".timers").timers[0].error, "the state machine has refused it");
+  assert(!JSON.stringify(cluster.node("A").state.save()).includes("confidential"));
+});
+
+Deno.test("sessions keep data only from protocol version 6, and within the size of their table", () => {
+  const cluster = new MachineCluster(Keyed, {}, { newestVersion: 5 });
+  assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal", 1]);
+  assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal"]);
+  cluster.restart(NAMES);
+  const { state, state: { sessions } } = cluster.node("A");
+  const value = JSON.stringify(["refuse", LONGEST]);
+  state.apply({ updates: Array.from({ length: 300 }, (_, at) => ({ value, session: [0, `t${at}`, 1] })) }, 100);
+  const { fullness } = sessions;
+  assert(fullness >= 1 && state.save().refusalData!.length <= MAX_ACTIVE_SESSION_BYTES / MAX_REFUSAL_DATA_BYTES);
+  sessions.restoreTable(sessions.saveTable());
+  assertEquals(sessions.fullness, fullness);
+  state.apply({ idleUpTo: 100 }, 101);
+  assertEquals(state.save().refusalData!.length, state.save().sessions.length);
+});
+
+Deno.test("a failure that the machine has not thrown gets its kind from its code, or else from its cause", () => {
+  const cases: [kind: string, cause: string, code?: string][] = [
+    ["unavailable", "refused", "restoring"],
+    ["unavailable", "no_room", "values_full"],
+    ["unavailable", "busy"],
+    ["bug", "refused", "overlong"],
+    ["bug", "too_large", "too_large"],
+    ["refusal", "refused"],
+  ];
+  for (const [kind, cause, code] of cases) {
+    const response = { result: "proposed", outcome: "not_chosen", instanceNumber: 1, text: "", cause, code };
+    assertEquals(failureOf(response as never, judgeProposed), [kind]);
+  }
+  assertEquals(kindOf({ outcome: "unknown", reason: "" }), "unavailable");
+  assertEquals(kindOf({ outcome: "not_chosen", reason: "", cause: "too_large", node: null }), "argument");
+});
+
+Deno.test("a unit test sees the data, and a node recognizes the Refusal of another copy of the library", () => {
+  for (const machine of [new Keyed(), new Small()]) {
+    assertEquals(assertThrows(() => machine.do("refuse", [1]), Refusal, "taken").data, [1]);
+    assertEquals(assertThrows(() => machine.ask("refuse", [1]), Refusal, "taken").data, [1]);
+    assertThrows(() => machine.do("long"), Error, "takes 4001 bytes, and 4000 is the limit");
+  }
+  const foreign = Object.assign(new Error("taken"), { [Symbol.for("paxos.refusal")]: { code: "machine", data: "1" } });
+  assertEquals(refusalOf(foreign), { code: "machine", text: "taken", data: "1" });
+});
+
+Deno.test("the dry run warns of each result and Refusal that JSON alters", () => {
+  const Machine = defineMachine({
+    name: "odd",
+    initial: {},
+    commands: { map: () => [new Map()], nan: () => refuse(null, NaN), fine: () => ({ a: undefined }), nothing() {} },
+    queries: {
+      set: (_, show: string) => show === "gala" ? new Set() : null,
+      date: () => refuse(null, new Date(0)),
+      guessed: (_, count: number) => count * 2,
+    },
+    sample: (random) => [["map", "nan", "fine", "nothing"][Math.floor(random() * 4)], { show: "gala" }] as never,
+  });
+  const altered = new AlteredResults();
+  assertEquals(dryRun(() => new Machine(), undefined, altered).mistake, null);
+  assertEquals([...altered.warnings.values()].map((text) => text.split(",")[0]).sort(), [
+    "warning: a Refusal of nan contains NaN",
+    "warning: a Refusal of the query date contains a Date",
+    "warning: the result of map contains a Map",
+    "warning: the result of the query set contains a Set",
+  ]);
+});
+
+systemTest("the client, its relay, HTTP and the command line show kind and data, but only to the caller", async () => {
+  const tokens = new TestTokens({ root: { write: [""] }, other: { read: ["a"] } });
+  await using cluster = await HttpCluster.start({ createMachine: () => new Keyed(), hasEvents: true, tokens });
+  const { servers } = cluster;
+  const events = await fetch(cluster.url("/events"), { headers: { authorization: "Bearer other" } });
+  const failures: object[] = [];
+  using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "root" });
+  for (const client of [relayed, await servers.client()]) {
+    const shop = client.machine<typeof Keyed>();
+    failures.push(await shop.do("hidden"), await shop.ask("hidden"));
+  }
+  for (const [method, path] of [["POST", "/commands/hidden"], ["GET", "/queries/hidden"]] as const) {
+    const [status, , text] = await cluster.ask(method, path, { authorization: "Bearer root" });
+    assertEquals(status, 409);
+    failures.push(JSON.parse(text));
+  }
+  const config = `${servers.directory}/paxos.json`;
+  Deno.writeTextFileSync(config, JSON.stringify({ cluster: servers.cluster, nodes: servers.nodes }));
+  for (const words of [["propose", "A"], ["get", "--key"]]) {
+    const terminal = new FakeTerminal();
+    for (const more of [["--json"], []]) await paxos([...words, '["hidden"]', "--config", config, ...more], terminal);
+    failures.push(JSON.parse(terminal.printed[0]!));
+    assertStringIncludes([...terminal.printed, ...terminal.noted].at(-1)!, 'refused it, data "confidential"');
+  }
+  for (const failure of failures) assertEquals(failure, { ...failure, kind: "refusal", data: "confidential" });
+  await cluster.closeServices();
+  const seen = await events.text();
+  assert(seen.includes('"chosen"') && !seen.includes("confidential"), seen);
+});
