@@ -4,9 +4,8 @@ import { runUpkeep } from "../../machine/migrations/migrate.ts";
 import { ignoreErrors } from "../../system/platform/errors.ts";
 import { describeItems, type MachineView, machineView, type View } from "../../sim/storms/machine_view.ts";
 import type { Update } from "../../node/state/entry.ts";
-import { PROGRAM, programOf } from "../../node/state/keyed/program.ts";
 import { DEFAULT_TIME_LIMIT_MS } from "../../node/state/limits.ts";
-import { MachineRunner } from "../../node/state/machine_runner.ts";
+import type { MachineRunner } from "../../node/state/machine_runner.ts";
 import { markOf, OVERLONG_ADVICE } from "../../node/state/refusals.ts";
 import { NEWEST_VERSION, type Rules, rulesOf } from "../../node/state/rules.ts";
 import { type Applied, PLACE, type StateMachine, VERSIONS } from "../../node/state/state_machine.ts";
@@ -15,6 +14,7 @@ import { withStubbedGlobals } from "../../server/user_code/stubbed_globals.ts";
 import { nameOf } from "../../node/replica/commands/call_names.ts";
 import type { AlteredResults } from "./altered_results.ts";
 import { definitionOf, type TestedDefinition } from "./machine_definition.ts";
+import { Replica } from "./replica.ts";
 import { count, type Tally, tallyOf } from "./tallies.ts";
 import { endsInTime } from "./time_limit.ts";
 import { fromJson } from "../../node/state/json.ts";
@@ -53,28 +53,6 @@ export interface Failure {
   readonly cause?: unknown;
   /** Set if real clients would meet the bug too, even though the commands were guessed. */
   readonly failsForAnyArgument?: true;
-}
-
-/** Keeps the error behind a refusal, of which a node keeps only the text. */
-class Replica extends MachineRunner {
-  thrown: unknown;
-  readonly #hasMigrations: boolean;
-
-  /** Hides a keyed machine's program, so that it runs on its own store and is saved like any other. */
-  constructor(machine: StateMachine) {
-    const hasMigrations = programOf(machine)?.build !== undefined;
-    super(PROGRAM in machine ? Object.defineProperty(machine, PROGRAM, { value: null }) : machine);
-    this.#hasMigrations = hasMigrations;
-  }
-
-  override isKeyed(version?: number): boolean {
-    return this.#hasMigrations || super.isKeyed(version);
-  }
-
-  override refusalFor(error: unknown): ReturnType<MachineRunner["refusalFor"]> {
-    this.thrown = error;
-    return super.refusalFor(error);
-  }
 }
 
 /** Applies every upgrade in order, as a new cluster does. Those of a keyed machine are steps of each round instead. */
