@@ -1,10 +1,6 @@
 // Connects a program to the node that it runs.
 import { PaxosClient } from "../client/client.ts";
 import type { LocalNode } from "../client/api/local_node.ts";
-import { DEFAULT_TIMEOUT_MS } from "../client/api/options.ts";
-import { ROUTER } from "../client/routing/router.ts";
-import { pause } from "../client/transport/call_timers.ts";
-import { isLongPoll } from "../client/transport/retry_timing.ts";
 import { PARTS } from "../node/replica/context.ts";
 import { DATA_VERSION } from "../node/state/chain_state.ts";
 import type { ClusterConfiguration } from "../system/config/configuration.ts";
@@ -19,12 +15,6 @@ import type { Server } from "../server/host/server.ts";
  */
 const READY_TIMEOUT_MS = 5000;
 
-/**
- * How long `drain` waits for reads. One that is cut off can safely be refused, and watches and lease waits read too, in
- * vain if there is no quorum.
- */
-const DRAIN_READS_MS = 250;
-
 /** Opens a client that prefers this node. Messages are copied, so that the program cannot alter the node's state. */
 export function openLocalClient(
   server: Server,
@@ -38,17 +28,6 @@ export function openLocalClient(
   const localNode = { name, hostname: server.hostname, isInTouch: () => health.isInTouch, connect };
   const addresses = { ...Object.fromEntries(nodes), [name]: parseAddress(voter.address)! };
   return PaxosClient.open({ cluster, nodes: addresses, secretFile, localNode });
-}
-
-/** Refuses new calls, and waits for those in progress. A write with the default timeout gets all of its time. */
-export async function drain({ [ROUTER]: router }: PaxosClient): Promise<void> {
-  router.isStopping = true;
-  const beganMs = performance.now();
-  const isReading = () =>
-    [...router.exchange.pending.values()].some(({ request }) => !isLongPoll(request) && request.operation !== "status");
-  const limitMs = () => router.sessions.hasOutstanding ? DEFAULT_TIMEOUT_MS : isReading() ? DRAIN_READS_MS : 0;
-  // A call that has just begun shows only after some microtasks.
-  do await pause(1); while (performance.now() - beganMs < limitMs());
 }
 
 /**

@@ -31,10 +31,11 @@ import { ClusterLog } from "../server/host/cluster_log.ts";
 import { COMMANDS_RUN_ONCE } from "../server/host/execution_notice.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
+import { drain } from "../client/calls/drain.ts";
 import { ROUTER } from "../client/routing/router.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
-import { catchingErrors, drain, openLocalClient, untilReady } from "./own_node.ts";
+import { catchingErrors, openLocalClient, untilReady } from "./own_node.ts";
 
 export type * from "../mod.ts";
 export type { Message, NodeEvent, NodeLog } from "../server/host/log.ts";
@@ -219,7 +220,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   });
   const stopping = new AbortController();
   const stop = () => {
-    if (!stopping.signal.aborted && endReason === null) drain(client).then(() => server.stop());
+    if (!stopping.signal.aborted && endReason === null) drain(client[ROUTER]).then(() => server.stop());
     stopping.abort();
     return finished;
   };

@@ -236,6 +236,8 @@ export function createKvClient(transport: Transport): KvClient {
       );
       if (failure === null) isSupported = true;
       else if (failure.outcome === "unknown" || failure.cause !== "busy" || options.local) return failure;
+      // The client's own node is stopping.
+      else if (failure.code === "unavailable") return failure;
       else if (untilMs - performance.now() < 2 * RETRY_MS) return failure;
       else await pause(RETRY_MS);
       leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);

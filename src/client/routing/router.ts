@@ -53,7 +53,7 @@ export class Router {
   readonly sessions: SessionPool = new SessionPool();
   /** The node that last reported an update as chosen, and so is unlikely to redirect the next one. */
   lastWriter: string | null = null;
-  /** Set once the embedded node that owns this client stops. New calls are then refused. */
+  /** Set once the node that owns this client stops. New calls are then refused. */
   isStopping = false;
   /** The number of calls that wait to be repeated, because the state machine is unavailable. */
   #pausedCalls = 0;
@@ -121,7 +121,12 @@ export class Router {
     this.exchange.close();
   }
 
-  /** Returns the details of the refusal for a call that has had no effect, because the embedded node stops. */
+  /** Whether a write is in progress, or a call waits to be repeated. */
+  get isBusy(): boolean {
+    return this.sessions.hasOutstanding || this.#pausedCalls > 0;
+  }
+
+  /** Returns the details of the refusal for a call that has had no effect, because the local node stops. */
   async stopRefusal(): Promise<{ reason: string; cause: "busy"; code: OutcomeCode }> {
     await pause(STOPPED_PAUSE_MS);
     const reason = `node ${this.exchange.options.local?.name} is shutting down: try again at another node`;

@@ -12,6 +12,8 @@ import { serveHttp2 } from "./http2.ts";
 const RETRY_MS = 10;
 /** How long `close` waits for the requests in progress. */
 const DRAIN_TIMEOUT_MS = 1000;
+/** How long it then waits for the responses to slower calls to be sent. */
+const RESPONSE_TIMEOUT_MS = 100;
 
 /** The certificate of the service, as PEM. If it changes, new connections get the new one. */
 export interface Certificate {
@@ -48,12 +50,17 @@ export class HttpListener {
     this.#accepting = this.#accept();
   }
 
-  async close(): Promise<void> {
+  async close(finishCalls?: () => Promise<void>): Promise<void> {
     this.#isClosed = true;
     this.#listener.close();
     await this.#accepting;
     for (const link of this.#connections.keys()) link.drain();
-    await within(DRAIN_TIMEOUT_MS, Promise.all(this.#connections.values()));
+    const closed = Promise.all(this.#connections.values());
+    if (await within(DRAIN_TIMEOUT_MS, closed) === undefined && finishCalls) {
+      // A slow client may be cut off, but one that waits for the cluster must learn its outcome.
+      await finishCalls();
+      await within(RESPONSE_TIMEOUT_MS, closed);
+    }
     for (const link of this.#connections.keys()) link.evict();
   }
 
