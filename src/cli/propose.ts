@@ -12,6 +12,7 @@ import { hintFile, hintKey, hintPrefix } from "./shared/hints.ts";
 import { awaitWrite, failureText, readInput, WRITE_EXIT } from "./shared/requests.ts";
 import type { Terminal } from "./shared/terminal.ts";
 import { nextPageCall } from "./shared/pages.ts";
+import { idempotencyOptions } from "../client/calls/writes.ts";
 
 const MEMBERS_WRITE_TIMEOUT_MS = 500;
 
@@ -27,6 +28,7 @@ export const propose: Command = command({
     "expect VALUE": "write only if this is the current value",
     "expect-none": "write only if there is no value",
     "expect-instance N": "write only if instance N chose the current value (`paxos get --json` prints it)",
+    "idempotency-key ID": "run a command once: a repeat with this ID gets the first answer",
     ...WRITE_TIMEOUT,
     "no-wait": "send the value and exit immediately; it may be lost",
     // Declare --node explicitly. As an alias of the parameter NODE, its argument would be taken for VALUE if that is
@@ -54,7 +56,8 @@ export const propose: Command = command({
 }, async (given, terminal) => {
   const condition = conditionOf(given.expect, given["expect-none"], given["expect-instance"]);
   const waitMs = timeoutMs(given.timeout);
-  const { key } = given;
+  const { key, "idempotency-key": idempotencyKey } = given;
+  refuseSeveral({ "--key": key, "--idempotency-key": idempotencyKey });
   const isValueAlone = given.VALUE === undefined && !given.delete;
   const [named, typed] = isValueAlone ? [undefined, given.NODE] : [given.NODE, given.VALUE];
   refuseSeveral({ NODE: named, "--node": given.node });
@@ -66,7 +69,9 @@ export const propose: Command = command({
   const bytes = jsonBytes({ value, ...(key !== undefined && { key }), ...condition });
   const problem = tooLarge(bytes);
   if (problem !== null) throw new UsageError(problem);
-  const others = [key, given.timeout, ...Object.values(condition)].some((option) => option !== undefined);
+  const others = [key, idempotencyKey, given.timeout, ...Object.values(condition)].some((option) =>
+    option !== undefined
+  );
   if (given["no-wait"] && (value === null || given.json || others)) {
     throw new UsageError("--no-wait takes only NODE, VALUE and --config, because it does not report an outcome");
   }
@@ -89,8 +94,12 @@ export const propose: Command = command({
       ...condition,
     };
     const mayBeCommand = !key && Object.keys(condition).length === 0;
-    for (let sent = value;;) {
-      const proposing = client.propose(sent, options).catch(hintKey(value === null ? "del" : "put", node, given.key));
+    for (let sent = value, page = 0;; page++) {
+      // Each page of a built-in command is another call, and so needs a key of its own.
+      const once = idempotencyOptions(page === 0 ? idempotencyKey : idempotencyKey && `${idempotencyKey} page ${page}`);
+      const proposing = client.propose(sent, { ...options, ...once }).catch(
+        hintKey(value === null ? "del" : "put", node, given.key),
+      );
       const outcome = await awaitWrite(explained(proposing));
       if (value === null) hintPrefix("del", key, terminal);
       if (given.json) terminal.print(JSON.stringify(outcomeToJson(sent, mayBeCommand ? withKind(outcome) : outcome)));

@@ -9,6 +9,7 @@ import { json, notAllowed, text } from "./responses.ts";
 import { readFailureResponse, writeResponse } from "./store.ts";
 import { refuseConditions } from "./store_routes.ts";
 import { fromJson } from "../../node/state/json.ts";
+import { idempotencyOf } from "./idempotency_header.ts";
 
 export const commandRoute: Route = async (access, request, { pathname, searchParams: query }) => {
   if (request.method !== "POST") return notAllowed("POST");
@@ -18,9 +19,10 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   access.expectWrite({ key: keyOfCall("commands", name) });
   const options = access.cluster();
   const value = encodeCall(name, await bodyOf(request), "the body");
+  const idempotency = idempotencyOf(access, request);
   const outcome = await access.propose(
     { value },
-    ({ client }) => client.propose(value, access.callOptions),
+    ({ client }) => client.propose(value, { ...access.callOptions, ...idempotency }),
   );
   if (outcome.outcome !== "chosen") return writeResponse(options, withKind(outcome));
   const { instanceNumber, node, revision, result } = outcome;

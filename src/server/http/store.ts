@@ -170,6 +170,8 @@ export function writeResponse(
     const reason = "this node was stopped; the value may still be chosen";
     return json(504, { ...body, node: outcome.node ?? name, ...(stopping.aborted && { reason }) });
   }
+  // To a client that sends idempotency keys, 409 means that its first request is still running.
+  if (outcome.code === "key_reused") return json(422, body);
   const status = outcome.unsupported ? 501 : REFUSED[outcome.cause ?? "refused"];
   return status === 503 ? json(status, { ...body, cause: outcome.cause }, TRY_AGAIN) : json(status, body);
 }
