@@ -6,16 +6,21 @@ import { assert, assertEquals, assertMatch } from "../../assert.ts";
 import { longTest, systemTest } from "../../permissions.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { startStore } from "../../support/store.ts";
-import { until } from "../../support/until.ts";
+import { sleep, until } from "../../support/until.ts";
 import { paxos } from "../fake_terminal.ts";
 
-/** Allows for slow process startup on a busy host. */
-const TTL_MS = 2500;
+/** A holder loses its lease if a busy host delays a renewal by about a quarter of this. */
+const TTL_MS = 5000;
 /** Time allowed for a failover beyond the TTL, on a busy host. */
 const SLACK_MS = 10_000;
+/** How long to watch for ticks when no command may run. */
+const QUIET_MS = 1000;
 
 /** Keeps appending its name, fencing token and guard PID to a file. Ignores SIGTERM. */
 const TICK = `trap '' TERM; while :; do echo "$0 $PAXOS_FENCE $PPID" >> "$1"; sleep 0.02; done`;
+
+/** Notes about a request that a pause has interrupted, or that a busy host has delayed. */
+const LATE_REQUEST = /^(cannot (read|write) the value: |a write takes )/;
 
 interface Tick {
   readonly name: string;
@@ -90,6 +95,11 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
     await step("another host acquires the released lease", async () => {
       for (const name of ["x", "y", "z"]) contenders.set(name, start(name));
       holder = await next(holder.fence);
+      // A candidate prints advice when it first sees a holder, which must not happen in a later step.
+      for (const [name, { notes }] of contenders) {
+        if (name === holder.name) continue;
+        await until(`${name} stands by`, () => notes.includes(`candidate: ${holder.name} holds the lease`));
+      }
     });
 
     await step("a holder that renews its lease outlasts the TTL with the same fencing token", async () => {
@@ -124,11 +134,11 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
         stopped.child.kill("SIGCONT");
         const notes = await until(
           "elect prints two notes",
-          () => stopped.notes.slice(length),
+          () => stopped.notes.slice(length).filter((note) => !LATE_REQUEST.test(note)),
           { holds: (notes) => notes.length >= 2 },
         );
-        assertEquals(notes[0], "the command was stopped: the lease expired");
-        assertMatch(notes[1]!, /^candidate: . holds the lease$/);
+        const expected = ["the command was stopped: the lease expired", `candidate: ${holder.name} holds the lease`];
+        assertEquals(notes.slice(0, 2), expected, JSON.stringify(stopped.notes.slice(-6)));
       },
     );
 
@@ -139,15 +149,16 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
         const { length } = notes;
         Deno.kill(holder.guardPid, "SIGSTOP");
         await cluster.kill(["A", "B"]);
-        await until(
-          "the command is stopped",
-          () => notes.slice(length).some((note) => /was stopped/.test(note)),
-          { timeoutMs: TTL_MS },
-        );
+        // The command must stop within the TTL. The note may be later, because it follows several process scans.
+        await sleep(TTL_MS);
         const { length: last } = ticks();
+        await until("elect reports the stop", () => notes.slice(length).some((note) => /was stopped/.test(note)));
+        // This is checked before the restart, because the first node to return already completes a quorum.
+        await sleep(QUIET_MS);
+        assertEquals(ticks().length, last, "a command ran without a quorum");
         await cluster.start("A", "B");
-        assertEquals(ticks().length, last);
         holder = await next(holder.fence);
+        assertEquals(ticks()[last], holder, "the stopped command ticked again");
       },
     );
 
