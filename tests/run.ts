@@ -7,7 +7,7 @@
 import { quoted } from "../src/cli/shared/self.ts";
 import { DEFAULT_PART, partOf, PARTS, REPETITIONS } from "./parts.ts";
 import { LONG_TAG, REPETITION_TAG } from "./permissions.ts";
-import type { Failure } from "./support/failures.ts";
+import { errorLinesOf, type Failure } from "./support/failures.ts";
 import { runTests, type TestReport } from "./support/test_process.ts";
 
 const IMPORT_MAP = "--import-map=src/npm_import_map.json";
@@ -29,6 +29,7 @@ const SLOWEST = [
   "tests/sim/bugs/bugs_test.ts",
   "tests/operator/operator_test.ts",
   "tests/project/commands_test.ts",
+  "tests/cli/elect/elect_test.ts",
   "tests/promises/promises_test.ts",
   "tests/promises/store_test.ts",
 ];
@@ -87,8 +88,11 @@ if (isLong && times.length > 1) {
   }
 }
 for (const { failed, errors } of reports) if (failed > 0) console.log(`\n${errors}`);
-for (const failure of reports.flatMap(({ failures }) => failures)) {
-  console.log(`\nFailed: ${failure.test ?? failure.file}\n  ${commandFor(failure)}`);
+for (const { failures, errors } of reports) {
+  for (const failure of failures) {
+    console.log(`\nFailed: ${failure.test ?? failure.file}`);
+    for (const line of [...errorLinesOf(failure, errors), commandFor(failure)]) console.log(`  ${line}`);
+  }
 }
 console.log();
 for (const [need, { length }] of Map.groupBy(reports.flatMap(({ needs }) => needs), (need) => need)) {

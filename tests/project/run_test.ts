@@ -1,8 +1,8 @@
 // Tests the runner behind `deno task test`.
 import { temporaryDirectory } from "../../src/system/storage/temporary_directory.ts";
-import { assertEquals } from "../assert.ts";
+import { assertEquals, assertMatch } from "../assert.ts";
 import { systemTest } from "../permissions.ts";
-import { failuresIn } from "../support/failures.ts";
+import { errorLinesOf, failuresIn } from "../support/failures.ts";
 import { runTests } from "../support/test_process.ts";
 
 const FILES = {
@@ -50,6 +50,33 @@ systemTest("runTests counts results, and reports a killed process as a failure",
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+});
+
+systemTest("errorLinesOf gives each failure the start of its own errors and those of its steps", async () => {
+  using directory = temporaryDirectory("paxos-test-");
+  const file = `${directory.path}/planted_test.ts`;
+  const errorsOf = async (source: string) => {
+    Deno.writeTextFileSync(file, source);
+    const { failures, errors } = await runTests([file], ["--no-check"], () => {});
+    return failures.map((failure) =>
+      errorLinesOf(failure, errors).join("\n").replace(/ +at .*_test.ts:(\d+).*/g, "@$1")
+    );
+  };
+  const source = `Deno.test("one", async (t) => {
+      await t.step("inner", () => {
+        throw new Error("the cause");
+      });
+      throw new Error("the effect");
+    });
+    Deno.test("one more", () => {
+      throw new Error("long" + "\\nline".repeat(99));
+    });`;
+  assertEquals(await errorsOf(source), [
+    "step: inner\nerror: Error: the cause\n@3\nerror: Error: the effect\n@5",
+    `error: Error: long${"\nline".repeat(5)}\n@8`,
+  ]);
+  assertMatch(String(await errorsOf(FILES["broken_test.ts"])), /^error: .*planted/);
+  assertMatch(String(await errorsOf('import "./absent.ts";')), /Module not found/);
 });
 
 systemTest("a test is skipped only if a requirement is missing, and the report names it", async () => {

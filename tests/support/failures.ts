@@ -19,3 +19,26 @@ export function failuresIn(output: string): Failure[] {
   }
   return [...failures.values()];
 }
+
+const EXCERPT = { lines: 6, columns: 400 } as const;
+
+/** Returns the start of each error of a failed test and its steps, from the ERRORS section of the output. */
+export function errorLinesOf({ test }: Failure, errors: string): string[] {
+  const [section = ""] = stripVTControlCharacters(errors).split(/^ FAILURES $/m);
+  const blocks = section.split(/^(?=.*(?: => \S+:\d+:\d+| \(uncaught error\))\nerror: )/m).slice(1);
+  if (blocks.length === 0) return excerptOf(section.split("\n"));
+  return blocks.flatMap((block) => {
+    const [heading = "", ...lines] = block.split("\n");
+    const title = heading.replace(/ => \S+$/, "");
+    if (test === null ? title.endsWith("(uncaught error)") : title === test) return excerptOf(lines);
+    const prefix = `${test} ... `;
+    return title.startsWith(prefix) ? [`step: ${title.slice(prefix.length)}`, ...excerptOf(lines)] : [];
+  });
+}
+
+/** Keeps the start of the message, and the first stack frame in a test file. */
+function excerptOf(lines: readonly string[]): string[] {
+  const message = lines.filter((line) => !/^\s*($|\^$|at |throw |\[Diff\])/.test(line));
+  const frame = lines.find((line) => /^\s+at .*_test\.ts:/.test(line));
+  return message.slice(0, EXCERPT.lines).concat(frame ?? []).map((line) => line.slice(0, EXCERPT.columns));
+}
