@@ -12,6 +12,8 @@ export const NAMES = ["A", "B", "C"];
 export const MODES = { "without a master": FollowingNode, "with a master": MasterNode };
 export const START_MS = 1.8e12;
 
+const NEVER_SET = new Int32Array(new SharedArrayBuffer(4));
+
 let spentMs = 0;
 let allowedMs = Infinity;
 let afterwards: (() => void)[] = [];
@@ -127,7 +129,7 @@ export class InterruptingCluster extends MachineCluster {
         run();
         hasEnded = true;
         // If the host paused the process while this returned, the timer would end all tests.
-        while (true);
+        while (true) Atomics.wait(NEVER_SET, 0, 0);
       });
       isInterruptible = false;
       hasEnded ||= spentMs > allowedMs;
