@@ -142,7 +142,10 @@ export class Lists {
       // has replaced it.
       if (isPartial && !hasSwitched && (isPaged ? unknownFieldIn(found.reason) !== undefined : isTooLarge(found))) {
         [this.hasQuota, hasSwitched] = [!isPaged, true];
-      } else if (found.cause === "busy" && this.hasQuota && untilMs - performance.now() > 4 * BUSY_MS) {
+      } else if (
+        found.cause === "busy" && found.code !== "unavailable" && this.hasQuota &&
+        untilMs - performance.now() > 4 * BUSY_MS
+      ) {
         await pause(BUSY_MS);
       } else return found;
     }
