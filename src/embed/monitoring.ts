@@ -4,10 +4,11 @@ import type { Server } from "../server/host/server.ts";
 import type { Counts } from "../server/http/counts.ts";
 import { Health } from "../server/http/health.ts";
 import { metricsText, metricsType } from "../server/http/metrics.ts";
+import { activityOf } from "../server/http/node_view.ts";
 import { type HttpResponse, text } from "../server/http/responses.ts";
 
 export function monitoringOf(
-  { node: { name }, traffic }: Server,
+  { node, node: { name }, traffic }: Server,
   client: PaxosClient,
   counts: Counts,
   stopping: AbortSignal,
@@ -21,7 +22,9 @@ export function monitoringOf(
     },
     async metrics(accept: string | null = null): Promise<Response> {
       const type = metricsType(accept);
-      const body = metricsText({ name, status: await health.status(), counts, traffic }, type);
+      const status = await health.status();
+      const activity = status && activityOf(node, () => true);
+      const body = metricsText({ name, status, counts, traffic, activity }, type);
       return toResponse(text(200, body, { "content-type": type }));
     },
   };

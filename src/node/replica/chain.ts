@@ -240,6 +240,7 @@ export class Chain extends Parts {
     history?.trim(this.sizes.history);
     lifecycle.auditStateMachine(this, instanceNumber);
     this[PARTS].scheduler.decided();
+    this[PARTS].scheduler.counts.applied(this.#results);
     this[PARTS].execution.applied(entry, this.#results);
     this[PARTS].rollout.applied(this.#results);
     this[PARTS].upkeep.applied(this.#results);

@@ -75,6 +75,7 @@ export class Queries {
     const { env, [PARTS]: { scheduler, timeLimit } } = this.node;
     const { answer, tookMs } = timeLimit.query(call.text, read);
     scheduler.charge(call, tookMs);
+    scheduler.counts.queried(call.text, answer);
     if (tookMs < SLOW_MS) return answer;
     // A script without `OPEN_ID` may use one ID for all its requests.
     const ids = new Set(waiters.map(({ id }) => id).filter((id) => id.startsWith(OPEN_ID)));

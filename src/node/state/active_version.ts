@@ -27,7 +27,7 @@ export class ActiveVersion {
   #keyedValues: Values | undefined;
   protected readonly versions: VersionedMachine[typeof VERSIONS] | null;
 
-  constructor(protected readonly given: StateMachine) {
+  constructor(readonly given: StateMachine) {
     const versions = this.versions = (given as Partial<VersionedMachine>)[VERSIONS] ?? null;
     // All nodes start at the oldest version, and upgrade only through the chain.
     this.select(versions?.oldest ?? 1);

@@ -211,7 +211,8 @@ export class HttpService {
     const entry: RouteEntry | undefined = adapter
       ? { answer: adapter.route, ...(adapter.isPublic(path) && { audience: "public" }) }
       : routeOf(path);
-    const secret = tokens ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
+    // The metrics address has no TLS, so it takes no token.
+    const secret = tokens && !onlyProbes ? adapter?.tokenOf(headers, url) ?? bearerOf(headers) : null;
     // Health probes count as a separate user. Otherwise one application's leak could starve them, and a load balancer
     // would drop the node.
     const name = entry?.audience === "probe" || onlyProbes ? null : this.#gate.identify(secret)?.name;

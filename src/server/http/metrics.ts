@@ -5,6 +5,7 @@ import { isStall } from "../../node/protocol/diagnostic.ts";
 import { VERSION } from "../../version.ts";
 import { type Counts, type Histogram, type RequestCounts, USER_FIELDS, type UserReport } from "./counts.ts";
 import { hasQuorum, nodeFindings } from "./findings.ts";
+import { type Activity, OUTCOMES } from "./node_view.ts";
 
 const CLASSIC = "text/plain; version=0.0.4; charset=utf-8";
 const OPEN_METRICS = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -20,6 +21,7 @@ export interface MetricSources {
   readonly status: StatusResult | null;
   readonly counts: Counts;
   readonly traffic: Traffic;
+  readonly activity?: Activity | null;
   /** An embedded node has no HTTP service. */
   readonly requests?: RequestCounts;
   readonly users?: readonly UserReport[];
@@ -30,7 +32,7 @@ type Sample = readonly [labels: Labels, value: number, suffix?: string];
 
 interface Family {
   readonly name: string;
-  readonly type: "counter" | "gauge" | "info" | "histogram";
+  readonly type: "counter" | "gauge" | "info" | "histogram" | "summary";
   readonly help: string;
   readonly samples: readonly Sample[];
 }
@@ -42,7 +44,7 @@ export function metricsText(sources: MetricSources, type: string): string {
     : [...families.flatMap(classic), ""].join("\n");
 }
 
-function familiesOf({ name, status, counts, traffic, requests, users = [] }: MetricSources): Family[] {
+function familiesOf({ name, status, counts, traffic, activity, requests, users = [] }: MetricSources): Family[] {
   const { learned, updates, snapshots, drops, saves } = counts;
   const { outcomes, sent, received, sentBytes, receivedBytes } = traffic;
   return [
@@ -58,7 +60,40 @@ function familiesOf({ name, status, counts, traffic, requests, users = [] }: Met
     counter("paxos_received_bytes", "Payload bytes received", receivedBytes),
     counter("paxos_drops", "Dropped messages, by reason", byLabel("reason", [...drops])),
     histogram("paxos_save_seconds", "How long saves took", samplesOf(saves)),
+    ...activity ? activityFamilies(activity) : [],
     ...requests === undefined ? [] : httpFamilies(requests, users),
+  ];
+}
+
+function activityFamilies({ commands, queries, timers }: Activity): Family[] {
+  const outcomes = (all: typeof commands) =>
+    all.flatMap((calls) => OUTCOMES.map((outcome): Sample => [{ name: calls.name, outcome }, calls[outcome]]));
+  const runs = Object.entries({ command: commands, query: queries }).flatMap(([type, all]) =>
+    all.flatMap((
+      { name, runs, run_ms: ms },
+    ): Sample[] => [[{ type, name }, runs, "_count"], [{ type, name }, ms / 1000, "_sum"]])
+  );
+  return [
+    counter("paxos_commands", "Commands that this node has learned, whichever node ran them", outcomes(commands)),
+    counter("paxos_queries", "Queries that this node has run", outcomes(queries)),
+    family("summary", "paxos_run_seconds", "How long calls ran on this node, including repeated runs", runs),
+    ...timers === null ? [] : [
+      gauge("paxos_timers_pending", "Number of timers that wait for their time", timers.pending),
+      gauge("paxos_timers_overdue", "Number of timers whose time has passed", timers.overdue),
+      gauge("paxos_timers_overdue_seconds", "Delay of the oldest overdue timer", timers.overdue_ms / 1000),
+    ],
+  ];
+}
+
+function machineGauges({ machine }: StatusResult): Family[] {
+  if (machine === undefined) return [];
+  const { later = -1, done = 0, total = done, closed = false } = machine.migration ?? {};
+  return [
+    gauge("paxos_machine_version", "Version of the state machine's data", machine.version),
+    gauge("paxos_migration_steps", "Number of unfinished steps of a migration", later + 1),
+    gauge("paxos_migration_done_items", "Number of items that the current step has handled", done),
+    gauge("paxos_migration_remaining_items", "Number of items that are left in that step's collection", total - done),
+    gauge("paxos_migration_closed", "Whether all calls wait for a migration", Number(closed)),
   ];
 }
 
@@ -126,6 +161,7 @@ function statusGauges(name: string, status: StatusResult): Family[] {
     ],
     gauge("paxos_receiving", "Whether this node is receiving the store", Number(transfer !== undefined)),
     gauge("paxos_transfer_remaining_bytes", "Size of the keys that this node has yet to receive", remainingBytes),
+    ...machineGauges(status),
     ...capacityGauges(capacity),
     ...credentialGauges(status),
   ];
@@ -178,7 +214,7 @@ const gauge = family.bind(null, "gauge");
 const histogram = family.bind(null, "histogram");
 
 /** What OpenMetrics adds to the names of samples. In the classic format it is part of the metric's name. */
-const SUFFIX = { counter: "_total", info: "_info", gauge: "", histogram: "" } as const;
+const SUFFIX = { counter: "_total", info: "_info", gauge: "", histogram: "", summary: "" } as const;
 
 function openMetrics({ name, type, help, samples }: Family): string[] {
   // OpenMetrics requires the name to end with the unit.

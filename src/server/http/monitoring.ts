@@ -10,7 +10,7 @@ import { userReports } from "./users.ts";
 import { Health } from "./health.ts";
 import { statusToJson } from "./json.ts";
 import { metricsText, metricsType } from "./metrics.ts";
-import { defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
+import { activityOf, defaultValueOf, type ServerView, stateOf } from "./node_view.ts";
 import type { Shares } from "./shares.ts";
 import { RequestCounts, type UserReport } from "./counts.ts";
 import { HttpResponse, json, text, TRY_AGAIN } from "./responses.ts";
@@ -36,11 +36,13 @@ export class Monitoring {
     this.health = new Health(client, options.name);
   }
 
-  async metrics(headers: RequestHeaders): Promise<HttpResponse> {
-    const { observed: { traffic }, name, feed: { counts } } = this.options;
+  async metrics(access: Access, headers: RequestHeaders): Promise<HttpResponse> {
+    const { observed: { node, traffic }, name, feed: { counts } } = this.options;
     const type = metricsType(headers.get("accept"));
     const status = await this.health.status();
-    const body = metricsText({ name, status, counts, traffic, requests: this.requests, users: this.#users() }, type);
+    const activity = status && activityOf(node, access.visibleCalls);
+    const http = { requests: this.requests, users: this.#users() };
+    const body = metricsText({ name, status, counts, traffic, activity, ...http }, type);
     return text(200, body, { "content-type": type });
   }
 
@@ -50,7 +52,12 @@ export class Monitoring {
     const value = access.may("read", EVERY_KEY) ? defaultValueOf(observed) : null;
     const shown = status && shownStatus(access, status);
     const more = { findings: shown ? nodeFindings(name, shown) : [], tokens: this.#users() };
-    return json(status === null ? 503 : 200, { ...statusToJson(name, shown, value), ...more });
+    const activity = status && activityOf(observed.node, access.visibleCalls);
+    return json(status === null ? 503 : 200, {
+      ...statusToJson(name, shown, value),
+      ...more,
+      ...(activity && { activity }),
+    });
   }
 
   readiness(stopping: AbortSignal): Promise<HttpResponse> {

@@ -12,6 +12,8 @@ import { RecentRefusals } from "../../node/service/recent_refusals.ts";
 import { PARTS } from "../../node/replica/context.ts";
 
 export type { NodeState, RecentRefusals };
+export { OUTCOMES } from "../../node/replica/commands/call_counts.ts";
+export { type Activity, activityOf } from "../../node/service/activity.ts";
 export { SILENT_INTERVALS } from "../../node/service/health.ts";
 export { shortageFindings } from "../../node/service/shortages.ts";
 export type { Target } from "../../node/service/watch/subscriptions.ts";

@@ -78,7 +78,7 @@ export const ROUTES: ReadonlyMap<string, RouteEntry> = new Map([
   ["/ui/", page],
   ["/rpc", { answer: (access, request, url, { monitoring }) => relayRoute(access, request, url, monitoring.requests) }],
   ["/token", { isReadOnly: true, answer: ownRights }],
-  ["/metrics", readOnly("probe", ({ monitoring }, _, { headers }) => monitoring.metrics(headers))],
+  ["/metrics", readOnly("probe", ({ monitoring }, access, { headers }) => monitoring.metrics(access, headers))],
   ["/healthz", readOnly("probe", ({ monitoring }) => monitoring.health.healthz())],
   ["/livez", readOnly("probe", ({ monitoring }) => monitoring.health.livez())],
   ["/readyz", readOnly("probe", ({ monitoring, stopping }) => monitoring.readiness(stopping))],

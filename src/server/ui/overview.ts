@@ -2,12 +2,13 @@
 import { type Child, h } from "./dom.ts";
 import { formatBytes } from "../../node/state/byte_sizes.ts";
 import type { Api } from "./api.ts";
+import { type MachineStatus, machineView } from "./machine.ts";
 import { duration, note, Panel, state, table } from "./panel.ts";
 import { plots, type Reading, withReading } from "./plots.ts";
 
 type Count = "keys" | "leases" | "limit_leases" | "connections" | "polls";
 
-interface Status {
+interface Status extends MachineStatus {
   readonly uid: string;
   readonly master_uid: string | null;
   readonly uptime_ms: number;
@@ -15,7 +16,6 @@ interface Status {
   readonly members: readonly { uid: string; address: string | null }[];
   readonly peers: readonly { uid: string; heard_ms: number | null; answers: boolean | null }[];
   readonly findings: readonly { level: string; text: string; next: string }[];
-  readonly machine: { name: string } | null;
   readonly usage: { bytes: number; max_bytes: number; keys: number; leases: number } | null;
   readonly tokens:
     readonly ({ name: string } & Record<`${"stored" | "limit" | "transfer"}_bytes` | Count, number | null>)[];
@@ -44,6 +44,7 @@ export class Overview extends Panel {
         ),
         h("div", { class: "cards" }, ...status.members.map((member) => memberCard(status, member))),
         h("div", { class: "cards" }, ...plots(this.#readings), quotaCard(status)),
+        machineView(status),
         tokenTable(status),
       );
     });

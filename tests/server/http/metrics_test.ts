@@ -113,3 +113,11 @@ Deno.test("the test's OpenMetrics parser rejects malformed input", () => {
   ];
   for (const text of broken) assertThrows(() => readMetrics(text), MetricsError);
 });
+
+Deno.test("metrics show the progress of a migration, but not its collection", () => {
+  const migration = { step: "each", target: "orders", done: 30, total: 100, later: 1, closed: true };
+  const text = metrics({ ...STATUS, machine: { name: "shop", version: 2, next: null, lacking: [], migration } });
+  const names = ["steps", "done_items", "remaining_items", "closed"];
+  assertEquals(names.map((name) => readMetrics(text).get(`paxos_migration_${name}`)), [2, 30, 70, 1]);
+  assert(!text.includes("orders"));
+});

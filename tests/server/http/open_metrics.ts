@@ -6,6 +6,7 @@ const SUFFIXES: Readonly<Record<string, readonly string[]>> = {
   counter: ["_total"],
   gauge: [""],
   info: ["_info"],
+  summary: ["_count", "_sum"],
   histogram: ["_bucket", "_count", "_sum"],
 };
 

@@ -15,6 +15,7 @@ import type { Update } from "../../state/entry.ts";
 import { setBounded } from "../bounded_map.ts";
 import type { Context } from "../context.ts";
 import { type Call, nameHashOf } from "./call_names.ts";
+import { CallCounts } from "./call_counts.ts";
 import { TimeUsage } from "./time_usage.ts";
 
 export const NEXT_SLICE = "next slice";
@@ -50,6 +51,7 @@ interface Account {
 /** @internal */
 export class Scheduler {
   readonly usage: TimeUsage;
+  readonly counts: CallCounts;
   /** When the last full slice ended. It is computed, because the node's clock is frozen during a step. */
   busyUntilMs = -Infinity;
   readonly #accounts = new Map<string, Account>();
@@ -69,6 +71,7 @@ export class Scheduler {
 
   constructor(private readonly node: Context) {
     this.usage = new TimeUsage(node);
+    this.counts = new CallCounts(node);
   }
 
   /**
@@ -111,6 +114,7 @@ export class Scheduler {
     account.usedMs = tookMs + (account.slice === batch ? account.usedMs : 0);
     account.slice = batch;
     this.usage.add(id, call, tookMs);
+    this.counts.ran(call, tookMs);
     if (this.#slice.batch !== batch) this.#slice = { batch, usedMs: 0 };
     this.#slice.usedMs += tookMs;
     // No call may follow a suspect in its turn of the host's event loop.

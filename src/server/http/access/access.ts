@@ -14,7 +14,7 @@ import { OTHERS } from "../shares.ts";
 import { type StoreOptions, TIMEOUT_MS } from "../store.ts";
 import { audited, type AuditedStep, type AuditRecord } from "./audit.ts";
 import { keysOfCalls, takesCalls } from "./calls.ts";
-import { type Gate, unauthorized } from "./gate.ts";
+import { type Gate, NEEDS_HTTP_WRITE, unauthorized } from "./gate.ts";
 import { type LeaseStep, missingLease, namesLease, STAND_IN, withOwner } from "./lease_steps.ts";
 import { pauseOptions } from "./paused_calls.ts";
 import { covers, describeRights, describeTarget, EVERY_KEY, type LeaseUse, mayUseLease, type Right } from "./rights.ts";
@@ -52,8 +52,6 @@ interface Written {
 
 const NO_TARGETS: readonly Target[] = [];
 const NO_KEYS: ReadonlySet<string> = new Set();
-const NEEDS_HTTP_WRITE =
-  "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
 
 /**
  * The rights of one request. A route gets the store only by saying what it wants there, and each such method throws a
@@ -135,6 +133,11 @@ export class Access {
     const token = this.authenticate();
     if (this.#gate.closedBecause !== null) return false;
     return covers(token, right, EVERY_KEY) || (covers(token, right, target) && !this.#isOpaque);
+  }
+
+  /** Returns a filter for the names of calls. It refuses nobody, because the metrics need no token. */
+  get visibleCalls(): (kind: "commands" | "queries", name: string) => boolean {
+    return this.#gate.visibleCalls(this.#caller.secret);
   }
 
   /**

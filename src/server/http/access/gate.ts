@@ -3,7 +3,12 @@ import { type Token, type TokenSource, UNKNOWN_TOKEN } from "../../../system/sec
 import { RequestError, type RequestHeaders } from "../requests.ts";
 import type { StoreOptions } from "../store.ts";
 import type { Audit } from "./audit.ts";
+import { keyOfCall } from "./calls.ts";
+import { covers } from "./rights.ts";
 import type { TokenLimits } from "./token_limits.ts";
+
+export const NEEDS_HTTP_WRITE =
+  "the cluster has a secret, but HTTP clients are not authenticated: start this node with --http-write to allow writes";
 
 export interface AccessRules {
   /**
@@ -48,6 +53,12 @@ export class Gate {
   identify(secret: string | null): Token | null {
     const { tokens } = this.rules;
     return tokens === undefined ? this.#anonymous : secret === null ? null : tokens.find(secret);
+  }
+
+  visibleCalls(secret: string | null): (kind: "commands" | "queries", name: string) => boolean {
+    if (this.rules.tokens === undefined) return () => true;
+    const token = this.closedBecause === null ? this.identify(secret) : null;
+    return (kind, name) => token !== null && covers(token, "read", { key: keyOfCall(kind, name) });
   }
 }
 
