@@ -5,6 +5,7 @@ import { runWithin } from "../../src/system/platform/run_within.ts";
 import type { Update } from "../../src/node/state/entry.ts";
 import { SortedMap } from "../../src/node/state/store/sorted_map.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
+import { scaledTest } from "../permissions.ts";
 import { afterRun, InterruptingCluster, MachineCluster, MODES, NAMES, spend } from "./machine_cluster.ts";
 import { PARTS } from "../../src/node/replica/context.ts";
 
@@ -101,8 +102,8 @@ for (const [form, Machine] of Object.entries({ keyed: Keyed, "single-object": Si
 }
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`a command of three seconds is answered within five, beside other writes, ${mode}`, () => {
-    for (let seed = 1; seed <= 5; seed++) {
+  scaledTest(`a command of three seconds is answered within five, beside other writes, ${mode}`, (scale) => {
+    for (let seed = 1; seed <= scale(1, 5); seed++) {
       const cluster = new MachineCluster(Keyed, { nodeClass, seed });
       const stop = load(cluster, { key: "other", value: "1" });
       const startMs = cluster.nowMs;

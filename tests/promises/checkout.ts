@@ -30,7 +30,8 @@ export class Checkout {
     const { path, directory } = this;
     const program = [`--config=${path}/deno.json`, `--import-map=${path}/src/npm_import_map.json`, `${path}/main.ts`];
     const child = new Deno.Command(Deno.execPath(), {
-      args: ["run", "-A", ...program, ...args],
+      // Without lazy imports, each command would first read the modules of all the others.
+      args: ["run", "-A", "--unstable-lazy-dynamic-imports", ...program, ...args],
       ...{ cwd: directory, env: { NO_COLOR: "1", PAXOS_CONFIG: "paxos.json" } },
       ...{ stdin, stdout: args[0] === "serve" ? "null" : "piped", stderr: "null" },
     }).spawn();

@@ -32,9 +32,7 @@ for (const { name, goals } of EXERCISES) {
   }
 
   for (const [does, goalName, verdict, ...edits] of LAZY[name]) {
-    const test = name === "resolution" || name === "counting" || /most common|empty value|with a timer/.test(does)
-      ? Deno.test
-      : longTest;
+    const test = name === "resolution" || /empty value|with a timer/.test(does) ? Deno.test : longTest;
     test(`exercise ${name}: an answer that ${does} misses "${goalName}"`, async () => {
       const goal = goals.find((goal) => goal.name === goalName)!;
       const { failure } = grade(goal, await load(name, edited(CORRECT[name], edits)));
