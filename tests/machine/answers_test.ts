@@ -68,6 +68,7 @@ function query(cluster: MachineCluster, call: unknown[], node = "A"): unknown[] 
 const MACHINES = {
   "a keyed machine": Keyed,
   "a keyed machine on every node": defineMachine({ ...Keyed.definition, everyNode: true }),
+  "a machine with migrations": defineMachine({ ...Keyed.definition, migrations: {} }),
   "a machine with initial": Small,
   "a machine with initial on every node": defineMachine({ ...Small.definition, everyNode: true }),
   "a class": class {

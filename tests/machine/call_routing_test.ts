@@ -144,7 +144,7 @@ for (const [mode, options] of Object.entries(MODES)) {
     cluster.delayMs = (from, to) => from === first || to === first ? 30 : 5;
     cluster.deploy(extended("extra"), first);
     cluster.expect("ok", "extra", "extra");
-    cluster.expect("machine", "unknown", "unknown");
+    cluster.expect("unknown_name", "unknown", "unknown");
     assertEquals(cluster.callAt(last, "local", "extra"), "unavailable");
     assertEquals(cluster.callAt(last, "command", "later"), "ok");
     assert(cluster.writeUntil(last, () => cluster.node(last).state.read('["count"]') === "4"));

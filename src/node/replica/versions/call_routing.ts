@@ -191,7 +191,11 @@ export class CallRouting {
   codeForClient(code: string, kind: Kind, call: string): string {
     if (code !== "unknown_name") return code;
     const { peers, state: { runner } } = this.node;
-    const isOutdated = peers.some((peer) => (this.heartbeats.of(peer)?.machine?.newest ?? 0) > runner.identity.newest);
+    const isOutdated = peers.some((peer) => {
+      const { build, machine } = this.heartbeats.of(peer) ?? {};
+      // A file with `migrations` claims every version, and `refusalOfName` covers its names.
+      return build === undefined && (machine?.newest ?? 0) > runner.identity.newest;
+    });
     const names = namesIn(call);
     const isDeclared = names.length > 0 && names.every((name) => runner.declares(kind, name));
     return isOutdated || isDeclared ? "awaits_upgrade" : code;
