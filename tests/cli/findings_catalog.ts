@@ -484,7 +484,7 @@ export const FINDINGS: Readonly<Record<FindingCode, Row>> = {
   write_refused: {
     meaning: "A write did not fit, although none of the store's limits is near.",
     fails: [],
-    next: "Delete keys, or raise the quota.",
+    next: "Delete keys, or raise the quota. If it names idempotency keys, lower `idempotencyTtlMs`.",
   },
   wrong_secret: {
     meaning: "A peer or this client has another secret, or none.",

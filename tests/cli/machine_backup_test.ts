@@ -80,6 +80,14 @@ systemTest("a keyed machine's items are loaded as a whole", async (t) => {
     assertEquals(await values(), { "_machine/": HEADER.value });
   });
 
+  await t.step("kept answers do not block a restore, which replaces them with its own", async () => {
+    const answer = (key: string) => ({ [`_machine/.idempotency/a//${key}`]: "{}" });
+    await restore(0, fileOf({ "_machine/": HEADER.value, ...answer("stale") }));
+    await restore(0, fileOf({ ...SAVED, ...answer("saved") }));
+    assertEquals(await values(), { ...SAVED, ...answer("saved") });
+    await restore(0, empty, ...REPLACE);
+  });
+
   await t.step("an interrupted restore stays closed until it is repeated, and cannot write afterwards", async () => {
     const first = restorer();
     first.check(RUNS, HEADER);

@@ -1,30 +1,10 @@
-import { collection, defineMachine, Refusal } from "../../src/machine/machine.ts";
+import { defineMachine } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
-import { IDEMPOTENCY_PREFIX } from "../../src/node/state/keyed/kept_answers.ts";
-import { assert, assertEquals } from "../assert.ts";
+import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/state/keyed/kept_answers.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
-
-const TTL_MS = 120_000;
-
-function till(more: object = { idempotencyTtlMs: TTL_MS }) {
-  return defineMachine({
-    name: "till",
-    migrations: {},
-    collections: { counts: collection<string, number>(), notes: collection<number, string>() },
-    commands: {
-      add({ counts }, name: string, { id }) {
-        counts.set(name, (counts.get(name) ?? 0) + 1);
-        if (name.startsWith("no")) throw new Refusal({ id });
-        if (name === "faulty") throw new TypeError(id);
-        return name === "long" ? id.padEnd(40_000, '"') : id;
-      },
-      note: ({ notes }, id: number) => notes.set(id, "x".repeat(1000)),
-      forget: ({ notes }, id: number) => notes.delete(id),
-    },
-    queries: { counts: ({ counts }) => Object.fromEntries(counts.scan()) },
-    ...more,
-  });
-}
+import { scaledTest } from "../permissions.ts";
+import { till, TTL_MS } from "./till.ts";
 
 const add = (name: string, idempotencyKey = name) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
 const answerOf = ({ outcome, text, code, data }: ProposedResult) => JSON.stringify({ outcome, text, code, data });
@@ -40,13 +20,135 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     assert(calls[1]![0]!.outcome!.data!.includes('"id"'));
     cluster.Machine = till({ idempotencyTtlMs: TTL_MS, version: 2, migrations: { 2: [] } });
     cluster.restart(NAMES);
-    cluster.run(TTL_MS - 30_000);
+    cluster.run(TTL_MS - 15_000);
     assertEquals(names.map((name) => answerOf(cluster.write(add(name)))), first);
     assertEquals(cluster.write(add("b", "a")).code, "key_reused");
     assertEquals(cluster.everywhere("counts"), { a: 1, long: 1 });
-    cluster.run(30_000);
+    cluster.run(15_000);
     assertEquals(keptRows(cluster), []);
     cluster.write(add("a"));
     assertEquals(cluster.everywhere("counts").a, 2);
   });
 }
+
+for (const [mode, nodeClass] of Object.entries(MODES)) {
+  Deno.test(`keys work while any member has opted in, and kept answers outlive a rollback, ${mode}`, () => {
+    const cluster = new MachineCluster(till({}), { nodeClass });
+    assertEquals(cluster.write(add("a")).code, "machine_failed");
+    for (const _ of [1, 2]) cluster.write({ ...add("ignored"), mayIgnoreKey: true });
+    const other = NAMES.findLast((name) => !cluster.masters.includes(name))!;
+    cluster.Machine = till();
+    cluster.restart([other]);
+    const first = answerOf(cluster.write(add("a")));
+    assert(cluster.running !== other);
+    cluster.Machine = till({});
+    cluster.restart([other]);
+    assertEquals(answerOf(cluster.write(add("a"))), first);
+    assertEquals(cluster.write(add("b")).code, "machine_failed");
+    assertEquals(cluster.everywhere("counts"), { a: 1, ignored: 2 });
+    assert(cluster.runUntil(() => keptRows(cluster).length === 0, TTL_MS));
+  });
+}
+
+Deno.test("only results and deliberate refusals are kept, and refusals share an entry", () => {
+  const cluster = new MachineCluster(till());
+  assertEquals(cluster.write(add("faulty")).code, "machine_failed");
+  assertEquals(cluster.write({ value: '["missing"]', idempotencyKey: "k" }).outcome, "not_chosen");
+  assertEquals(keptRows(cluster), []);
+  const calls = [1, 2, 3, 4, 5].map((n) => cluster.submit(add(`no ${n}`)));
+  cluster.run(1000);
+  assert(new Set(calls.map(({ outcome }) => outcome!.instanceNumber)).size <= 2);
+});
+
+Deno.test("a full share refuses new keys and is reported, but serves repeats and other tokens", () => {
+  const cluster = new MachineCluster(till());
+  cluster.write({ value: null, steps: [], quota: 8000 });
+  const outcomes = Array.from({ length: 20 }, (_, n) => cluster.write(add("a", `k${n}`)));
+  assertEquals(outcomes.at(-1)!.code, "answers_full");
+  assert(cluster.node("A").state.stateBytes < 2500);
+  assert(JSON.stringify(cluster.node("A").health.status(null)).includes("lower idempotencyTtlMs"));
+  assertEquals(answerOf(cluster.write(add("a", "k0"))), answerOf(outcomes[0]!));
+  const update = { ...add("b", "k0"), session: [cluster.node("A").instanceNumber, "s", 1] as const };
+  cluster.request("A", { operation: "propose", requestId: "1", update, token: "other", timeoutMs: 5000 });
+  assertEquals(cluster.everywhere("counts"), { a: outcomes.filter(({ code }) => code === undefined).length, b: 1 });
+});
+
+Deno.test("a full store gives no answer that it cannot keep, and can be emptied with keys", () => {
+  const cluster = new MachineCluster(till());
+  cluster.write(add("a"));
+  for (let id = 0; id < 5; id++) cluster.command("note", id);
+  cluster.write({ value: null, steps: [], quota: cluster.node("A").state.stateBytes });
+  const calls = ["no", "no", "no", "b", "b"].map((name) => cluster.submit(add(name)));
+  cluster.run(1000);
+  for (const { outcome } of calls) assertEquals(outcome!.code, "values_full");
+  assertEquals(cluster.write(add("a", "adds no item")).outcome, "chosen");
+  assertEquals(cluster.write({ value: '["forget",0]', idempotencyKey: "k" }).outcome, "chosen");
+  assertEquals(cluster.write(add("b")).outcome, "chosen");
+});
+
+Deno.test("a key is refused before protocol version 6, and by machines that cannot keep answers", () => {
+  const object = { name: "object", initial: {}, commands: { add() {} } };
+  const everyNode = { migrations: undefined, everyNode: true };
+  const clusters = [
+    new MachineCluster(till({ migrations: undefined, idempotencyTtlMs: TTL_MS }), {}, { newestVersion: 5 }),
+    new MachineCluster(till(everyNode)),
+    new MachineCluster(defineMachine(object)),
+  ];
+  for (const cluster of clusters) {
+    const answers = cluster.propose("A", null, add("a"));
+    cluster.run(500);
+    assert(JSON.stringify(answers).includes("idempotency keys"), JSON.stringify(answers));
+  }
+  const opted = { idempotencyTtlMs: TTL_MS };
+  assertThrows(() => new (defineMachine({ ...object, ...opted }))(), Error, "needs collections");
+  assertThrows(() => new (till({ ...everyNode, ...opted }))(), Error, "no everyNode");
+  assertThrows(() => new (till({ idempotencyTtlMs: 60 }))(), Error, "from 1000");
+});
+
+/** Repeats calls in different sessions while messages are lost, and nodes are cut off or restart. */
+function storm(seed: number): void {
+  const nodeClass = Object.values(MODES)[seed % 2]!;
+  const cluster = new MachineCluster(till({ idempotencyTtlMs: 3_600_000 }), { nodeClass, seed });
+  const below = (limit: number) => Math.floor(cluster.random() * limit);
+  const calls = new Map<string, { outcome?: ProposedResult }[]>();
+  cluster.isLost = () => cluster.random() < 0.1;
+  for (let round = 1; round <= 6; round++) {
+    const node = below(3);
+    for (let count = 0; count < 10; count++) {
+      const name = `${below(3) === 0 ? "no" : "yes"} ${round + below(3)}`;
+      calls.set(name, [...calls.get(name) ?? [], cluster.submit(add(name), node + below(2))]);
+    }
+    cluster.run(below(12));
+    if (below(2) === 0) cluster.restart([NAMES[below(3)]!]);
+    else cluster.isolate(NAMES[below(3)]!);
+    cluster.run(below(500));
+    cluster.heal();
+  }
+  cluster.isLost = () => false;
+  assert(cluster.runUntil(() => [...calls.values()].flat().every(({ outcome }) => outcome)));
+  const counts = cluster.everywhere("counts");
+  for (const [name, copies] of calls) {
+    const answers = new Set(copies.map(({ outcome }) => answerOf(outcome!)));
+    assertEquals(answers.size, 1, `seed ${seed}: ${name} has several answers: ${[...answers]}`);
+    assertEquals(counts[name], name.startsWith("no") ? undefined : 1, `seed ${seed}: ${name}`);
+  }
+}
+
+scaledTest("under faults, each key has one answer and takes effect once (C15)", (scale) => {
+  for (let seed = 0; seed < scale(2, 50); seed++) storm(seed);
+});
+
+Deno.test("the storm of repeats catches a proposer that overlooks the answers of its own entry", () => {
+  const { screen } = KeptAnswers.prototype;
+  const admittedBy = new Map<string | undefined, KeptAnswers>();
+  KeptAnswers.prototype.screen = function (update) {
+    const output = admittedBy.get(update.idempotencyKey) === this ? null : screen.call(this, update);
+    if (output === null) admittedBy.set(update.idempotencyKey, this);
+    return output;
+  };
+  try {
+    assertThrows(() => [0, 1].forEach(storm), Error, "several answers");
+  } finally {
+    KeptAnswers.prototype.screen = screen;
+  }
+});

@@ -15,7 +15,7 @@ const INVALID = "Idempotency-Key is invalid: send it once, with 1 to 255 ASCII c
 export function idempotencyOf(access: Access, { headers }: HttpRequest): object {
   const header = headers.get("idempotency-key");
   if (header === null) return {};
-  const key = BARE.test(header) ? header : QUOTED.exec(header)?.[1]!.replace(/\\(.)/g, "$1");
+  const key = BARE.test(header) ? header : QUOTED.exec(header)?.[1]?.replace(/\\(.)/g, "$1");
   const isValid = idempotencyKeyError(key) === null;
   const { rules, runner } = access.cluster().node.state;
   const mayIgnore = runner.idempotencyTtlMs === 0;

@@ -10,6 +10,7 @@ export default defineMachine({
   name: "queue",
   migrations: {},
   timeLimitMs: 1000,
+  idempotencyTtlMs: 3_600_000,
   collections: {
     jobs: collection<Receipt, { task: string; attempts: number }>(),
     failed: collection<number, string>(),

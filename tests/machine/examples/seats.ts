@@ -4,6 +4,7 @@ export default defineMachine({
   name: "seats",
   migrations: {},
   timeLimitMs: 1000,
+  idempotencyTtlMs: 3_600_000,
   collections: { seats: collection<string, { guest: string; ticket?: string; timer?: string }>() },
   commands: {
     hold({ seats }, { seat, guest, forMs }: { seat: string; guest: string; forMs: number }, { now }, timers) {
