@@ -9,7 +9,7 @@ import { currentNodes, loadConfiguration } from "../system/config/configuration.
 import { ConfigurationError, type ReportedError } from "../system/platform/errors.ts";
 import type { AuthFailure } from "../system/security/auth_failures.ts";
 import { judgeExplained, judgeValue, nodeTimeoutMs } from "./transport/answers.ts";
-import { ComposedCalls } from "./calls/composed.ts";
+import { ComposedCalls, WATCH_QUERY } from "./calls/composed.ts";
 import { type ConditionOptions, type FormerOptions, optionsOf, proposeArguments } from "./api/deprecated.ts";
 import type { Question } from "./transport/exchange.ts";
 import type { Verdict } from "./transport/failover.ts";
@@ -357,6 +357,15 @@ export class PaxosClient extends ComposedCalls {
   watch(first?: string | null | WatchOptions, second?: WatchOptions): AsyncGenerator<WatchEvent, void, void> {
     const hint = typeof first === "string" ? KEY_HINT : "";
     return this.outages.limitWatch(optionsOf(first, second), (options) => watchEvents(this.#router, options, hint));
+  }
+
+  /** @internal */
+  async *[WATCH_QUERY](
+    key: string,
+    options: WatchOptions,
+  ): AsyncGenerator<{ readonly value: string | null }, void, void> {
+    const { watchQuery } = await import("./calls/live_query.ts");
+    yield* this.outages.limitWatch(options, (options) => watchQuery(this.#router, key, options));
   }
 
   /**

@@ -45,7 +45,7 @@ export class Handlers {
 
   query(state: unknown, key: string, place: CommandPlace): string | null {
     const [name, argument] = parseQuery(key, Object.keys(this.#queries), this.isObject);
-    const result = synchronous(name, this.#queries[name]!(state, argument, momentAt(place)), "query");
+    const result = synchronous(name, this.#queries[name]!(state, argument, momentOfQuery(place)), "query");
     place.onResult?.(name, result);
     return JSON.stringify(result) ?? null;
   }
@@ -62,6 +62,14 @@ export function synchronous(name: string, result: unknown, kind = "command"): un
   if (!(result instanceof Promise)) return result;
   result.catch(() => {});
   throw Object.assign(machineFailure(`${name} must not be async: a ${kind} cannot wait`), { code: RETURNED_PROMISE });
+}
+
+/** Reads the time only on demand, because a live query that has read it must run periodically. */
+function momentOfQuery(place: CommandPlace): Moment {
+  const { instanceNumber, position } = place;
+  const get = Object.getOwnPropertyDescriptor(place, "now")?.get;
+  if (get === undefined) return momentAt(place);
+  return Object.defineProperty(momentAt({ instanceNumber, position, now: 0 }), "now", { get });
 }
 
 export function momentAt({ instanceNumber, position, now }: CommandPlace): Moment {

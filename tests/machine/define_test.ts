@@ -1,5 +1,5 @@
 import { judgeProposed, judgeValue } from "../../src/client/transport/answers.ts";
-import { ComposedCalls } from "../../src/client/calls/composed.ts";
+import { ComposedCalls, WATCH_QUERY } from "../../src/client/calls/composed.ts";
 import type { GetOutcome, ProposeOutcome } from "../../src/client/api/outcomes.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
@@ -133,6 +133,7 @@ Deno.test("client.machine() returns typed results for commands and queries", asy
   class Client extends ComposedCalls {
     nodes = ["A"];
     async *watch() {}
+    async *[WATCH_QUERY]() {}
     async propose(value: string | null): Promise<ProposeOutcome> {
       const answers = cluster.propose("A", value);
       cluster.run(100);

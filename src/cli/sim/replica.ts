@@ -23,4 +23,3 @@ export class Replica extends MachineRunner {
     return super.refusalFor(error);
   }
 }
-

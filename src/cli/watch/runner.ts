@@ -31,7 +31,7 @@ export class Runner {
 
   /** Returns the exit code of the first run that fails, or 0 after an interruption. */
   async run(): Promise<number> {
-    const { signal, from } = this.options;
+    const { handler, key, signal, from } = this.options;
     const found = await this.#read();
     if (found === null) return EXIT.done;
     // The command also runs for a key that was never set.
@@ -44,7 +44,7 @@ export class Runner {
       while (!signal.aborted) {
         const version = this.#newest;
         this.#newest = null;
-        const code = version === null ? EXIT.done : await this.#runWith(version);
+        const code = version === null ? EXIT.done : await handler(environmentOf(key, version), version.value ?? "");
         if (code !== EXIT.done && !signal.aborted) return code;
         // `watching` settles before the signal aborts only if the cluster refuses the watch.
         if (this.#newest === null) await Promise.race([this.#changed.promise, watching]);
@@ -93,14 +93,13 @@ export class Runner {
     }
     return null;
   }
+}
 
-  async #runWith({ value, instanceNumber }: Version): Promise<number> {
-    const { handler, key } = this.options;
-    const env = {
-      PAXOS_KEY: key ?? "",
-      PAXOS_INSTANCE: String(instanceNumber ?? ""),
-      ...(value === null && { PAXOS_DELETED: "1" }),
-    };
-    return await handler(env, value ?? "");
-  }
+/** Returns the variables for one run of the command. */
+export function environmentOf(key: string | undefined, { value, instanceNumber }: Version): Record<string, string> {
+  return {
+    PAXOS_KEY: key ?? "",
+    PAXOS_INSTANCE: String(instanceNumber ?? ""),
+    ...(value === null && { PAXOS_DELETED: "1" }),
+  };
 }

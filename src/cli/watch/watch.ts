@@ -1,5 +1,7 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
 import type { WatchOptions } from "../../client/api/options.ts";
+import { namesQuery, watchQuery } from "../../client/calls/live_query.ts";
+import { ROUTER } from "../../client/routing/router.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
 import { isQuery } from "../../node/state/keyed/program.ts";
@@ -13,7 +15,7 @@ import { abortOnStopSignal } from "../shared/signals.ts";
 import type { Terminal } from "../shared/terminal.ts";
 import { handlerOf } from "./handler.ts";
 import { onStdoutClosed } from "./reader.ts";
-import { Runner } from "./runner.ts";
+import { environmentOf, Runner } from "./runner.ts";
 import { PROCESS_OPTIONS } from "./scope.ts";
 import { warnIfInit } from "../shared/child.ts";
 
@@ -24,7 +26,7 @@ export const watch: Command = command({
   summary: "print each change of a value, or run a command for it",
   parameters: ["NODE?", "-- COMMAND...?"],
   options: {
-    "key KEY": "the key to watch (default: the unnamed value)",
+    "key KEY": "the key or query to watch (default: the unnamed value)",
     "from INSTANCE": "start at this instance (default: the next one)",
     json: "print one JSON object per line",
     ...PROCESS_OPTIONS,
@@ -34,6 +36,8 @@ export const watch: Command = command({
   help: [
     "Prints a line `INSTANCE VALUE` for each change, until Ctrl+C. Without NODE, any node may answer. Nodes remember the last 1,024 " +
     'instances since they started, or fewer if the values are large. If changes are missing, a note says so. With --json, that note is a line such as {"gap_from":0,"gap_to":4}.',
+    "If KEY is a query of the state machine, it prints the current answer, and each changed one. It may skip answers, but " +
+    "always reaches the latest.",
     "With COMMAND, it runs COMMAND for the current value, and again after each change. COMMAND reads the value from standard input. Only " +
     "one COMMAND runs at a time, and always for the newest value. If the value changes several times in the meantime, it runs once more.",
     "COMMAND gets PAXOS_KEY and PAXOS_INSTANCE in its environment, and PAXOS_DELETED=1 if there is no value. With --from, a value chosen before " +
@@ -61,20 +65,49 @@ export const watch: Command = command({
   const { signal } = end;
   return await withClient(terminal, given, async (client, { explained }) => {
     using _ = noteOutages(client, terminal, node);
-    const advice = "commands and queries cannot be watched. For the machine's items: paxos kv watch _machine/ --prefix";
+    const target = { ...(node && { node }), signal };
+    if (key !== undefined && isQuery(key)) {
+      const handler = program.length > 0 ? handlerOf(given, signal, terminal) : null;
+      using _reader = handler === null ? onStdoutClosed(() => end.abort()) : null;
+      const answers = client.outages.limitWatch(target, (options) => answersIfQuery(client, key, options));
+      for await (const event of answers) {
+        if (event.instanceNumber < (from ?? 0)) continue;
+        if (handler === null && !printEvent(event, json, terminal)) return EXIT.done;
+        const code = await handler?.(environmentOf(key, event), event.value!);
+        if (code && !signal.aborted) return code;
+      }
+      if (signal.aborted) return EXIT.done;
+    }
+    const advice = key
+      ? "the state machine has no such query, so this watches a key of the store"
+      : `commands cannot be watched. For a query: paxos watch --key '["NAME",ARGUMENT]'`;
     if (!key || isQuery(key)) void hintIfKeyedMachine(client, node ?? client.preferredNode, advice, terminal);
     if (program.length > 0) {
       const handler = handlerOf(given, signal, terminal);
       return await new Runner({ client, handler, node, key, from: from ?? 0, signal, terminal }).run();
     }
-    const options = { ...(node && { node }), ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
-    const watched = watchAcrossRecovery(client, { ...options, signal });
+    const options = { ...target, ...(key !== undefined && { key }), ...(from !== undefined && { from }) };
+    const watched = watchAcrossRecovery(client, options);
     using _reader = onStdoutClosed(() => end.abort());
     let next = await explained(watched.next());
     while (!next.done && printEvent(next.value, json, terminal)) next = await watched.next();
     return EXIT.done;
   }, limit).catch(hintKey("watch", node, given.key));
 });
+
+/**
+ * Yields the answers of a query, each with the last instance that it reflects. For any other key, it yields nothing.
+ */
+async function* answersIfQuery(
+  client: PaxosClient,
+  key: string,
+  options: WatchOptions,
+): AsyncGenerator<WatchEvent & { kind: "update" }, void, void> {
+  if (!await namesQuery(client[ROUTER], key, options)) return;
+  for await (const { value, cursor } of watchQuery(client[ROUTER], key, options)) {
+    yield { kind: "update", instanceNumber: Math.max(cursor.ranAt[0] - 1, 0), value: value ?? "null" };
+  }
+}
 
 /** Prints an event; returns `false` if that fails. */
 function printEvent(event: WatchEvent, json: boolean, terminal: Terminal): boolean {

@@ -169,7 +169,12 @@ export type WatchEvent =
   };
 
 /** Thrown when every node refuses a watch. */
-export class WatchRefusedError extends ReportedError {}
+export class WatchRefusedError extends ReportedError {
+  /** Why the query of a live query has failed. */
+  declare readonly kind?: FailureKind;
+  /** The data of the `Refusal` that the query has thrown. */
+  declare readonly data?: unknown;
+}
 
 /** Thrown when a watch cannot deliver every change above its revision. Start again with `from: 0`. */
 export class WatchGapError extends WatchRefusedError {}

@@ -17,6 +17,9 @@ import { ALL_VALUES, keyError, queryTooLong } from "../../node/state/limits.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOptions } from "./writes.ts";
 
+/** The method that follows the answers of a query. It is a symbol, because it is not part of the API. */
+export const WATCH_QUERY: unique symbol = Symbol("watch query");
+
 const CLOSED = "the client is closed";
 
 /** The type of a class returned by `defineMachine`. */
@@ -54,6 +57,20 @@ export interface MachineClient<Machine extends MachineType> {
     name: Name,
     ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
   ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
+  /**
+   * Yields a query's answer, and each changed answer after it. It may skip answers, but never goes back in time, and
+   * always reaches the latest. It waits out failovers and deploys, and ends with `signal`, with `close`, or when you
+   * leave the loop. Pass `undefined` before the options if the query has no argument.
+   *
+   * @throws {WatchRefusedError} If the query fails, or after `maxOutageMs` without a quorum.
+   */
+  watch<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
+    name: Name,
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
+      argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
+      options: Pick<WatchOptions, "signal">,
+    ]
+  ): AsyncGenerator<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, void, void>;
 }
 
 /** Higher-level client operations built on `get`, `propose` and `watch`. */
@@ -77,6 +94,8 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   abstract get(options?: GetOptions): Promise<GetOutcome>;
   /** Returns the updates of a value. */
   abstract watch(options?: WatchOptions): AsyncIterable<WatchEvent>;
+  /** @internal */
+  abstract [WATCH_QUERY](key: string, options: WatchOptions): AsyncIterable<{ readonly value: string | null }>;
 
   /**
    * Atomically replaces a value with the result of `change`, which is called again after a conflicting write. It never
@@ -221,6 +240,17 @@ export abstract class ComposedCalls extends DeprecatedCalls {
         if (outcome.outcome !== "value") return { ...outcome, kind: kindOf(outcome) };
         return { ...outcome, answer: fromJson(outcome.value ?? "null") };
       },
+      watch: (name: string, argument?: unknown, { signal }: WatchOptions = {}) => {
+        if ((argument as WatchOptions | undefined)?.signal instanceof AbortSignal) {
+          throw new TypeError("watch takes its options third: pass undefined first, if the query has no argument");
+        }
+        const key = JSON.stringify(argument === undefined ? [name] : [name, argument]);
+        return this.#parsedAnswers(key, { ...options, ...(signal && { signal }) });
+      },
     } as MachineClient<Machine>;
+  }
+
+  async *#parsedAnswers(key: string, options: WatchOptions): AsyncGenerator<unknown, void, void> {
+    for await (const { value } of this[WATCH_QUERY](key, options)) yield fromJson(value ?? "null");
   }
 }

@@ -5,12 +5,8 @@ import type { Question } from "../transport/exchange.ts";
 import { asksForPrefix, type WatchOptions } from "../api/options.ts";
 import { type WatchEvent, WatchRefusedError } from "../api/outcomes.ts";
 import type { Router } from "../routing/router.ts";
+import { WATCH_MS } from "../transport/retry_timing.ts";
 
-/**
- * Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has
- * silently died.
- */
-export const WATCH_MS = 30_000;
 /** How long the other nodes have to disprove a gap. */
 const RECHECK_MS = 1000;
 
@@ -29,6 +25,11 @@ export async function* watchEvents(
   let from = start ?? null;
   let isReplaced = false;
   await router.candidates(node, hint);
+  if (key?.startsWith("[") && !prefix) {
+    const options = { ...(node && { node }), ...(signal && { signal }) };
+    // The watch itself reports any error.
+    import("./live_query.ts").then(({ warnIfQuery }) => warnIfQuery(router, key, options)).catch(() => {});
+  }
   // The first node to answer may be left over from an earlier cluster.
   if (!tracker.hasSurveyed) tracker.doubt();
   while (!signal?.aborted && !exchange.closed) {

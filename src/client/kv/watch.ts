@@ -5,7 +5,7 @@ import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
 import { type ReadFailure, WatchGapError, WatchRefusedError } from "../api/outcomes.ts";
 import { pause } from "../transport/call_timers.ts";
-import { WATCH_MS } from "../calls/watching.ts";
+import { WATCH_MS } from "../transport/retry_timing.ts";
 import { ChangeCursor, type ChangeSource } from "./change_cursor.ts";
 import { CHANGES_VERSION, gapText, NO_HISTORY, notReached, oldestRevision, REPLACED, updatesOf } from "./changes.ts";
 import { RETRY_MS, type Transport } from "./transport.ts";

@@ -71,7 +71,9 @@ export class Exchange {
         stopTimer();
         if (this.pending.delete(requestId)) copies.splice(copies.indexOf(pending), 1);
         this.link.ended?.(pending);
-        if (response !== null && !pending.hasBypassed) {
+        // The answer to a live query looks like that of a read, but its delay is not latency.
+        const isLive = request.operation === "get" && isLongPoll(request);
+        if (response !== null && !pending.hasBypassed && !isLive) {
           this.timing.answered(node, work, response, performance.now() - beganMs, pending.sent > 1);
         }
         resolve(response);
@@ -130,7 +132,7 @@ export class Exchange {
   /** Ends the requests that name a session or an instance, because they must not reach another cluster. */
   endClusterRequests(): void {
     for (const { request, finish } of [...this.pending.values()]) {
-      if (["watch", "changes"].includes(request.operation) || workOf(request) === "write") finish(null);
+      if (isLongPoll(request) || request.operation === "changes" || workOf(request) === "write") finish(null);
     }
   }
 

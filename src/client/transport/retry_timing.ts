@@ -1,5 +1,11 @@
 import type { ClientRequest, ClientResponse } from "../../node/protocol/requests.ts";
 
+/**
+ * Long-poll timeout of a watch. The client then renews it, which also bounds the delay on a connection that has
+ * silently died.
+ */
+export const WATCH_MS = 30_000;
+
 const MIN_RETRY_MS = 50;
 /** Cap on the exponential backoff, unless the measured latency is higher. */
 const MAX_RETRY_MS = 500;
@@ -28,8 +34,9 @@ export function workOf(
 
 /** Returns whether the node stays silent until something changes. */
 export function isLongPoll(
-  { operation, timeoutMs }: Pick<ClientRequest, "operation"> & { timeoutMs?: number },
+  { operation, timeoutMs, after }: Pick<ClientRequest, "operation"> & { timeoutMs?: number; after?: unknown },
 ): boolean {
+  if (operation === "get") return after !== undefined;
   return operation === "watch" || (operation === "changes" && timeoutMs !== 0);
 }
 

@@ -21,10 +21,10 @@ export function scanRange(keys: Keys, base: string, range?: Range<Key>): readonl
   }
   const bound = (key: unknown): string => base + encodeKey(key ?? "", true);
   const common = bound(prefix);
-  const end = before === null ? null : bound(before);
+  const beyond = endOfPrefix(common);
+  const end = before !== null && isBefore(bound(before), beyond) ? bound(before) : beyond;
   const start = [common, bound(from), after === null ? "" : base + encodeSuccessor(after)]
     .reduce((latest, key) => isBefore(latest, key) ? key : latest);
-  if (!reverse) return keys.scan(start, (key) => key.startsWith(common) && (end === null || isBefore(key, end)), limit);
-  const beyond = endOfPrefix(common);
-  return keys.scanBefore(end !== null && isBefore(end, beyond) ? end : beyond, (key) => !isBefore(key, start), limit);
+  if (reverse) return keys.scanBefore(end, (key) => !isBefore(key, start), limit, start);
+  return keys.scan(start, (key) => isBefore(key, end), limit, end);
 }

@@ -1,5 +1,6 @@
 // The requests of clients, as plain data. The responses are re-exported, so that one import covers the client protocol.
 import type { Update } from "../state/entry.ts";
+import type { QueryPosition } from "./responses.ts";
 
 export type * from "./responses.ts";
 export type * from "./status_reports.ts";
@@ -46,6 +47,16 @@ export interface ProposeRequest extends Request<"propose"> {
   readonly timeoutMs: number;
 }
 
+/**
+ * The last answer of a live query that a client has.
+ *
+ * @internal
+ */
+export interface SeenAnswer {
+  readonly ranAt: QueryPosition;
+  readonly hash: number;
+}
+
 /** Reads a value. */
 export interface GetRequest extends Request<"get"> {
   /** The key to read. Absent for the default key. */
@@ -56,6 +67,13 @@ export interface GetRequest extends Request<"get"> {
    * @internal
    */
   readonly token?: string;
+  /**
+   * Makes a local read of a query wait for a later answer that differs. The node stays silent if there is none. Send it
+   * only after a response with `ranAt`.
+   *
+   * @internal
+   */
+  readonly after?: SeenAnswer;
   /** Whether the node may answer at once with its own value, which may be out of date. */
   readonly local: boolean;
   /** How long the node may try, in milliseconds. */

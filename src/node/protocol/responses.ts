@@ -90,7 +90,20 @@ export interface ValueResult extends Result<"value"> {
   readonly nodeInstanceNumber: number;
   /** How the value was read. */
   readonly read: "linearizable" | "local";
+  /**
+   * Present for a query that can be watched. Since protocol version 6.
+   *
+   * @internal
+   */
+  readonly ranAt?: QueryPosition;
 }
+
+/**
+ * The instance before which a query has run, and the cluster time that it was given.
+ *
+ * @internal
+ */
+export type QueryPosition = readonly [instanceNumber: number, now: number];
 
 /**
  * Answers `list`. It reflects every revision below `revisionAt(nodeInstanceNumber)`; `changes` continues from there.

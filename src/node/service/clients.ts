@@ -12,7 +12,7 @@ import { respond, respondValue } from "./replies.ts";
 import { rejectIfUnavailable } from "./availability.ts";
 import type { Reads } from "./reads.ts";
 import { respondList } from "./store_replies.ts";
-import type { Watchers } from "./watchers.ts";
+import { ADD_QUERY, REVIEW_QUERIES, type Watchers } from "./watchers.ts";
 import { Writes } from "./writes.ts";
 import { partsOf } from "./service_parts.ts";
 
@@ -74,8 +74,9 @@ export class Clients implements Service {
       case "propose":
         return this.writes.propose(asker, request);
       case "get": {
-        const { key = "", local, timeoutMs, token } = request;
+        const { key = "", local, timeoutMs, token, after } = request;
         const reader = token === undefined ? asker : { ...asker, token };
+        if (local && after !== undefined) return node.watchers[ADD_QUERY](reader, key, after, timeoutMs);
         const deadlineMs = node.env.now() + timeoutMs;
         return local ? respondValue(node, reader, key, "local", deadlineMs) : node.reads.begin(reader, key, deadlineMs);
       }
@@ -116,7 +117,7 @@ export class Clients implements Service {
 
   /** @internal */
   get [IS_WATCHED](): boolean {
-    return this.node.watchers[IS_WATCHED];
+    return this.node.watchers[IS_WATCHED] || partsOf(this.node).liveQueries.waiting > 0;
   }
 
   /** Records that a message arrived from this peer. */
@@ -127,6 +128,7 @@ export class Clients implements Service {
   /** Notifies the handlers that an instance was applied. */
   applied(results: readonly UpdateResult[]): void {
     this.node.watchers.applied(results);
+    partsOf(this.node).liveQueries.applied();
     const { size } = this.node.proposals;
     this.writes.applied(results);
     if (this.node.proposals.size < size) partsOf(this.node).progress.settled();
@@ -137,6 +139,7 @@ export class Clients implements Service {
   /** Notifies the handlers that the node started or installed a snapshot. */
   skipped(): void {
     this.node.watchers.skipped();
+    partsOf(this.node).liveQueries.skipped();
     const { size } = this.node.proposals;
     this.writes.skipped();
     if (this.node.proposals.size < size) partsOf(this.node).progress.settled();
@@ -157,6 +160,8 @@ export class Clients implements Service {
     if (timer === "poll") this.node.reads.timePasses();
     if (timer === "expiry") this.node.leaseExpiry?.schedule();
     if (timer === "outvoted") this.node.watchers.handOver();
+    if (timer === "live queries") partsOf(this.node).liveQueries.runDue();
+    if (timer === "live review") this.node.watchers[REVIEW_QUERIES]();
     if (timer === "status") this.node.health.review();
     if (timer === "sync") partsOf(this.node).progress.review(null);
   }

@@ -1,10 +1,12 @@
-import { OPEN_ID, TCP_ID_SUFFIX } from "../protocol/requests.ts";
+import { OPEN_ID, type QueryPosition, TCP_ID_SUFFIX } from "../protocol/requests.ts";
 import { setBounded } from "../replica/bounded_map.ts";
 import type { Call } from "../replica/commands/call_names.ts";
-import { SLOW_MS } from "../replica/commands/time_limit.ts";
+import { captureOutcome, SLOW_MS } from "../replica/commands/time_limit.ts";
 import { type Context, PARTS } from "../replica/context.ts";
 import type { InternalParts } from "../replica/internal_parts.ts";
 import type { Asker } from "../replica/pending_updates.ts";
+import type { ClusterTime } from "../replica/cluster_time.ts";
+import type { ReadSet } from "../state/keyed/read_set.ts";
 
 /** Maximum number of a token's requests that wait for their turn. */
 const MAX_WAITING = 4096;
@@ -14,14 +16,22 @@ const MIN_WAIT_MS = 1000;
 const DUPLICATES_WITHIN_MS = 5000;
 const MAX_ANSWERS = 16;
 
-/** Returns the answer to a query, or throws what it has thrown. */
-type Answer = () => string | null;
+/** @internal */
+export type QueryNode = Context & { readonly [PARTS]: InternalParts; readonly time: Pick<ClusterTime, "forQuery"> };
+
+/** @internal */
+export interface QueryRun {
+  /** Returns the answer to the query, or throws what it has thrown. */
+  readonly answer: () => string | null;
+  readonly ranAt: QueryPosition;
+  readonly tookMs: number;
+}
 
 interface Waiter {
   readonly id: string;
   readonly deadlineMs: number;
   /** Gets `null` if the node has no time for the query. */
-  readonly respond: (answer: Answer | null) => void;
+  readonly respond: (run: QueryRun | null) => void;
 }
 
 /**
@@ -38,17 +48,17 @@ export class Queries {
    * The answers to recent slow queries. A client repeats its request while one runs, and each copy would block the node
    * as long. So a copy gets the same answer, which was current after the request began.
    */
-  readonly #answers = new Map<ReadonlySet<string>, Readonly<{ text: string; answer: Answer; untilMs: number }>>();
+  readonly #answers = new Map<ReadonlySet<string>, Readonly<{ text: string; run: QueryRun; untilMs: number }>>();
 
-  constructor(private readonly node: Context & { readonly [PARTS]: InternalParts }) {}
+  constructor(private readonly node: QueryNode) {}
 
-  ask(asker: Asker, text: string, deadlineMs: number, read: Answer, respond: Waiter["respond"]): void {
+  ask(asker: Asker, text: string, deadlineMs: number, respond: Waiter["respond"]): void {
     const { address, requestId, token } = asker;
     const { env, state, state: { clusterId }, [PARTS]: { scheduler } } = this.node;
     const id = requestId.replace(TCP_ID_SUFFIX, "");
     for (const [ids, known] of this.#answers) {
       if (env.now() > known.untilMs) this.#answers.delete(ids);
-      else if (ids.has(id) && known.text === text) return respond(known.answer);
+      else if (ids.has(id) && known.text === text) return respond(known.run);
     }
     const key = `${token ?? ""} ${text}`;
     const sender = `${address} ${requestId}`;
@@ -66,22 +76,31 @@ export class Queries {
       const all = [...waiters.values()];
       const isCurrent = state.clusterId === clusterId && !this.node.isOutvoted;
       const isAwaited = all.some(({ deadlineMs }) => env.now() < deadlineMs);
-      const answer = isCurrent && isAwaited ? this.#run(call, read, all) : null;
-      for (const { respond } of all) respond(answer);
+      const run = isCurrent && isAwaited ? this.#runFor(call, all) : null;
+      for (const { respond } of all) respond(run);
     });
   }
 
-  #run(call: Call, read: Answer, waiters: readonly Waiter[]): Answer {
-    const { env, [PARTS]: { scheduler, timeLimit } } = this.node;
+  /** Runs a query now. Call it in the query's turn, if the machine has a time limit. */
+  run(call: Call, reads?: ReadSet): QueryRun {
+    const { instanceNumber, state, time: { forQuery }, [PARTS]: { scheduler, timeLimit } } = this.node;
+    const ranAt = [instanceNumber, Math.floor(forQuery)] as const;
+    const read = (): string | null => state.read(call.text, instanceNumber, forQuery, reads);
+    if (!state.runner.policyOf()?.timeLimitMs) return { answer: captureOutcome(read), ranAt, tookMs: 0 };
     const { answer, tookMs } = timeLimit.query(call.text, read);
     scheduler.charge(call, tookMs);
     scheduler.counts.queried(call.text, answer);
-    if (tookMs < SLOW_MS) return answer;
+    return { answer, ranAt, tookMs };
+  }
+
+  #runFor(call: Call, waiters: readonly Waiter[]): QueryRun {
+    const run = this.run(call);
+    if (run.tookMs < SLOW_MS) return run;
     // A script without `OPEN_ID` may use one ID for all its requests.
     const ids = new Set(waiters.map(({ id }) => id).filter((id) => id.startsWith(OPEN_ID)));
-    const untilMs = env.now() + tookMs + DUPLICATES_WITHIN_MS;
-    setBounded(this.#answers, ids, { text: call.text, answer, untilMs }, MAX_ANSWERS);
-    return answer;
+    const untilMs = this.node.env.now() + run.tookMs + DUPLICATES_WITHIN_MS;
+    setBounded(this.#answers, ids, { text: call.text, run, untilMs }, MAX_ANSWERS);
+    return run;
   }
 
   #count(token: string | undefined, change: number): void {

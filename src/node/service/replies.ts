@@ -4,9 +4,10 @@ import { ALL_VALUES, excerptOf, MAX_READ_BYTES, MAX_UPDATE_BYTES } from "../stat
 import { isQuery } from "../state/keyed/program.ts";
 import { describeThrown, refusalOf } from "../state/machine_errors.ts";
 import type { Asker } from "../replica/pending_updates.ts";
-import type { ClientResult, RedirectedResult, ValueResult } from "../protocol/requests.ts";
+import type { ClientResult, QueryPosition, RedirectedResult, ValueResult } from "../protocol/requests.ts";
 import { valueBytes } from "../state/sizes.ts";
 import type { ChainView } from "./chain_view.ts";
+import type { QueryRun } from "./queries.ts";
 import { partsOf } from "./service_parts.ts";
 
 export function respond(node: ChainView, { address, requestId }: Asker, result: ClientResult): void {
@@ -89,15 +90,32 @@ export function respondValue(
   const { state, state: { runner } } = node;
   const { budget, queries } = partsOf(node);
   if (budget.current().refusedKeys.has(key)) return refuseOverBudget(node, asker);
-  const readNow = (): string | null => state.read(key, node.instanceNumber, node.time?.forQuery);
   const runsCode = runner.program === null ? runner.hasOwnState && key !== "" : isQuery(key);
-  if (!runsCode || !runner.policyOf()?.timeLimitMs) return respondWith(node, asker, key, read, readNow);
-  queries.ask(asker, key, deadlineMs, readNow, (answer) => {
-    if (answer !== null) return respondWith(node, asker, key, read, answer);
-    const reason =
-      `node ${node.name} is busy with other calls of the state machine: try again later, or see paxos status`;
-    refuse(node, asker, "busy", reason, "over_budget");
-  });
+  if (!runsCode) {
+    return respondWith(node, asker, key, read, () => state.read(key, node.instanceNumber, node.time?.forQuery));
+  }
+  const send = (run: QueryRun | null): void => respondWithRun(node, asker, key, read, run);
+  if (runner.policyOf()?.timeLimitMs) queries.ask(asker, key, deadlineMs, send);
+  else send(queries.run({ kind: "query", text: key }));
+}
+
+/** Returns whether the key is a query of a machine from `defineMachine`, and all members can wait for its changes. */
+export function canWatchQuery({ state: { machine, rules, runner } }: ChainView, key: string): boolean {
+  return rules.hasBuiltIns === true && isQuery(key) && (runner.program !== null || "definition" in machine);
+}
+
+/** `run` is `null` if the node has no time for the query. */
+export function respondWithRun(
+  node: ChainView,
+  asker: Asker,
+  key: string,
+  read: ValueResult["read"],
+  run: QueryRun | null,
+): void {
+  if (run !== null) return respondWith(node, asker, key, read, run.answer, canWatchQuery(node, key) && run.ranAt);
+  const reason =
+    `node ${node.name} is busy with other calls of the state machine: try again later, or see paxos status`;
+  refuse(node, asker, "busy", reason, "over_budget");
 }
 
 /** Refuses if `answer` throws, or its result is too large. */
@@ -107,6 +125,7 @@ function respondWith(
   key: string,
   read: ValueResult["read"],
   answer: () => string | null,
+  ranAt: QueryPosition | false = false,
 ): void {
   const { instanceNumber, state } = node;
   const budget = partsOf(node).budget.current();
@@ -140,6 +159,7 @@ function respondWith(
     instanceNumber: decidedBy,
     nodeInstanceNumber: instanceNumber,
     read,
+    ...(ranAt && { ranAt }),
     requestId: asker.requestId,
     node: node.name,
   });

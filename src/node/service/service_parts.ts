@@ -1,9 +1,10 @@
-import { type Context, PARTS } from "../replica/context.ts";
+import { PARTS } from "../replica/context.ts";
 import type { InternalParts } from "../replica/internal_parts.ts";
 import { AnswerBudget } from "./answer_budget.ts";
 import type { ChainView } from "./chain_view.ts";
 import { Progress } from "./progress.ts";
-import { Queries } from "./queries.ts";
+import { Queries, type QueryNode } from "./queries.ts";
+import { LiveQueries } from "./watch/live_queries.ts";
 import { RecentRefusals } from "./recent_refusals.ts";
 
 /**
@@ -16,6 +17,8 @@ export interface ServiceParts extends InternalParts {
   readonly budget: AnswerBudget;
   /** Runs the queries of a state machine in their turn. */
   readonly queries: Queries;
+  /** Runs the watched queries again. */
+  readonly liveQueries: LiveQueries;
   /** Detects stalls. */
   readonly progress: Progress;
   /** Remembers the requests that were refused for lack of a resource. */
@@ -24,12 +27,14 @@ export interface ServiceParts extends InternalParts {
 
 /** Adds the parts of the service to those of the chain. */
 export function addServiceParts(
-  node: Context & { readonly [PARTS]: InternalParts },
+  node: QueryNode,
   mayDecide: () => boolean,
 ): ServiceParts {
+  const queries = new Queries(node);
   return Object.assign(node[PARTS], {
     budget: new AnswerBudget(() => node.env.now()),
-    queries: new Queries(node),
+    queries,
+    liveQueries: new LiveQueries(node, queries),
     progress: new Progress(node, mayDecide),
     refusals: new RecentRefusals(() => node.env.now()),
   });

@@ -2,13 +2,21 @@ import { Groups } from "../state/store/groups.ts";
 import type { Asker } from "../replica/pending_updates.ts";
 import type { ClientAddress } from "../replica/ports.ts";
 import { IS_WATCHED } from "../replica/service.ts";
-import type { ChangesRequest, ChangesResult, GapResult, UpdatesResult, WatchRequest } from "../protocol/requests.ts";
+import type {
+  ChangesRequest,
+  ChangesResult,
+  GapResult,
+  SeenAnswer,
+  UpdatesResult,
+  WatchRequest,
+} from "../protocol/requests.ts";
 import { type InstanceChanges, isSkip } from "../state/store/changes.ts";
 import type { UpdateResult } from "../state/sessions.ts";
 import { revisionAt } from "../state/store/steps.ts";
 import { overrides } from "../state/values.ts";
 import type { ChainView } from "./chain_view.ts";
-import { refuse, respond } from "./replies.ts";
+import { canWatchQuery, refuse, respond, respondWithRun } from "./replies.ts";
+import { partsOf } from "./service_parts.ts";
 import { redirectToServingPeer } from "./availability.ts";
 import { noteLack } from "./recent_refusals.ts";
 import { refuseWithoutStore } from "./store_replies.ts";
@@ -30,8 +38,13 @@ export const MAX_WATCHERS = 20_000;
 /** Minimum interval between scans for expired watch requests. */
 const SWEEP_MS = 1000;
 
+// These are symbols, so that they cannot collide with the members of a subclass.
+export const ADD_QUERY: unique symbol = Symbol("add query");
+export const REVIEW_QUERIES: unique symbol = Symbol("review queries");
+
 type Cancel = () => void;
-type Wake = (result: UpdatesResult | ChangesResult | GapResult) => void;
+/** Takes the response, or a function that sends it. */
+type Wake = (result: UpdatesResult | ChangesResult | GapResult | (() => void)) => void;
 
 interface Watch {
   readonly asker: Asker;
@@ -111,6 +124,42 @@ export class Watchers {
   }
 
   /**
+   * Answers a live query when it has a later answer that differs.
+   *
+   * @internal
+   */
+  [ADD_QUERY](asker: Asker, key: string, seen: SeenAnswer, timeoutMs: number): void {
+    const { node } = this;
+    const decline = (): void =>
+      refuse(node, asker, "busy", `node ${node.name} cannot watch this query now: read it instead`);
+    this.#end(asker.requestId);
+    if (!canWatchQuery(node, key)) return decline();
+    this.#park(
+      asker,
+      timeoutMs,
+      (wake) =>
+        partsOf(node).liveQueries.subscribe({ kind: "query", text: key, token: asker.token }, {
+          seen,
+          wake: (run) => {
+            if (run === null && node.stateChecksums.verdict === null) noteLack(node, "watchers");
+            wake(run === null ? decline : () => respondWithRun(node, asker, key, "local", run));
+          },
+        }),
+    );
+  }
+
+  /**
+   * Call this when the timer `live review` expires.
+   *
+   * @internal
+   */
+  [REVIEW_QUERIES](): void {
+    const { peers, heartbeats } = this.node;
+    this.#sweep();
+    partsOf(this.node).liveQueries.review(peers.filter((peer) => heartbeats.of(peer) !== null).length);
+  }
+
+  /**
    * Whether the store's history holds what readers see.
    *
    * @internal
@@ -149,7 +198,9 @@ export class Watchers {
     const deadlineMs = env.now() + timeoutMs;
     const cancel = subscribe((result) => {
       this.#end(asker.requestId);
-      if (env.now() < deadlineMs) respond(node, asker, result);
+      if (env.now() >= deadlineMs) return;
+      if (typeof result === "function") result();
+      else respond(node, asker, result);
     });
     if (cancel === null) return;
     this.#watches.set(asker.requestId, { asker, deadlineMs, cancel });

@@ -7,6 +7,7 @@ import type { Entry, Output, Update } from "./entry.ts";
 import { CommandWriter } from "./keyed/command_writer.ts";
 import type { DataVersion } from "./keyed/data_version.ts";
 import { isCommand, isQuery } from "./keyed/program.ts";
+import type { ReadSet } from "./keyed/read_set.ts";
 import { LeaseClock } from "./store/lease_clock.ts";
 import type { Listing, Selection } from "./store/listing.ts";
 import { MachineRunner } from "./machine_runner.ts";
@@ -276,13 +277,15 @@ export class ChainState {
 
   /**
    * Returns the value for a key before this instance. Throws if the state machine cannot read it. `now` is the time of
-   * a query.
+   * a query, and `reads` records what that of a keyed machine reads.
    */
-  read(key: string, instanceNumber = 0, now: number = this.now): string | null {
+  read(key: string, instanceNumber = 0, now: number = this.now, reads?: ReadSet): string | null {
     // An earlier query may have mutated the state on this node only.
     this.runner.begin(this.rules);
     const place = { instanceNumber, position: 0, now };
-    return this.#commands !== null && isQuery(key) ? this.#commands.query(key, place) : this.runner.read(key, place);
+    return this.#commands !== null && isQuery(key)
+      ? this.#commands.query(key, place, reads)
+      : this.runner.read(key, place);
   }
 
   /**

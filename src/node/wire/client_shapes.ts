@@ -52,13 +52,17 @@ const transaction = record({
 const plainOrTransaction: Shape = (json) =>
   plain(json) ?? ("steps" in (json as object) || "quota" in (json as object) ? transaction(json) : null);
 
+const safeInteger = whole(0, Number.MAX_SAFE_INTEGER);
+const ranAt = tuple([safeInteger, safeInteger]);
+const seenAnswer = record({ ranAt, hash: safeInteger });
+
 export const clientRequest: Shape = unionOf<ClientRequest, "operation", "requestId" | "clusterId">(
   "operation",
   request,
   {
     open: [{}, { renews: flag }],
     propose: [{ update: plainOrTransaction, timeoutMs }, { token: name }],
-    get: [{ local: flag, timeoutMs }, { key: text(MAX_QUERY_UNITS), token: name }],
+    get: [{ local: flag, timeoutMs }, { key: text(MAX_QUERY_UNITS), token: name, after: seenAnswer }],
     list: [{ key: text(MAX_KEY_UNITS), prefix: flag, local: flag, timeoutMs }, {
       keysOnly: flag,
       limit: whole(1),
@@ -168,7 +172,7 @@ export const clientResponse: Shape = unionOf<ClientResponse, "result", "requestI
       instanceNumber: maybeWhole,
       nodeInstanceNumber: whole(),
       read: oneOf("linearizable", "local"),
-    }],
+    }, { ranAt }],
     listed: [{
       rows: listOf(row),
       revision,

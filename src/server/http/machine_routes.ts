@@ -5,8 +5,9 @@ import { keyOfCall, takesCalls } from "./access/calls.ts";
 import { failedQueryToJson, withKind } from "./json.ts";
 import { allowOnly } from "./parameters.ts";
 import { bodyOf, decodeKey, parseJson, RequestError } from "./requests.ts";
-import { json, notAllowed, text } from "./responses.ts";
-import { readFailureResponse, writeResponse } from "./store.ts";
+import { type HttpResponse, json, notAllowed, text } from "./responses.ts";
+import { pollQuery } from "./query_polls.ts";
+import { type ReadFailure, readFailureResponse, writeResponse } from "./store.ts";
 import { refuseConditions } from "./store_routes.ts";
 import { fromJson } from "../../node/state/json.ts";
 import { idempotencyOf } from "./idempotency_header.ts";
@@ -30,19 +31,24 @@ export const commandRoute: Route = async (access, request, { pathname, searchPar
   return json(200, { outcome: "chosen", instance_number: instanceNumber, node, revision, answer });
 };
 
-export const queryRoute: Route = async (access, _, { pathname, searchParams: query }) => {
-  allowOnly(query, "argument", "local");
+export const queryRoute: Route = async (access, request, { pathname, searchParams: query }) => {
+  allowOnly(query, "argument", ...query.has("after") ? ["after"] : ["after", "local"]);
   const name = nameOf(access, pathname);
   const argument = new TextEncoder().encode(query.get("argument") ?? "");
   const key = encodeCall(name, argument, "?argument, in which text needs quotes,");
   const { reads } = access.get(key);
   const tooLong = queryTooLong(key);
   if (tooLong !== null) return text(413, tooLong);
+  if (query.has("after")) return await pollQuery(access, request, key, query.get("after")!, failureResponse);
   const found = await reads.text(key, query.has("local"), access.callOptions);
   if (found.outcome === "value") return text(200, found.value ?? "null", { "content-type": "application/json" });
+  return failureResponse(found);
+};
+
+function failureResponse(found: ReadFailure): HttpResponse {
   const body = failedQueryToJson(found);
   return found.outcome === "refused" && found.cause === "refused" ? json(409, body) : readFailureResponse(body);
-};
+}
 
 function nameOf(access: Access, pathname: string): string {
   if (!takesCalls(access.cluster().node)) {

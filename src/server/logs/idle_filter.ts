@@ -153,6 +153,7 @@ export class IdleFilter {
   #hidesCall(call: ClientRequest | ClientResponse): boolean {
     if ("keysOnly" in call && call.keysOnly && call.key === "" && !call.prefix) this.#probeId = call.requestId;
     if (call.requestId === this.#probeId) return true;
+    if ("operation" in call && call.operation === "get") return call.after !== undefined;
     if ("operation" in call) return ["status", "watch", "changes"].includes(call.operation);
     if (call.result === "status") return true;
     if (call.result === "changes") return call.changes.length === 0;

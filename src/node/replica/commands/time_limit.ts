@@ -145,7 +145,7 @@ export class TimeLimit {
 }
 
 /** Calls `run` now, and returns a function that returns or throws what it did. */
-function captureOutcome<T>(run: () => T): () => T {
+export function captureOutcome<T>(run: () => T): () => T {
   try {
     const result = run();
     return () => result;

@@ -17,6 +17,7 @@ import { rowBytes } from "../store/row.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreLimits, StoreSize } from "../store/writer.ts";
 import { isLong, keepResult } from "./long_results.ts";
+import type { ReadSet } from "./read_set.ts";
 import { Workspace } from "./workspace.ts";
 import { READS_PER_CHANGE, runCommand, runUpgrade, writesToEnd } from "./outputs.ts";
 import { isCommand, MACHINE_PREFIX, type Program } from "./program.ts";
@@ -170,9 +171,11 @@ export class CommandWriter extends DirectWriter {
     if (!applied) throw new Error(result);
   }
 
-  query(key: string, place: CommandPlace): string | null {
+  query(key: string, given: CommandPlace, reads?: ReadSet): string | null {
     if (this.#isCommitting) throw new Error(INTERRUPTED_STEP);
     const keys = new Workspace(this.store.rows, false);
+    keys.reads = reads;
+    const place = reads?.observe(given) ?? given;
     if (this.dataVersion().isRestoring) throw new RefusalError(REFUSALS.restoring());
     const builtIn = builtInOf("queries", key);
     if (builtIn !== null) return builtIn(keys, place.now, this.program) ?? null;

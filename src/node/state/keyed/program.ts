@@ -29,10 +29,13 @@ export interface Keys {
   readonly lacksTimers?: boolean;
   get(key: string): string | null;
   set(key: string, value: string | null): void;
-  /** Returns the items from `start` on, as long as their keys are `within` the range. */
-  scan(start: string, within: (key: string) => boolean, limit: number): readonly Item[];
+  /**
+   * Returns the items from `start` on, as long as their keys are `within` the range. Without the range's `end`, a live
+   * query depends on all later items.
+   */
+  scan(start: string, within: (key: string) => boolean, limit: number, end?: string): readonly Item[];
   /** Like `scan`, for the items before `end`, last first. Nodes before 0.7 lack this and the following methods. */
-  scanBefore(end: string, within: (key: string) => boolean, limit: number): readonly Item[];
+  scanBefore(end: string, within: (key: string) => boolean, limit: number, start?: string): readonly Item[];
   /** Like `get`, but does not count towards the limit of the call, which a migration must not lower. */
   peek(key: string): string | null;
   /** Returns whether a migration must leave the rest of its work to another call. */

@@ -2,9 +2,10 @@ import type { Write } from "../entry.ts";
 import { itemTooLarge, keyError, MAX_CALL_WEIGHT } from "../limits.ts";
 import { machineFailure, RefusalError, REFUSALS } from "../refusals.ts";
 import { OVERHEAD_BYTES } from "../store/changes.ts";
-import { compareKeys } from "../store/key_order.ts";
+import { compareKeys, endOfPrefix } from "../store/key_order.ts";
 import { SortedMap } from "../store/sorted_map.ts";
-import type { Item, Keys } from "./program.ts";
+import { type Item, type Keys, MACHINE_PREFIX } from "./program.ts";
+import type { ReadSet } from "./read_set.ts";
 
 /** What a call reads. */
 export interface Rows {
@@ -14,6 +15,8 @@ export interface Rows {
   /** Returns the items before a key, last first. */
   before(key: string): Iterable<Item>;
 }
+
+const MACHINE_END = endOfPrefix(MACHINE_PREFIX);
 
 /** Where a page of a migration ends. Each limit leaves room in the call for one more item of the largest size. */
 const PAGE = { writtenWeight: 60_000, weight: 1_000_000 };
@@ -30,6 +33,8 @@ export class Workspace implements Keys {
   hasBuiltIns = false;
   /** Lets the node end a page of a migration sooner. */
   endsPage: ((writes: number) => boolean) | undefined;
+  /** Set for a live query. */
+  reads: ReadSet | undefined;
   #writtenWeight = 0;
   #deferral: RefusalError | undefined;
   readonly #written = new Map<string, string | null>();
@@ -53,6 +58,7 @@ export class Workspace implements Keys {
   }
 
   peek(key: string): string | null {
+    this.reads?.keys.add(key);
     const written = this.#written.get(key);
     return written === undefined ? this.rows.get(key)?.[1] ?? null : written;
   }
@@ -74,12 +80,26 @@ export class Workspace implements Keys {
     else this.#sorted?.set(key, [key, value]);
   }
 
-  scan(start: string, within: (key: string) => boolean, limit: number): readonly Item[] {
-    return this.#scan("from", start, within, limit);
+  scan(start: string, within: (key: string) => boolean, limit: number, end: string = MACHINE_END): readonly Item[] {
+    // The range is recorded first, because the query may catch an error of the scan.
+    const range = { start, end };
+    this.reads?.ranges.push(range);
+    const items = this.#scan("from", start, within, limit);
+    if (limit > 0 && items.length === limit) range.end = `${items.at(-1)![0]}\0`;
+    return items;
   }
 
-  scanBefore(end: string, within: (key: string) => boolean, limit: number): readonly Item[] {
-    return this.#scan("before", end, within, limit);
+  scanBefore(
+    end: string,
+    within: (key: string) => boolean,
+    limit: number,
+    start: string = MACHINE_PREFIX,
+  ): readonly Item[] {
+    const range = { start, end };
+    this.reads?.ranges.push(range);
+    const items = this.#scan("before", end, within, limit);
+    if (limit > 0 && items.length === limit) range.start = items.at(-1)![0];
+    return items;
   }
 
   #scan(direction: "from" | "before", start: string, within: (key: string) => boolean, limit: number): readonly Item[] {

@@ -1,0 +1,158 @@
+// Follows the answer of a query: one linearizable read, and then long polls that say which answer the client has.
+import { hashOfAnswer, isBehind } from "../../node/protocol/answer_order.ts";
+import type { ClientResponse, SeenAnswer } from "../../node/protocol/requests.ts";
+import { platform } from "../../system/platform/platform.ts";
+import { tokenIn } from "../api/on_behalf.ts";
+import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
+import type { GetOutcome } from "../api/outcomes.ts";
+import type { Router } from "../routing/router.ts";
+import { kindOf, nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
+import type { BestResponse, Verdict } from "../transport/failover.ts";
+import { WATCH_MS } from "../transport/retry_timing.ts";
+
+/** How soon a busy node is asked again, and how often the query is read if no node can keep a watch. */
+const RETRY_MS = 1000;
+
+/** Where a watch stands. */
+export interface AnswerCursor extends SeenAnswer {
+  /** The cluster of `ranAt`. Absent if its nodes cannot wait for a change, as before protocol version 6. */
+  readonly clusterId: string | undefined;
+}
+
+export interface LiveAnswer {
+  readonly outcome: "value";
+  readonly value: string | null;
+  readonly cursor: AnswerCursor;
+}
+
+type Refused = Extract<GetOutcome, { outcome: "refused" }>;
+type Found = BestResponse<LiveAnswer | Refused> | null;
+type Options = Pick<WatchOptions, "node" | "signal">;
+
+interface SharedPoll {
+  readonly seen: AnswerCursor;
+  readonly found: Promise<Found>;
+  readonly end: AbortController;
+  callers: number;
+}
+
+const instances = new WeakMap<Router, LiveAnswers>();
+
+/**
+ * The live queries of one client. Callers that have the same answer share a long poll, so a web server needs one
+ * request for all the viewers of a page.
+ *
+ * @internal
+ */
+export class LiveAnswers {
+  readonly #polls = new Map<string, SharedPoll>();
+
+  private constructor(private readonly router: Router) {}
+
+  static of(router: Router): LiveAnswers {
+    if (!instances.has(router)) instances.set(router, new LiveAnswers(router));
+    return instances.get(router)!;
+  }
+
+  /**
+   * Returns the first answer, or one that is later than `seen` and differs from it. Waits out whatever may pass, so a
+   * refusal is final. Returns `null` once the signal aborts or the client closes.
+   */
+  async next(key: string, seen: AnswerCursor | null, options: Options): Promise<LiveAnswer | Refused | null> {
+    const { exchange, tracker } = this.router;
+    let readAtMs = seen !== null && seen.clusterId === undefined ? performance.now() + RETRY_MS : 0;
+    await this.router.candidates(options.node);
+    while (!options.signal?.aborted && !exchange.closed) {
+      if (seen?.clusterId !== undefined && seen.clusterId === tracker.id) {
+        const found = await this.#poll(key, seen, options);
+        if (found?.value.outcome === "value") return found.value;
+        if (found === null || (!found.allRefused && !isLasting(found.value))) continue;
+      }
+      // A refusal may be that of one node's state or code. A linearizable read decides, and follows redirects.
+      await this.#pauseUntil(readAtMs, options.signal);
+      readAtMs = performance.now() + RETRY_MS;
+      if (this.router.isStopping) break;
+      const read = (await this.#read(key, options))?.value;
+      if (read?.outcome === "refused" && isLasting(read)) return read;
+      if (read?.outcome !== "value" || (seen !== null && isEarlier(read.cursor, seen))) continue;
+      if (read.cursor.hash !== seen?.hash) return read;
+      seen = read.cursor;
+    }
+    return null;
+  }
+
+  #read(key: string, options: Options): Promise<Found> {
+    const timeoutMs = nodeTimeoutMs(DEFAULT_TIMEOUT_MS);
+    const request = { operation: "get", key, local: false, timeoutMs, ...tokenIn(options) } as const;
+    const nodes = this.router.nodes.candidates(options.node);
+    return this.router.askWithinBudget(nodes, request, performance.now() + DEFAULT_TIMEOUT_MS, judge, options.signal);
+  }
+
+  async #poll(key: string, seen: AnswerCursor, options: Options): Promise<Found> {
+    const id = JSON.stringify([key, seen.clusterId, seen.hash, options.node, tokenIn(options)]);
+    const open = this.#polls.get(id);
+    // A poll from a later position is of no use: an HTTP client may have made that up.
+    const poll = open?.end.signal.aborted === false && !isBehind(seen.ranAt, open.seen.ranAt)
+      ? open
+      : this.#start(id, key, seen, options);
+    poll.callers++;
+    try {
+      const found = await untilAborted(poll.found, options.signal);
+      // The answer may have changed and changed back before this caller joined.
+      const isPast = found?.value.outcome === "value" && poll.seen !== seen && isEarlier(found.value.cursor, seen);
+      return isPast ? null : found;
+    } finally {
+      if (--poll.callers === 0) poll.end.abort();
+    }
+  }
+
+  #start(id: string, key: string, seen: AnswerCursor, options: Options): SharedPoll {
+    const after = { ranAt: seen.ranAt, hash: seen.hash };
+    const request = { operation: "get", key, local: true, after, timeoutMs: WATCH_MS, ...tokenIn(options) } as const;
+    const nodes = this.router.nodes.candidates(options.node);
+    const end = new AbortController();
+    const found = this.router.askWithinBudget(nodes, request, performance.now() + WATCH_MS, judge, end.signal)
+      .finally(() => this.#polls.get(id) === poll && this.#polls.delete(id));
+    const poll: SharedPoll = { seen, found, end, callers: 0 };
+    this.#polls.set(id, poll);
+    return poll;
+  }
+
+  async #pauseUntil(atMs: number, signal: AbortSignal | undefined): Promise<void> {
+    if (atMs <= performance.now()) return;
+    let stopTimer = (): void => {};
+    await untilAborted(
+      new Promise<void>((wake) => stopTimer = platform.startTimer(atMs - performance.now(), wake)),
+      signal,
+    );
+    stopTimer();
+  }
+}
+
+function judge(response: ClientResponse): Verdict<LiveAnswer | Refused> {
+  if (response.result !== "value") {
+    const verdict = refusedRead(response);
+    // The other nodes stay silent while nothing changes, and may fail before this one is needed again.
+    return isLasting(verdict.value) ? { graceMs: RETRY_MS, ...verdict } : { ...verdict, graceMs: RETRY_MS };
+  }
+  const { value, ranAt, nodeInstanceNumber, clusterId } = response;
+  const cursor = { ranAt: ranAt ?? [nodeInstanceNumber, 0], hash: hashOfAnswer(value), clusterId: ranAt && clusterId };
+  return { kind: "final", value: { outcome: "value", value, cursor } };
+}
+
+function isLasting(refused: Refused): boolean {
+  return kindOf(refused) !== "unavailable" || refused.code === "tcp_blocked";
+}
+
+function isEarlier(cursor: AnswerCursor, seen: AnswerCursor): boolean {
+  return cursor.clusterId !== undefined && cursor.clusterId === seen.clusterId && isBehind(cursor.ranAt, seen.ranAt);
+}
+
+function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T | null> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => resolve(null);
+    if (signal?.aborted) abort();
+    signal?.addEventListener("abort", abort);
+    promise.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+  });
+}

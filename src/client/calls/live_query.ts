@@ -1,0 +1,63 @@
+// Live queries as streams. The client loads this module with the first of them.
+import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { isQuery } from "../../node/state/keyed/program.ts";
+import { queryTooLong } from "../../node/state/limits.ts";
+import type { WatchOptions } from "../api/options.ts";
+import { WatchRefusedError } from "../api/outcomes.ts";
+import type { Router } from "../routing/router.ts";
+import { kindOf } from "../transport/answers.ts";
+import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "./live_answers.ts";
+import { WATCH_MS } from "../transport/retry_timing.ts";
+
+/** Yields a query's answer, and each changed one. The next is fetched on demand, so a slow reader skips answers. */
+export async function* watchQuery(
+  router: Router,
+  key: string,
+  options: WatchOptions,
+): AsyncGenerator<LiveAnswer, void, void> {
+  const tooLong = queryTooLong(key);
+  if (tooLong !== null) throw failure(tooLong, { kind: "argument" });
+  let seen: AnswerCursor | null = null;
+  while (true) {
+    const found = await LiveAnswers.of(router).next(key, seen, options);
+    if (found === null) return;
+    if (found.outcome === "refused") throw failure(found.reason, { kind: kindOf(found), data: found.data });
+    seen = found.cursor;
+    yield found;
+  }
+}
+
+function failure(reason: string, details: Pick<WatchRefusedError, "kind" | "data">): WatchRefusedError {
+  return Object.assign(new WatchRefusedError(`The query cannot be watched: ${reason}.`), details);
+}
+
+/** Returns whether a key that looks like a query is one. The store allows such keys too, even beside a machine. */
+export async function namesQuery(router: Router, key: string, options: WatchOptions): Promise<boolean> {
+  if (!isQuery(key)) return false;
+  const { node, signal } = options;
+  const judge = (value: ClientResponse) => ({ kind: "final", value }) as const;
+  let status: ClientResponse | undefined;
+  while (status === undefined && !signal?.aborted && !router.exchange.closed) {
+    const nodes = await router.candidates(node);
+    const untilMs = performance.now() + WATCH_MS;
+    status = (await router.ask(nodes, { operation: "status", reach: false }, untilMs, judge, signal))?.value;
+  }
+  if (status?.result !== "status" || status.machine === undefined) return false;
+  const found = await LiveAnswers.of(router).next(key, null, options);
+  // Only a keyed machine has a quota. Any other may be a class with keys of its own, so it needs more evidence.
+  const isKeyed = Boolean(status.usage?.quota);
+  if (found?.outcome === "value") return isKeyed || found.cursor.clusterId !== undefined;
+  return found !== null && found.code !== "unknown_name" && (isKeyed || found.code === "argument" || "data" in found);
+}
+
+const warned = new WeakSet<Router>();
+
+/** `client.watch` promises every update, which a query does not have. So it can only point to the right call. */
+export async function warnIfQuery(router: Router, key: string, options: WatchOptions): Promise<void> {
+  if (warned.has(router) || !await namesQuery(router, key, options)) return;
+  warned.add(router);
+  console.warn(
+    "paxos: client.watch was given a query as its key, and will not report its answers: " +
+      "use client.machine().watch(NAME, ARGUMENT)",
+  );
+}

@@ -1,0 +1,188 @@
+// Live queries at the nodes, on virtual time.
+import { collection, defineMachine, type Range } from "../../src/machine/machine.ts";
+import { Random } from "../../src/machine/random.ts";
+import { hashOfAnswer } from "../../src/node/protocol/answer_order.ts";
+import type { ValueResult } from "../../src/node/protocol/requests.ts";
+import { PARTS } from "../../src/node/replica/context.ts";
+import { MAX_LIVE_WEIGHT } from "../../src/node/service/watch/live_queries.ts";
+import { Workspace } from "../../src/node/state/keyed/workspace.ts";
+import { assert, assertEquals, assertThrows } from "../assert.ts";
+import { MachineCluster, MODES, NAMES, START_MS } from "./machine_cluster.ts";
+import { Cents, Euros } from "./shops.ts";
+
+type Id = [row: string, seat: number];
+let runs = 0;
+
+const Hall = defineMachine({
+  name: "hall",
+  migrations: {},
+  timeLimitMs: 1000,
+  collections: {
+    seats: collection<Id, number>().index("byPrice", (price) => [price]),
+    votes: collection<string, number>(),
+  },
+  commands: {
+    put: ({ seats }, [id, price]: [Id, number | null]) =>
+      void (price === null ? seats.delete(id) : seats.set(id, price)),
+    vote: ({ votes }) => votes.set("all", (votes.get("all") ?? 0) + 1),
+  },
+  queries: {
+    get: ({ seats }, id: Id) => seats.get(id),
+    scan: ({ seats }, range: Range<Id>) => (runs++, seats.scan(range)),
+    priced: ({ seats }, price: number) => seats.byPrice.scan({ prefix: [price], limit: 2 }),
+    // What it reads depends on what it has read.
+    follow: ({ seats }, id: Id) => seats.get(["a", seats.get(id) ?? 0]),
+    votes: ({ votes }) => votes.get("all") ?? 0,
+    time: (_, __, { now }) => now,
+    large: (_, length: number) => "x".repeat(length),
+  },
+});
+
+let requests = 0;
+
+/** Polls all nodes at once, and takes whichever answer comes first. */
+function watch(cluster: MachineCluster, ...call: unknown[]) {
+  const key = JSON.stringify(call);
+  const answers: ValueResult[] = [];
+  const poll = () => {
+    const last = answers.at(-1);
+    const how = last
+      ? { local: true, after: { ranAt: last.ranAt!, hash: hashOfAnswer(last.value) } }
+      : { local: false };
+    const request = { operation: "get", requestId: `+live${++requests}`, key, timeoutMs: 1500, ...how } as const;
+    const [responses] = NAMES.map((name) => cluster.request(name, request));
+    const check = (waitedMs: number) => {
+      const found = responses!.find((response) => response.result === "value");
+      if (found) answers.push(found);
+      if (found || waitedMs >= 1000) cluster.schedule(1, poll);
+      else cluster.schedule(50, () => check(waitedMs + 50));
+    };
+    check(0);
+  };
+  poll();
+  cluster.run(150);
+  return { key, values: () => answers.map(({ value }) => JSON.parse(value ?? "null")) };
+}
+
+function storm(seed: number): void {
+  const random = new Random(seed);
+  const cluster = new MachineCluster(Hall, { seed, nodeClass: Object.values(MODES)[seed % 2]! });
+  const id = (): Id => [random.pick(["a", "ab", "\u{1F3AB}"]), random.below(4)];
+  const range = () => {
+    const all = { prefix: [id()[0]], from: id(), after: id(), before: id(), limit: random.below(3), reverse: true };
+    return Object.fromEntries(Object.entries(all).filter(() => random.chance(0.35)));
+  };
+  const votes = watch(cluster, "votes");
+  const calls = [["get", id()], ["follow", id()], ["priced", 1], ...Array.from({ length: 8 }, () => ["scan", range()])];
+  const watches = [votes, ...calls.map((call) => watch(cluster, ...call))];
+  for (let round = 0; round < 12; round++) {
+    const fault = random.below(6);
+    if (fault === 0) cluster.isolate(random.pick(NAMES));
+    if (fault === 1) cluster.restart([random.pick(NAMES)]);
+    for (let count = random.below(3); count >= 0; count--) {
+      cluster.command("put", [id(), random.chance(0.3) ? null : random.below(4)]);
+      cluster.command("vote");
+    }
+    cluster.run(1200);
+    const [newest] = cluster.nodes.toSorted((a, b) => b.instanceNumber - a.instanceNumber);
+    for (const { key, values } of watches) {
+      assertEquals(values().at(-1), JSON.parse(newest!.state.read(key) ?? "null"), `seed ${seed}: ${key} is stale`);
+    }
+    cluster.heal();
+  }
+  assertEquals(votes.values(), [...new Set(votes.values())].sort((a, b) => a - b), `seed ${seed}: went back in time`);
+}
+
+const SEEDS = [1, 2, 3, 4, 5, 6];
+
+Deno.test("every live query ends at the answer of a fresh one, despite partitions and restarts", () => {
+  SEEDS.forEach(storm);
+});
+
+Deno.test("that property fails if a node misses the ranges that were empty", () => {
+  const { scan } = Workspace.prototype;
+  Workspace.prototype.scan = function (...args) {
+    const items = scan.apply(this, args);
+    if (items.length === 0) this.reads?.ranges.pop();
+    return items;
+  };
+  try {
+    assertThrows(() => SEEDS.forEach(storm), Error, "is stale");
+  } finally {
+    Workspace.prototype.scan = scan;
+  }
+});
+
+Deno.test("equal live queries share one run per node, and only after a change to what they have read", () => {
+  const cluster = new MachineCluster(Hall);
+  cluster.command("put", [["b", 1], 1]);
+  const watches = [1, 2, 3].map(() => watch(cluster, "scan", { prefix: ["b"], limit: 1 }));
+  runs = 0;
+  for (const id of [["a", 9], ["b", 2], ["c", 0]]) cluster.command("put", [id, 1]);
+  cluster.command("vote");
+  cluster.run(20_000);
+  assertEquals(runs, 0);
+  cluster.command("put", [["b", 0], 7]);
+  cluster.run(3000);
+  assertEquals(runs, NAMES.length);
+  for (const { values } of watches) assertEquals(values(), [[[["b", 1], 1]], [[["b", 0], 7]]]);
+});
+
+Deno.test("a live query that reads the time advances on an idle cluster, and never goes back", () => {
+  const cluster = new MachineCluster(Hall, { wallMs: (name) => START_MS + 700 * NAMES.indexOf(name) });
+  const { values } = watch(cluster, "time");
+  cluster.run(5000);
+  assertEquals(values(), values().toSorted((a, b) => a - b));
+  assert(values().at(-1) - values()[0] >= 3500, `${values()}`);
+});
+
+Deno.test("a live query settles while nodes have different code, and ends at that of the remaining nodes", () => {
+  const cluster = new MachineCluster(Hall);
+  const { values } = watch(cluster, "votes");
+  cluster.Machine = defineMachine({ ...Hall.definition, queries: { ...Hall.definition.queries, votes: () => "new" } });
+  cluster.restart(["C"]);
+  cluster.run(20_000);
+  assertEquals(values(), [0, "new"]);
+  cluster.crash("C");
+  cluster.run(20_000);
+  assertEquals(values(), [0, "new", 0]);
+});
+
+Deno.test("a live query goes on through a migration", () => {
+  const cluster = new MachineCluster(Euros);
+  cluster.command("fill", 300);
+  const { values } = watch(cluster, "cents");
+  cluster.Machine = Cents;
+  for (const name of NAMES) cluster.restart([name]);
+  cluster.command("remove", 5);
+  cluster.run(200);
+  assertEquals(values(), [30_000, 29_900]);
+});
+
+Deno.test("the queries of a machine with one state can be watched", () => {
+  const cluster = new MachineCluster(defineMachine({
+    name: "counter",
+    initial: { count: 0 },
+    commands: { add: (state, amount: number) => state.count += amount },
+    queries: { count: ({ count }) => count },
+  }));
+  const { values } = watch(cluster, "count");
+  for (const amount of [0, 2]) cluster.command("add", amount);
+  cluster.run(200);
+  assertEquals(values(), [0, 2]);
+});
+
+Deno.test("a node refuses live queries beyond its memory, and forgets those whose clients have left", () => {
+  const cluster = new MachineCluster(Hall);
+  const poll = (length: number) => {
+    const key = JSON.stringify(["large", length]);
+    const how = { local: true, timeoutMs: 5000, after: { ranAt: [1e9, 0], hash: 0 } } as const;
+    const responses = cluster.request("A", { operation: "get", requestId: `+live${++requests}`, key, ...how });
+    cluster.run(50);
+    return responses.map(({ result }) => result);
+  };
+  assertEquals([poll(MAX_LIVE_WEIGHT), poll(1)], [[], ["refused"]]);
+  cluster.run(15_000);
+  assertEquals(cluster.node("A")[PARTS].liveQueries.waiting, 0);
+  assertEquals(poll(1), []);
+});
