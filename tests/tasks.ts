@@ -13,6 +13,7 @@ export const GROUPS: Readonly<Record<string, Readonly<Record<string, Task>>>> = 
     "capacity": ["tests/bench/capacity.ts", "A million keys beside etcd: memory, writes, pauses, restarts and disk"],
     "commands": ["tests/bench/commands.ts", "A state machine's transfers, beside etcd and plain puts (needs root)"],
     "backlog": ["tests/bench/backlog.ts", "Commands and leases after a restart with overdue timers, beside a release"],
+    "live": ["tests/bench/live.ts", "Commands beside 1,000 live queries, and the delay of a changed answer"],
     "migration": ["tests/bench/migration.ts", "The time of a conversion and an index fill, and commands meanwhile"],
     "runtimes": ["tests/bench/runtimes.ts", "A state machine's transfers on embedded nodes, under Node.js and Deno"],
     "cli": ["tests/bench/cli.ts", "One get and one put as whole processes, beside consul kv and etcdctl"],

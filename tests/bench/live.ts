@@ -1,0 +1,94 @@
+// Measures 1,000 live queries in both modes: the rate of unrelated commands with and without them, in turns, and the
+// time from sending a command until the last watcher of one query has its change.
+//
+//   deno task bench live [WATCHERS]
+import { PaxosClient } from "../../src/client/client.ts";
+import { fromFileUrl } from "../../src/system/platform/paths.ts";
+import { assertEquals } from "../assert.ts";
+import { sleep } from "../support/until.ts";
+import { PaxosBank } from "./banks.ts";
+import { type PaxosContestant, paxosContestant } from "./contestants.ts";
+import type Machine from "./live_machine.ts";
+import { formatTable, median, rounded } from "./table.ts";
+
+const WATCHERS = Number(Deno.args[0] ?? 1000);
+const ROUNDS = 11;
+const ROUND_MS = 2000;
+const CHANGES = 30;
+const SEATS = 20;
+/** Long enough for the polls to reach every node. */
+const SETTLE_MS = 1000;
+
+/** Starts the watches, spread over the clients. */
+async function watchers(system: PaxosContestant, clientCount: number, showOf: (watcher: number) => number) {
+  const clients = await Promise.all(
+    Array.from({ length: clientCount }, () => PaxosClient.fromConfig(system.cluster.configFile)),
+  );
+  const streams = Array.from(
+    { length: WATCHERS },
+    (_, i) => clients[i % clientCount]!.machine<typeof Machine>().watch("seatMap", showOf(i)),
+  );
+  const next = () => Promise.all(streams.map((stream) => stream.next()));
+  await next();
+  return { next, [Symbol.dispose]: () => clients.forEach((client) => client.close()) };
+}
+
+async function book(system: PaxosContestant, show: number, guest: string): Promise<void> {
+  const booked = await system.cluster.client.machine<typeof Machine>().do("book", { show, seats: SEATS, guest });
+  assertEquals(booked.outcome, "chosen");
+}
+
+/** Returns the median rates without and with live queries, and the median of their ratios. */
+async function rates(system: PaxosContestant): Promise<string[]> {
+  const bank = new PaxosBank(system, 10);
+  await bank.open();
+  for (let show = 0; show < WATCHERS; show++) await book(system, show, "nobody");
+  const rate = async () => 1000 * (await bank.run(ROUND_MS)).writes / ROUND_MS;
+  for (let warmUp = 0; warmUp < 3; warmUp++) await rate();
+  const pairs: [number, number][] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    // The nodes keep a query for some seconds after its last watcher.
+    await sleep(9000);
+    const without = await rate();
+    using live = await watchers(system, 10, (watcher) => watcher);
+    live.next();
+    await sleep(3 * SETTLE_MS);
+    pairs.push([without, await rate()]);
+  }
+  await bank.audit();
+  const share = median(pairs.map(([without, beside]) => beside / without));
+  return [...[0, 1].map((side) => rounded(median(pairs.map((pair) => pair[side]!)))), `${Math.round(100 * share)} %`];
+}
+
+async function delay(system: PaxosContestant, clientCount: number): Promise<string> {
+  using live = await watchers(system, clientCount, () => 0);
+  const delays: number[] = [];
+  for (let change = 0; change < CHANGES; change++) {
+    const guest = `guest ${clientCount}.${change}`;
+    const changed = live.next();
+    await sleep(clientCount > 100 ? 2 * SETTLE_MS : SETTLE_MS / 2);
+    const beganMs = performance.now();
+    const [answers] = await Promise.all([changed, book(system, 0, guest)]);
+    delays.push(performance.now() - beganMs);
+    for (const { value } of answers) assertEquals(value?.[0], guest);
+  }
+  return `${rounded(median(delays))}, ${rounded(Math.max(...delays))}`;
+}
+
+const CLIENT_COUNTS = [10, 100, 1000];
+const columns = [[
+  "",
+  "Commands per second, without live queries",
+  "Beside different live queries",
+  "Share of the rate",
+  ...CLIENT_COUNTS.map((count) => `Last watcher, in ${count} clients: median and longest, ms`),
+]];
+for (const [name, flags] of [["Default", []], ["`--master`", ["--master"]]] as const) {
+  const machine = fromFileUrl(new URL("./live_machine.ts", import.meta.url));
+  await using system = await paxosContestant([...flags], { machine });
+  const column = [name, ...await rates(system)];
+  for (const count of CLIENT_COUNTS) column.push(await delay(system, count));
+  console.error(column.join(" | "));
+  columns.push(column);
+}
+console.log(formatTable(columns[0]!.map((_, row) => columns.map((column) => column[row]!))));

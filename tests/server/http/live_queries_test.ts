@@ -1,0 +1,132 @@
+// Live queries on real nodes: in the client, over HTTP and in `paxos watch`.
+import { PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
+import { collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
+import { assert, assertEquals, assertRejects, assertThrows } from "../../assert.ts";
+import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
+import { systemTest } from "../../permissions.ts";
+import { limitedTo, Servers } from "../../support/servers.ts";
+import { until } from "../../support/until.ts";
+import { TestTokens } from "./access.ts";
+import { HttpCluster } from "./service.ts";
+
+const Seats = defineMachine({
+  name: "seats",
+  collections: { seats: collection<string, string>() },
+  commands: { book: ({ seats }, guest: string) => seats.set("7C", guest) },
+  queries: {
+    guest({ seats }, seat: string) {
+      if (seats.get(seat) === "closed") throw new Refusal({ seat });
+      return seats.get(seat);
+    },
+    all: ({ seats }) => seats.scan(),
+  },
+});
+const createMachine = () => new Seats();
+const KEY = '["guest","7C"]';
+
+systemTest("live queries", async (t) => {
+  const tokens = new TestTokens({ viewer: { read: ["_machine/queries/guest/"] } });
+  await using cluster = await HttpCluster.start({ createMachine, tokens });
+  const { servers } = cluster;
+  const nodes = [...servers.running.values()].map(({ node }) => node);
+  await until("the protocol is the newest", () => nodes.every(({ state }) => state.rules.hasBuiltIns));
+  const client = await servers.client();
+  const seats = client.machine<typeof Seats>();
+  const book = async (guest: string) => assertEquals((await seats.do("book", guest)).outcome, "chosen");
+  const parked = () => until("every node has a poll", () => nodes.every(({ watchers }) => watchers.size > 0));
+
+  await t.step("the watchers of one client share a poll, which outlasts any of them", async () => {
+    const end = new AbortController();
+    const all = Array.from({ length: 20 }, (_, i) => seats.watch("guest", "7C", i === 0 ? { signal: end.signal } : {}));
+    for (const answers of all) assertEquals((await answers.next()).value, null);
+    const [aborted, ...others] = all.map((answers) => answers.next());
+    await parked();
+    assert(nodes.every(({ watchers }) => watchers.size < 10));
+    end.abort();
+    assert((await aborted!).done);
+    await book("Ann");
+    for (const next of others) assertEquals((await next).value, "Ann");
+  });
+
+  await t.step("a long poll continues at any node, and needs only the right to its query", async () => {
+    const poll = (after: string, name: string, query = "guest") =>
+      cluster.ask("GET", `/queries/${query}?argument="7C"&after=${after}`, { name, authorization: "Bearer viewer" });
+    const [, etag, first] = await poll("", "A");
+    assertEquals(JSON.parse(first), "Ann");
+    const next = poll(etag!, "B");
+    await parked();
+    await book("Bob");
+    assertEquals(JSON.parse((await next)[2]), "Bob");
+    assertEquals(JSON.parse((await poll(`W/${etag}`, "C"))[2]), "Bob");
+    assertEquals(JSON.parse((await poll("999999-0-0-other", "C"))[2]), "Bob");
+    assertEquals([(await poll("7", "A"))[0], (await poll("", "A", "all"))[0]], [400, 403]);
+  });
+
+  await t.step("a client with a token gets large answers, and the data of a refusal", async () => {
+    using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
+    const both = [seats, relayed.machine<typeof Seats>()].map((machine) => machine.watch("guest", "7C"));
+    for (const guest of ["Cy", "x".repeat(100_000)]) {
+      await book(guest);
+      for (const answers of both) assertEquals((await answers.next()).value, guest);
+    }
+    await book("closed");
+    for (const answers of both) {
+      const { kind, data } = await assertRejects(() => answers.next(), WatchRefusedError);
+      assertEquals([kind, data], ["refusal", { seat: "7C" }]);
+    }
+    await assertRejects(() => relayed.machine<typeof Seats>().watch("all").next(), WatchRefusedError);
+    assertThrows(() => seats.watch("guest", { signal: AbortSignal.abort() } as never), TypeError);
+  });
+
+  await t.step("paxos watch prints the answers of a query", async () => {
+    const config = `${servers.directory}/paxos.json`;
+    Deno.writeTextFileSync(config, JSON.stringify({ cluster: "test", nodes: servers.nodes }));
+    await book("Di");
+    const terminal = new FakeTerminal();
+    const ended = paxos(["watch", "--key", KEY, "--config", config], terminal);
+    await until("the first answer is printed", () => terminal.printed.length === 1);
+    await book("Ed");
+    await until("the second answer is printed", () => terminal.printed.length === 2);
+    await book("closed");
+    assertEquals((await ended).code, 1);
+    assertEquals(terminal.printed.map((line) => line.replace(/^\d+ /, "")), ['"Di"', '"Ed"']);
+  });
+
+  await t.step("client.watch warns of a query as its key", async () => {
+    const { warn } = console;
+    const end = new AbortController();
+    const warnings: string[] = [];
+    console.warn = (text) => warnings.push(text);
+    const watching = client.watch({ key: KEY, signal: end.signal }).next();
+    await until("it has warned", () => warnings.length > 0).finally(() => console.warn = warn);
+    end.abort();
+    await watching;
+    assert(warnings[0]!.includes("client.machine().watch"));
+  });
+
+  await t.step("a watch goes on when its node stops, and ends when the client closes", async () => {
+    await book("Flo");
+    const answers = seats.watch("guest", "7C");
+    await answers.next();
+    const next = answers.next();
+    await cluster.closeServices();
+    await servers.stop(client.preferredNode);
+    await book("Gus");
+    assertEquals((await next).value, "Gus");
+    const last = answers.next();
+    client.close();
+    assert((await last).done);
+  });
+});
+
+systemTest("before protocol version 6, a live query reads periodically", async () => {
+  await using servers = new Servers();
+  await Promise.all(["A", "B", "C"].map((name) => servers.start(name, { createMachine, nodeClass: limitedTo(5) })));
+  await servers.admitted("A", "B", "C");
+  const seats = (await servers.client()).machine<typeof Seats>({ timeoutMs: 30_000 });
+  const answers = seats.watch("guest", "7C");
+  for (const guest of ["Ann", "Bob"]) {
+    await seats.do("book", guest);
+    assertEquals((await answers.next()).value, guest);
+  }
+});
