@@ -3,7 +3,7 @@ import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/state/keyed/kept_answers.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
-import { scaledTest } from "../permissions.ts";
+import { repeatedTest, scaledTest } from "../permissions.ts";
 import { till, TTL_MS } from "./till.ts";
 
 const add = (name: string, idempotencyKey = name) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
@@ -11,7 +11,9 @@ const answerOf = ({ outcome, text, code, data }: ProposedResult) => JSON.stringi
 const keptRows = ({ nodes }: MachineCluster) => [...nodes[0]!.state.store!.rows.withPrefix(IDEMPOTENCY_PREFIX)];
 
 for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`a repeat gets the first answer until it expires, also after a restart and a migration, ${mode}`, () => {
+  const test = mode === "with a master" ? repeatedTest : Deno.test;
+
+  test(`a repeat gets the first answer until it expires, also after a restart and a migration, ${mode}`, () => {
     const cluster = new MachineCluster(till(), { nodeClass });
     const names = ["a", "no", "long"];
     const calls = names.map((name) => [0, 0, 0, 1, 2].map((node) => cluster.submit(add(name), node)));
@@ -29,10 +31,8 @@ for (const [mode, nodeClass] of Object.entries(MODES)) {
     cluster.write(add("a"));
     assertEquals(cluster.everywhere("counts").a, 2);
   });
-}
 
-for (const [mode, nodeClass] of Object.entries(MODES)) {
-  Deno.test(`keys work while any member has opted in, and kept answers outlive a rollback, ${mode}`, () => {
+  test(`keys work while any member has opted in, and kept answers outlive a rollback, ${mode}`, () => {
     const cluster = new MachineCluster(till({}), { nodeClass });
     assertEquals(cluster.write(add("a")).code, "machine_failed");
     for (const _ of [1, 2]) cluster.write({ ...add("ignored"), mayIgnoreKey: true });
