@@ -49,8 +49,6 @@ export const SOAK_PARTS: Readonly<Record<string, readonly string[]>> = {
     "tests/system/storage/state_log_test.ts",
     "tests/server/host/transfer_kill_test.ts",
     "tests/server/http/pages_test.ts",
-    "tests/server/http/quorum_test.ts",
-    "tests/server/consul/cluster_test.ts",
     "tests/cli/outages_test.ts",
   ],
   "third-party": [
