@@ -43,7 +43,8 @@ const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { operation: "status", reach: true };
 
 /** The key of a client's router. It is a symbol, because it is not part of the API. */
-export const ROUTER: unique symbol = Symbol("router");
+// Registered, because the npm package has this module in both the bundle of the client and that of the server.
+export const ROUTER: unique symbol = Symbol.for("paxos.router");
 
 /** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
 export class Router {
