@@ -133,6 +133,9 @@ export const MAX_RESULT_BYTES = 1_000;
 /** Maximum JSON size of the data of a `Refusal`, which a session caches too. */
 export const MAX_REFUSAL_DATA_BYTES = 4_000;
 
+/** Maximum size of that data in all sessions together. Beyond it, the oldest is dropped. */
+export const MAX_CACHED_REFUSAL_BYTES = 250_000;
+
 /** Maximum JSON size of a result in a response. It fits in a datagram, so UDP-only clients learn the outcome too. */
 export const MAX_ANSWER_BYTES: number = MAX_DATAGRAM_BYTES - ENVELOPE_BYTES;
 

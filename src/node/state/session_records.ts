@@ -72,7 +72,7 @@ export interface UpdateResult extends Applied {
    */
   readonly code?: string;
   /**
-   * The data of a `Refusal`, as JSON. It may be absent in the same case.
+   * The data of a `Refusal`, as JSON. It may be absent in the same case, or once newer data has displaced it.
    *
    * @internal
    */

@@ -3,7 +3,7 @@ import { DeprecatedSessionMembers, type SessionOwner } from "./deprecated.ts";
 import type { Draft } from "./draft.ts";
 import type { Update } from "./entry.ts";
 import { keptResult, LONG_RESULT } from "./keyed/long_results.ts";
-import { RENEWAL_RESERVE } from "./limits.ts";
+import { MAX_CACHED_REFUSAL_BYTES, RENEWAL_RESERVE } from "./limits.ts";
 import { truncatedResult } from "./results.ts";
 import type { SessionState, SessionTable, UpdateResult } from "./session_records.ts";
 import { valueBytes } from "./sizes.ts";
@@ -27,8 +27,9 @@ export class Sessions extends DeprecatedSessionMembers {
   #sessionBytes = 0;
   /** By session ID. They do not count towards the table's size, so they never decide whether an update is applied. */
   #refusalCodes = new Map<string, readonly [id: string, code: string]>();
-  /** By session ID. It counts towards the size of its session. */
+  /** The same for their data, oldest first. It has its own limit, so that many refusals cannot lock clients out. */
   #refusalData = new Map<string, readonly [id: string, data: string]>();
+  #refusalBytes = 0;
   readonly #maxSessions: number | undefined;
   #watermark = -1;
   #closedUpTo = -1;
@@ -174,10 +175,24 @@ export class Sessions extends DeprecatedSessionMembers {
     const kept = this.state.rules.keepsRefusalCodes ? outcome : undefined;
     if (kept?.code !== undefined) this.#refusalCodes.set(id, [id, kept.code]);
     else this.#refusalCodes.delete(id);
-    if (kept?.data !== undefined) this.#refusalData.set(id, [id, kept.data]);
-    else this.#refusalData.delete(id);
+    if (kept?.data !== undefined) this.#addData([id, kept.data]);
+    else this.#dropData(id);
     this.#put(session);
     while (!this.grows && this.#exceedsBaseSize) this.#evict(this.#leastRecentlyUsed());
+  }
+
+  #addData(pair: readonly [id: string, data: string]): void {
+    this.#dropData(pair[0]);
+    this.#refusalData.set(pair[0], pair);
+    this.#refusalBytes += valueBytes(pair) + 1;
+    while (this.#refusalBytes >= MAX_CACHED_REFUSAL_BYTES) this.#dropData(this.#refusalData.keys().next().value!);
+  }
+
+  #dropData(id: string): void {
+    const pair = this.#refusalData.get(id);
+    if (pair === undefined) return;
+    this.#refusalData.delete(id);
+    this.#refusalBytes -= valueBytes(pair) + 1;
   }
 
   #leastRecentlyUsed(): SessionState {
@@ -190,7 +205,7 @@ export class Sessions extends DeprecatedSessionMembers {
     this.#sessionBytes -= known.bytes;
     this.#sessions.delete(state[1]);
     this.#refusalCodes.delete(state[1]);
-    this.#refusalData.delete(state[1]);
+    this.#dropData(state[1]);
     invariant((this.#sessions.size === 0) === (this.#sessionBytes === 0), "the sessions' size matches their number");
     this.#list = null;
     this.#watermark = this.raise(this.#watermark, state);
@@ -198,8 +213,7 @@ export class Sessions extends DeprecatedSessionMembers {
   }
 
   #put(state: SessionState): void {
-    const data = this.#refusalData.get(state[1]);
-    const bytes = valueBytes(state) + 1 + (data === undefined ? 0 : valueBytes(data) + 1);
+    const bytes = valueBytes(state) + 1;
     const known = this.#sessions.get(state[1]);
     this.#sessionBytes += bytes - (known?.bytes ?? 0);
     if (known?.state[3] === this.#oldestUse || state[3] < (this.#oldestUse ?? 0)) this.#oldestUse = null;
@@ -239,11 +253,12 @@ export class Sessions extends DeprecatedSessionMembers {
   restoreTable({ sessions, watermark, closedUpTo = -1, refusalCodes = [], refusalData = [] }: SessionTable): void {
     this.#sessions.clear();
     this.#list = this.#oldestUse = null;
-    this.#sessionBytes = 0;
+    this.#sessionBytes = this.#refusalBytes = 0;
     this.#watermark = watermark;
     this.#closedUpTo = closedUpTo;
     this.#refusalCodes = new Map(refusalCodes.map((pair) => [pair[0], pair]));
-    this.#refusalData = new Map(refusalData.map((pair) => [pair[0], pair]));
+    this.#refusalData.clear();
+    for (const pair of refusalData) this.#addData(pair);
     for (const session of sessions) this.#put(session);
   }
 }

@@ -6,6 +6,7 @@ import {
   LEASED_RESERVE_BYTES,
   MAX_ACTIVE_SESSION_BYTES,
   MAX_ACTIVE_SESSIONS,
+  MAX_CACHED_REFUSAL_BYTES,
   MAX_LEASE_BYTES,
   MAX_STATE_BYTES,
   MAX_TRANSACTION_BYTES,
@@ -142,9 +143,9 @@ longTest("one transaction restores a full store of the shortest keys, whose snap
   const replica = new Replica();
   replica.instanceNumber = 2 ** 41;
   assertEquals([replica.run(...steps), replica.run(...steps.map(({ key }) => set(key)))], ["ok", "ok"]);
-  const codes = MAX_ACTIVE_SESSIONS * jsonBytes(["x".repeat(16), "machine_failed"]);
+  const refusals = MAX_CACHED_REFUSAL_BYTES + MAX_ACTIVE_SESSIONS * jsonBytes(["x".repeat(16), "machine_failed"]);
   // Lock delays can hold as much again as the keys.
-  const others = MAX_LEASE_BYTES + MAX_STATE_BYTES + MAX_ACTIVE_SESSION_BYTES + codes + 200_000;
+  const others = MAX_LEASE_BYTES + MAX_STATE_BYTES + MAX_ACTIVE_SESSION_BYTES + refusals + 200_000;
   assert((jsonBytes(replica.state.save()) + others) * 4 / 3 < MAX_LINE_BYTES);
 });
 
