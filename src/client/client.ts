@@ -46,7 +46,14 @@ import type { Member } from "../node/state/members.ts";
 import { watchEvents } from "./calls/watching.ts";
 import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
 
-export type { CommandOutcome, ComposedCalls, MachineClient, MachineType, QueryOutcome } from "./calls/composed.ts";
+export type {
+  CommandOutcome,
+  ComposedCalls,
+  MachineClient,
+  MachineProxy,
+  MachineType,
+  QueryOutcome,
+} from "./calls/composed.ts";
 export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./api/deprecated.ts";
 export type {
   CallOptions,

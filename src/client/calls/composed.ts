@@ -29,18 +29,32 @@ export interface MachineType {
 }
 
 /** A proposal outcome with the command's parsed result. `unknown` has no `kind`, because it may have succeeded. */
-export type CommandOutcome<Result> =
+export type CommandOutcome<Result, Failure = { readonly kind?: FailureKind }> =
   | Extract<ProposeOutcome, { outcome: "chosen" }> & { readonly answer: Result }
-  | Extract<ProposeOutcome, { outcome: "not_chosen" }> & { readonly kind: FailureKind }
+  | Extract<ProposeOutcome, { outcome: "not_chosen" }> & Failure
   | Extract<ProposeOutcome, { outcome: "unknown" }> & { readonly kind?: undefined; readonly data?: undefined };
 
 /** A read outcome with the query's parsed result. */
-export type QueryOutcome<Result> =
+export type QueryOutcome<Result, Failure = { readonly kind?: FailureKind }> =
   | Extract<GetOutcome, { outcome: "value" }> & { readonly answer: Result }
-  | Exclude<GetOutcome, { outcome: "value" }> & { readonly kind: FailureKind; readonly data?: unknown };
+  | Exclude<GetOutcome, { outcome: "value" }> & Failure & { readonly data?: unknown };
+
+/** The basic calls of a {@link MachineProxy}. Programs may implement it, as in a test double, so it never grows. */
+export interface MachineClient<Machine extends MachineType> {
+  /** Runs a command. */
+  do<Name extends Names<Machine["definition"]["commands"]>>(
+    name: Name,
+    ...argument: Arguments<Machine["definition"]["commands"][Name]>
+  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
+  /** Runs a query. */
+  ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
+    name: Name,
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
+  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
+}
 
 /** A typed proxy for the cluster's state machine. {@link ComposedCalls.machine} has an example. */
-export interface MachineClient<Machine extends MachineType> {
+export interface MachineProxy<Machine extends MachineType> extends MachineClient<Machine> {
   /**
    * Runs a command. If the machine has `idempotencyTtlMs`, a repeat with the same `idempotencyKey` gets the first
    * answer, and does not run. Pass `undefined` before the options if the command has no argument.
@@ -51,12 +65,12 @@ export interface MachineClient<Machine extends MachineType> {
       argument: Arguments<Machine["definition"]["commands"][Name]>[0],
       options: { readonly idempotencyKey?: string | undefined },
     ]
-  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>>>;
+  ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>, { readonly kind: FailureKind }>>;
   /** Runs a query. */
   ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
     name: Name,
     ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
-  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>>>;
+  ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, { readonly kind: FailureKind }>>;
   /**
    * Yields a query's answer, and each changed answer after it. It may skip answers, but never goes back in time, and
    * always reaches the latest. It waits out failovers and deploys, and ends with `signal`, with `close`, or when you
@@ -217,7 +231,13 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * if (found.outcome === "value") console.log(found.answer); // 2
    * ```
    */
-  machine<Machine extends MachineType>(options: CallOptions = {}): MachineClient<Machine> {
+  machine<Machine extends MachineType, Client = MachineProxy<Machine>>(options?: CallOptions): Client;
+  /**
+   * The signature that wrappers and test doubles must match. They also match the first one, because TypeScript ignores
+   * the type parameters of overloads when it compares them.
+   */
+  machine<Machine extends MachineType>(options?: CallOptions): MachineClient<Machine>;
+  machine<Machine extends MachineType>(options: CallOptions = {}): MachineProxy<Machine> {
     return {
       do: async (name: string, ...given: readonly unknown[]) => {
         const { idempotencyKey, ...others } = Object(given[1]);
@@ -247,7 +267,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
         const key = JSON.stringify(argument === undefined ? [name] : [name, argument]);
         return this.#parsedAnswers(key, { ...options, ...(signal && { signal }) });
       },
-    } as MachineClient<Machine>;
+    } as MachineProxy<Machine>;
   }
 
   async *#parsedAnswers(key: string, options: WatchOptions): AsyncGenerator<unknown, void, void> {
