@@ -56,9 +56,11 @@ export const get: Command = command({
       found = await explained(client.get({ ...options, key: call }));
     }
     if (found.outcome !== "value") {
+      const code = reportFailedRead(found, terminal);
       const isQuery = key?.startsWith("[") || "data" in found;
-      if (json && isQuery) terminal.print(JSON.stringify(failedQueryToJson(found)));
-      return reportFailedRead(found, terminal);
+      // Scripts take anything on standard output for an answer.
+      if (json && isQuery) terminal.note(JSON.stringify(failedQueryToJson(found)));
+      return code;
     }
     if (all) {
       const code = printAll(found.value, json, terminal);

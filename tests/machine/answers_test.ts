@@ -6,13 +6,14 @@ import { judgeProposed, judgeValue, kindOf } from "../../src/client/transport/an
 import { collection, defineMachine, Refusal, withSchema } from "../../src/machine/machine.ts";
 import { type Command, Values } from "../../src/mod.ts";
 import type { ClientResponse } from "../../src/node/protocol/requests.ts";
-import { MAX_ACTIVE_SESSION_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/node/state/limits.ts";
+import { jsonBytes, MAX_CACHED_REFUSAL_BYTES, MAX_REFUSAL_DATA_BYTES } from "../../src/node/state/limits.ts";
 import { refusalOf } from "../../src/node/state/machine_errors.ts";
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "../assert.ts";
 import { FakeTerminal, paxos } from "../cli/fake_terminal.ts";
 import { systemTest } from "../permissions.ts";
 import { TestTokens } from "../server/http/access.ts";
 import { HttpCluster } from "../server/http/service.ts";
+import "./client_types.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
 
 const LONGEST = "é".repeat(MAX_REFUSAL_DATA_BYTES / 2 - 1);
@@ -132,25 +133,34 @@ Deno.test("misusing a collection or a timer is a bug, and a timer's Refusal leav
     },
   }));
   assertEquals([command(cluster, ["store"]), command(cluster, ["later", "none"])], [["bug"], ["bug"]]);
+  assertEquals(command(cluster, [".repair", {}]), ["argument"]);
   cluster.command("later", "hidden");
   assertEquals(cluster.everywhere(".timers").timers[0].error, "the state machine has refused it");
   assert(!JSON.stringify(cluster.node("A").state.save()).includes("confidential"));
 });
 
-Deno.test("sessions keep data only from protocol version 6, and within the size of their table", () => {
+Deno.test("sessions keep data only from protocol version 6, and drop the oldest instead of filling their table", () => {
   const cluster = new MachineCluster(Keyed, {}, { newestVersion: 5 });
   assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal", 1]);
   assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal"]);
   cluster.restart(NAMES);
-  const { state, state: { sessions } } = cluster.node("A");
-  const value = JSON.stringify(["refuse", LONGEST]);
-  state.apply({ updates: Array.from({ length: 300 }, (_, at) => ({ value, session: [0, `t${at}`, 1] })) }, 100);
-  const { fullness } = sessions;
-  assert(fullness >= 1 && state.save().refusalData!.length <= MAX_ACTIVE_SESSION_BYTES / MAX_REFUSAL_DATA_BYTES);
-  sessions.restoreTable(sessions.saveTable());
-  assertEquals(sessions.fullness, fullness);
-  state.apply({ idleUpTo: 100 }, 101);
-  assertEquals(state.save().refusalData!.length, state.save().sessions.length);
+  const [state, restored, reworded] = [cluster.node("A").state, cluster.node("B").state, cluster.node("C").state];
+  const refusals = (count: number, sequence: number, data = LONGEST) => ({
+    updates: Array.from({ length: count }, (_, at) => ({
+      value: JSON.stringify(["refuse", data]),
+      session: [0, `t${at}`, sequence] as const,
+    })),
+  });
+  state.apply(refusals(300, 1), 100);
+  reworded.apply(refusals(300, 1, ""), 100);
+  assertEquals(state.sessions.fullness, reworded.sessions.fullness);
+  restored.restore(state.save());
+  for (const replica of [state, restored]) replica.apply(refusals(2, 2), 101);
+  assertEquals(restored.save(), state.save());
+  assert(jsonBytes(state.save().refusalData) <= MAX_CACHED_REFUSAL_BYTES);
+  const [newest, , oldest] = [...refusals(2, 2).updates, refusals(3, 1).updates[2]!]
+    .map((update) => state.sessions.resultOf(update, 102)!);
+  assertEquals([newest!.data, oldest!.data, oldest!.result], [JSON.stringify(LONGEST), undefined, "taken"]);
 });
 
 Deno.test("a failure that the machine has not thrown gets its kind from its code, or else from its cause", () => {
@@ -166,6 +176,8 @@ Deno.test("a failure that the machine has not thrown gets its kind from its code
     const response = { result: "proposed", outcome: "not_chosen", instanceNumber: 1, text: "", cause, code };
     assertEquals(failureOf(response as never, judgeProposed), [kind]);
   }
+  const unproposed = { result: "refused", reason: "", cause: "refused", code: "invalid" };
+  assertEquals(failureOf(unproposed as never, judgeProposed), ["argument"]);
   assertEquals(kindOf({ outcome: "unknown", reason: "" }), "unavailable");
   assertEquals(kindOf({ outcome: "not_chosen", reason: "", cause: "too_large", node: null }), "argument");
 });
@@ -223,10 +235,20 @@ systemTest("the client, its relay, HTTP and the command line show kind and data,
   for (const words of [["propose", "A"], ["get", "--key"]]) {
     const terminal = new FakeTerminal();
     for (const more of [["--json"], []]) await paxos([...words, '["hidden"]', "--config", config, ...more], terminal);
-    failures.push(JSON.parse(terminal.printed[0]!));
+    // Scripts rely on a failed `get` leaving standard output empty.
+    if (words[0] === "get") assertEquals(terminal.printed, []);
+    failures.push(JSON.parse(terminal.printed[0] ?? terminal.noted[1]!));
     assertStringIncludes([...terminal.printed, ...terminal.noted].at(-1)!, 'refused it, data "confidential"');
   }
   for (const failure of failures) assertEquals(failure, { ...failure, kind: "refusal", data: "confidential" });
+  using other = await PaxosClient.open({ urls: [cluster.url("")], token: "other" });
+  const { instanceNumber } = failures[0] as { instanceNumber: number };
+  assertEquals([await relayed.explain(instanceNumber) === null, await other.explain(instanceNumber)], [false, null]);
+  // `/ui` has no data of its own, and reads these routes.
+  for (const path of ["/status", "/metrics", "/leases", "/jobs", "/values?prefix=", "/history", "/queries/.timers"]) {
+    const [, , text] = await cluster.ask("GET", path, { authorization: "Bearer other" });
+    assert(!text.includes("confidential"), path);
+  }
   await cluster.closeServices();
   const seen = await events.text();
   assert(seen.includes('"chosen"') && !seen.includes("confidential"), seen);

@@ -55,7 +55,8 @@ type NotChosen = Extract<ProposeOutcome, { outcome: "not_chosen" }>;
  */
 function notChosen(response: ClientResponse): NotChosen {
   const cause = causeOf(response) ?? (wireCauseOf(response) === undefined ? "busy" : "refused");
-  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...permanentCause(response) };
+  const details = { ...permanentCause(response), ...(isRefusalCode(codeOfResponse(response)) && detailOf(response)) };
+  return { outcome: "not_chosen", reason: reasonOf(response), cause, node: response.node, ...details };
 }
 
 function permanentCause(response: ClientResponse): { cause: "refused"; unsupported?: true; denied?: true } | null {

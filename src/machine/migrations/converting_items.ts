@@ -1,6 +1,7 @@
 // A step of `each` has yet to convert the items after its cursor, up to its last key. The exception is an item that a
 // command has written meanwhile: that has a marker with the command's version, and steps up to that version skip it.
 // Revisions could not tell the two apart, because a restore changes them.
+import { machineFailure } from "../../node/state/refusals.ts";
 import { fromJson } from "../../node/state/json.ts";
 import type { PendingStep } from "../../node/state/keyed/layout.ts";
 import { type Keys, MACHINE_PREFIX } from "../../node/state/keyed/program.ts";
@@ -74,7 +75,7 @@ export class ConvertingItems extends Items {
     return steps.reduce((text, step) => {
       const { run } = this.build.steps.find((declared) => declared.id === step.id)!;
       const value = synchronous("the conversion", run(fromJson(text), decodeKey(id)), "migration");
-      if (value === undefined) throw new Error("the conversion has returned nothing: return the new value");
+      if (value === undefined) throw machineFailure("the conversion has returned nothing: return the new value");
       return toJson(value);
     }, stored);
   }

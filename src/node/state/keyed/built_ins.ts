@@ -2,7 +2,7 @@
 // each replica runs the commands, so their effects may change only with the protocol version.
 import type { Update } from "../entry.ts";
 import { tryParse } from "../json.ts";
-import { RefusalError, REFUSALS } from "../refusals.ts";
+import { invalidArgument, machineFailure, RefusalError, REFUSALS } from "../refusals.ts";
 import { dropFailures } from "./failed_timers.ts";
 import type { Keys, Periods, Program } from "./program.ts";
 import { setRecurrences } from "./recurrences.ts";
@@ -33,9 +33,9 @@ export const BUILT_INS: Readonly<Record<"queries" | "commands" | "upkeep", Reado
 function repair(keys: Keys, argument: unknown, _now: number, program: Program): { existed: boolean } {
   const { key, value, expect } = Object(argument);
   if (typeof key !== "string" || (typeof value !== "string" && value !== null)) {
-    throw new Error('give the "key" of an item, and its "value" as text, or null to delete it');
+    throw invalidArgument('give the "key" of an item, and its "value" as text, or null to delete it');
   }
-  if (program.repair === undefined) throw new Error("the machine has a library from before 0.7: bundle it again");
+  if (program.repair === undefined) throw machineFailure("the machine has a library from before 0.7: bundle it again");
   const stored = keys.get(key);
   // This validates the key, so that the refusal below can quote nothing but an item.
   program.repair(keys, key, value);
