@@ -144,7 +144,9 @@ Deno.test("sessions keep data only from protocol version 6, and drop the oldest 
   assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal", 1]);
   assertEquals(command(cluster, ["refuse", 1], "A", "same"), ["refusal"]);
   cluster.restart(NAMES);
-  const [state, restored, reworded] = [cluster.node("A").state, cluster.node("B").state, cluster.node("C").state];
+  const { state } = cluster.node("A");
+  const restored = cluster.node("B").state;
+  const reworded = cluster.node("C").state;
   const refusals = (count: number, sequence: number, data = LONGEST) => ({
     updates: Array.from({ length: count }, (_, at) => ({
       value: JSON.stringify(["refuse", data]),

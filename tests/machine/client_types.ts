@@ -42,7 +42,8 @@ export function shops(client: PaxosClient): MachineClient<Shop>[] {
 export async function statuses(client: PaxosClient): Promise<number[]> {
   const STATUS = { refusal: 409, argument: 400, bug: 500, unavailable: 503 };
   const shop = client.machine<Shop>();
-  const [got, found] = [await shop.do("buy", "A1", { idempotencyKey: "k" }), await shop.ask("left")];
+  const got = await shop.do("buy", "A1", { idempotencyKey: "k" });
+  const found = await shop.ask("left");
   // @ts-expect-error: there is no such query.
   shop.watch("right");
   return [got.outcome === "not_chosen" ? STATUS[got.kind] : 200, found.outcome === "value" ? 200 : STATUS[found.kind]];
