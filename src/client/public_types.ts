@@ -1,0 +1,44 @@
+// Types that the entry point re-exports.
+export type {
+  CommandOutcome,
+  ComposedCalls,
+  MachineClient,
+  MachineProxy,
+  MachineType,
+  QueryOutcome,
+} from "./calls/composed.ts";
+export type { Condition, ConditionOptions, DeprecatedCalls, FormerOptions } from "./api/deprecated.ts";
+export type {
+  CallOptions,
+  ClientOptions,
+  GetOptions,
+  ProposeOptions,
+  StatusOptions,
+  WatchOptions,
+} from "./api/options.ts";
+export type * from "./kv/types.ts";
+export type {
+  CheckStep,
+  DeleteStep,
+  GrantStep,
+  KeyAttributes,
+  KeyConditions,
+  KeyLease,
+  KeyLeaseDetails,
+  KeyLeaseOptions,
+  KeyValue,
+  RenewStep,
+  RevokeStep,
+  SetStep,
+  Step,
+  StepFailure,
+} from "../node/state/store/steps.ts";
+export type { UpdateOptions } from "./api/options.ts";
+export type { FailureKind, QuotaOutcome, UpdateOutcome } from "./api/outcomes.ts";
+export type { ValueChange } from "./calls/update.ts";
+export type { Answer, Arguments, Names } from "../machine/definition.ts";
+export type { PeerReport, SecretsReport, StaleKeyClient } from "../node/protocol/requests.ts";
+export type { Decision, PromiseRecord } from "../node/protocol/decision.ts";
+export type { Member } from "../node/state/members.ts";
+export type { Diagnostic, DiagnosticKind } from "../node/protocol/diagnostic.ts";
+export type { ProposalId } from "../paxos/instance/proposal_id.ts";
