@@ -60,6 +60,17 @@ Deno.test("only results and deliberate refusals are kept, and refusals share an 
   assert(new Set(calls.map(({ outcome }) => outcome!.instanceNumber)).size <= 2);
 });
 
+Deno.test("a repeat may spell its JSON differently, but must have the same values", () => {
+  const cluster = new MachineCluster(till());
+  const send = (argument: string) => cluster.write({ value: `["tick",${argument}]`, idempotencyKey: "k" });
+  const first = send('{"a":[1,2],"b":{"c":"é","d":null}}');
+  assertEquals(first.outcome, "chosen");
+  assertEquals(answerOf(send('{ "b": {"d": null, "c": "\\u00e9"}, "a": [1.0, 2] }')), answerOf(first));
+  for (const other of ['{"a":[2,1],"b":{"c":"é","d":null}}', "[".repeat(9000) + "]".repeat(9000), "{"]) {
+    assertEquals(send(other).code, "key_reused");
+  }
+});
+
 Deno.test("a full share refuses new keys and is reported, but serves repeats and other tokens", () => {
   const cluster = new MachineCluster(till());
   cluster.write({ value: null, steps: [], quota: 8000 });

@@ -2,7 +2,7 @@
 // replica or a backup has both or neither. An answer stays valid until upkeep has deleted it.
 import type { Output, Update, Write } from "../entry.ts";
 import { fnv1a } from "../hash.ts";
-import { tryParse } from "../json.ts";
+import { fromJson, tryParse } from "../json.ts";
 import { MAX_KEYS } from "../limits.ts";
 import { kindOfCode, REFUSALS, refusedOutput } from "../refusals.ts";
 import { valueBytes } from "../sizes.ts";
@@ -24,13 +24,31 @@ const EXPIRY_STEP_MS = 1000;
 const MAX_EXPIRED = 500;
 /** About what the store counts for two rows besides their text. */
 const OVERHEAD_BYTES = 30;
+/** A longer call is compared as text, because normalizing it could use up a short time limit. */
+const MAX_NORMALIZED_UNITS = 20_000;
 
 function idOf({ token = "", idempotencyKey }: Update): string {
   return `${token}/${idempotencyKey}`;
 }
 
+function sortProperties(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => a < b ? -1 : 1));
+}
+
+/** A repeat may come from another process, whose JSON has other spaces, escapes or order of properties. */
+function normalize(call: string): string {
+  try {
+    return call.length > MAX_NORMALIZED_UNITS ? call : JSON.stringify(fromJson(call), sortProperties);
+  } catch {
+    // It is malformed, or too deep for the stack.
+    return call;
+  }
+}
+
 function fingerprintOf({ value }: Update): string {
-  return `${fnv1a(value ?? "").toString(36)}.${(addText(1, value ?? "") >>> 0).toString(36)}`;
+  const call = normalize(value ?? "");
+  return `${fnv1a(call).toString(36)}.${(addText(1, call) >>> 0).toString(36)}`;
 }
 
 function usageKeysOf(id: string): string[] {
