@@ -1,7 +1,7 @@
 import { DEFERS_COMMANDS } from "../../state/chain_state.ts";
 import type { Entry, Update } from "../../state/entry.ts";
 import { describeText } from "../../state/entry_text.ts";
-import { isMigration } from "../../state/keyed/built_ins.ts";
+import { UPKEEP_TIMER } from "../../state/keyed/timer_rows.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import { updateBytes } from "../../state/sizes.ts";
 import type { ClusterTime } from "../cluster_time.ts";
@@ -61,7 +61,7 @@ export class DueTimers {
   /** When this node first won an election since a timer last ran. Later ones must not keep postponing the timers. */
   #electedAtMs: number | null = -Infinity;
   #clientSeenAtMs = -Infinity;
-  /** A page of a migration can fill an entry, and so can timers, so they take turns at going first. */
+  /** A page of a migration or an expiry can fill an entry, and so can timers, so they take turns at going first. */
   #pageGoesFirst = true;
   #loggedAtMs = -Infinity;
 
@@ -109,14 +109,14 @@ export class DueTimers {
 
   *#timers(now: number): Iterable<Update> {
     if (!this.#runsTimers) return;
-    const page = this.rollout.next();
-    if (page !== null && this.#pageGoesFirst) yield page;
+    const pages = [this.upkeep.nextExpiry(now), this.rollout.next()].filter((page) => page !== null);
+    if (this.#pageGoesFirst) yield* pages;
     if (this.rollout.hindrance === null) {
-      const upkeep = this.upkeep.next(now);
+      const upkeep = this.upkeep.next();
       if (upkeep !== null) yield upkeep;
       yield* this.#queue.due(now);
     }
-    if (page !== null && !this.#pageGoesFirst) yield page;
+    if (!this.#pageGoesFirst) yield* pages;
   }
 
   /** Call this whenever the state has changed, and periodically, because the cluster time can jump. */
@@ -185,7 +185,7 @@ export class DueTimers {
       const { timer, value } = result.update;
       if (timer === undefined) continue;
       hasTimers = true;
-      this.#pageGoesFirst = !isMigration(result.update);
+      this.#pageGoesFirst = timer !== UPKEEP_TIMER;
       if (!this.#queue.settle(result) || result.code === "unavailable") continue;
       if (env.now() - this.#loggedAtMs < LOG_INTERVAL_MS) continue;
       this.#loggedAtMs = env.now();

@@ -13,19 +13,26 @@ import type { Heartbeats } from "../peers/heartbeats.ts";
 const RETRY_MS = 5000;
 /** Looking at the recurrences and the kept answers after every entry would slow down commands. */
 const COMPARE_INTERVAL_MS = 100;
+/**
+ * How long a node leaves expired answers to the proposer of the last entry, in units of `syncIntervalMs`. No timer
+ * marks an expiry, so it might otherwise notice it first, and take the lead.
+ */
+const FOLLOWER_DELAY_INTERVALS = 3;
 /** How much of a timer's command is logged, in characters. */
 const MAX_LOGGED = 200;
 /** How many failures of one entry are logged singly, if their rows have the details. */
 const MAX_LINES = 5;
 
 /**
- * Decides which built-in command a keyed machine's rows need next. `DueTimers` proposes it before the other timers.
+ * Decides which built-in command a keyed machine's rows need next. `DueTimers` proposes it.
  *
  * @internal
  */
 export class Upkeep {
   #retryAtMs = -Infinity;
   #compareAtMs = -Infinity;
+  #checkExpiryAtMs = -Infinity;
+  #hasProposedLast = false;
 
   constructor(private readonly node: Context, private readonly heartbeats: Heartbeats) {}
 
@@ -48,18 +55,26 @@ export class Upkeep {
   }
 
   /** Call this only while a keyed machine runs on the store. */
-  next(now: number): Update | null {
+  next(): Update | null {
     const { env, state: { quota, rules, runner, store } } = this.node;
     if (!rules.hasBuiltIns || env.now() < this.#retryAtMs) return null;
     if (env.now() >= this.#compareAtMs) {
       const update = recurrenceUpdate(store!.rows, runner.program!.recurring);
       if (update !== null && this.#isDeclaredByQuorum) return update;
-      const expiry = expiryUpdate(store!.rows, now);
-      if (expiry !== null) return expiry;
       this.#compareAtMs = env.now() + COMPARE_INTERVAL_MS;
     }
     const excess = excessFailures(store!.contents, quota ?? rules.maxStateBytes);
     return excess === 0 ? null : upkeepUpdate(".timers.drop", excess);
+  }
+
+  /** Returns the update that deletes the next page of expired answers. It needs none of the machine's code. */
+  nextExpiry(now: number): Update | null {
+    const { env, settings, state: { rules, store } } = this.node;
+    if (!rules.hasBuiltIns || env.now() < Math.max(this.#retryAtMs, this.#checkExpiryAtMs)) return null;
+    const delayMs = this.#hasProposedLast ? 0 : FOLLOWER_DELAY_INTERVALS * settings.syncIntervalMs;
+    const update = expiryUpdate(store!.rows, now - delayMs);
+    if (update === null) this.#checkExpiryAtMs = env.now() + COMPARE_INTERVAL_MS;
+    return update;
   }
 
   /** Without this condition, nodes with different files would keep undoing each other's recurrences. */
@@ -73,7 +88,8 @@ export class Upkeep {
 
   /** Logs the timers of an entry that have failed. One that lacks room still has its row. */
   applied(results: readonly UpdateResult[]): void {
-    const { env, out, state: { rules, store } } = this.node;
+    const { env, name, out, paxos, state: { rules, store } } = this.node;
+    this.#hasProposedLast = paxos.learner.chosenId?.node === name;
     let count = 0;
     for (const { update: { timer, value }, applied, result } of results) {
       if (timer === undefined || applied || result === undefined || store?.rows.get(timer) !== undefined) continue;

@@ -10,6 +10,7 @@ import { Workspace } from "../../state/keyed/workspace.ts";
 import { causeOfCode } from "../../state/refusals.ts";
 import type { UpdateResult } from "../../state/sessions.ts";
 import type { TimeLimit } from "../commands/time_limit.ts";
+import { UPKEEP_TIMER } from "../../state/keyed/timer_rows.ts";
 import type { Context } from "../context.ts";
 import type { Heartbeats } from "../peers/heartbeats.ts";
 
@@ -166,6 +167,8 @@ export class Rollout {
   hindranceTo(update: Update): Hindrance | null {
     const { hindrance } = this;
     if (isMigration(update)) return this.next()?.value === update.value ? null : hindrance ?? MIGRATING;
+    // A migration may be waiting for the room of expired answers.
+    if (update.timer === UPKEEP_TIMER) return null;
     const [name] = parseBuiltIn(update.value);
     // These two are the means to get a failed migration going again.
     if (name === ".timers.cancel") return null;
