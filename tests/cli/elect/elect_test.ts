@@ -87,8 +87,8 @@ longTest("elect runs the command on one of three hosts despite kills, pauses and
     await step("elect passes a fencing token to the command, and exits with the command's code", async () => {
       const brief = new Contender(cluster, "brief", ["sh", "-c", "echo $PAXOS_FENCE >&2; exit 7"]);
       assertEquals(await brief.exited(), 7);
-      const fence = brief.notes.at(-1)!;
-      assertEquals(brief.notes.at(-2), `elected: running the command, fencing token ${fence}`);
+      const [elected, fence] = brief.notes.filter((note) => !LATE_REQUEST.test(note)).slice(-2);
+      assertEquals(elected, `elected: running the command, fencing token ${fence}`);
       holder = { name: "", fence: Number(fence), guardPid: 0 };
     });
 
