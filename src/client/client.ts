@@ -27,7 +27,7 @@ import {
   type UrlOptions,
   type WatchOptions,
 } from "./api/options.ts";
-import { tokenIn } from "./api/on_behalf.ts";
+import { ROUTER, tokenIn } from "./api/on_behalf.ts";
 import { OutageMonitor } from "./calls/outages.ts";
 import {
   type GetOutcome,
@@ -41,7 +41,7 @@ import {
 import { writeTimeoutMs } from "./transport/large_writes.ts";
 import { readQuota, setQuota } from "./calls/quota.ts";
 import { RollCall } from "./routing/roll_call.ts";
-import { ROUTER, Router } from "./routing/router.ts";
+import { Router } from "./routing/router.ts";
 import type { Member } from "../node/state/members.ts";
 import { watchEvents } from "./calls/watching.ts";
 import { advanceInstance, proposeUpdate, removeMember } from "./calls/writes.ts";
@@ -197,8 +197,12 @@ export class PaxosClient extends ComposedCalls {
     return this.#router.relay(member, request, timeoutMs, signal);
   }
 
-  /** @internal */
-  get [ROUTER](): Router {
+  /**
+   * It has no type, because the declarations of `Router` need those of Deno, which users of the npm package lack.
+   *
+   * @internal
+   */
+  get [ROUTER](): unknown {
     return this.#router;
   }
 

@@ -31,8 +31,7 @@ import { ClusterLog } from "../server/host/cluster_log.ts";
 import { COMMANDS_RUN_ONCE } from "../server/host/execution_notice.ts";
 import { Server } from "../server/host/server.ts";
 import type { PaxosClient } from "../client/client.ts";
-import { drain } from "../client/calls/drain.ts";
-import { ROUTER } from "../client/routing/router.ts";
+import { drain, routerOf } from "../client/calls/drain.ts";
 import { Counts } from "../server/http/counts.ts";
 import { monitoringOf } from "./monitoring.ts";
 import { catchingErrors, openLocalClient, untilReady } from "./own_node.ts";
@@ -203,7 +202,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
     await server.finished;
   });
   const client = resources.adopt(await openLocalClient(server, configuration), (client) => {
-    client[ROUTER].isStopping = true;
+    routerOf(client).isStopping = true;
     client.close();
   });
   if (names.length === 1 && !options.join && !configuration.join) await untilReady(server);
@@ -220,7 +219,7 @@ async function start(options: Partial<RunOptions>, resources: Resources): Return
   });
   const stopping = new AbortController();
   const stop = () => {
-    if (!stopping.signal.aborted && endReason === null) drain(client[ROUTER]).then(() => server.stop());
+    if (!stopping.signal.aborted && endReason === null) drain(client).then(() => server.stop());
     stopping.abort();
     return finished;
   };

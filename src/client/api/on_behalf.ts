@@ -5,6 +5,10 @@ export const ON_PAUSE: unique symbol = Symbol("on pause");
 /** The option with a function to call after each such pause. If it throws, the call rejects and has had no effect. */
 export const BEFORE_RETRY: unique symbol = Symbol("before retry");
 
+/** The key of a client's router. It is a symbol, because it is not part of the API. */
+// Registered, because the npm package has this module in both the bundle of the client and that of the server.
+export const ROUTER: unique symbol = Symbol.for("paxos.router");
+
 /** Returns the options of a call for this token. */
 export function onBehalfOf(token: string | undefined): object {
   return token === undefined ? {} : { [TOKEN]: token };

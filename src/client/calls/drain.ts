@@ -1,4 +1,6 @@
 // Finishes the calls of a node's own client before that node stops.
+import { ROUTER } from "../api/on_behalf.ts";
+import type { PaxosClient } from "../client.ts";
 import { DEFAULT_TIMEOUT_MS } from "../api/options.ts";
 import type { Router } from "../routing/router.ts";
 import { pause } from "../transport/call_timers.ts";
@@ -10,8 +12,13 @@ import { isLongPoll } from "../transport/retry_timing.ts";
  */
 const DRAIN_READS_MS = 250;
 
+export function routerOf(client: PaxosClient): Router {
+  return client[ROUTER] as Router;
+}
+
 /** Refuses new calls, and waits for those in progress. A write with the default timeout gets all of its time. */
-export async function drain(router: Router): Promise<void> {
+export async function drain(client: PaxosClient): Promise<void> {
+  const router = routerOf(client);
   router.isStopping = true;
   const beganMs = performance.now();
   const isReading = () =>

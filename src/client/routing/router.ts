@@ -42,10 +42,6 @@ const STOPPED_PAUSE_MS = 10;
 const STATUS: Question = { operation: "status", reach: false };
 const SURVEY: Question = { operation: "status", reach: true };
 
-/** The key of a client's router. It is a symbol, because it is not part of the API. */
-// Registered, because the npm package has this module in both the bundle of the client and that of the server.
-export const ROUTER: unique symbol = Symbol.for("paxos.router");
-
 /** A client's connection to one cluster. It chooses the nodes for each request, and follows them when they move. */
 export class Router {
   readonly exchange: Exchange;
@@ -250,9 +246,12 @@ export class Router {
     return failure === undefined ? result : { ...result, reason: `${result.reason}; ${failure.text}` };
   }
 
-  /** Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout. */
+  /**
+   * Returns how long a call that was due at `untilMs` has waited in vain. In a long task, that exceeds its timeout, and
+   * a stopping node may cut it short.
+   */
   waitedMs(timeoutMs: number, untilMs: number): number {
-    const overtimeMs = this.#task?.isUnderWay ? performance.now() - untilMs : 0;
+    const overtimeMs = this.#task?.isUnderWay || this.isStopping ? performance.now() - untilMs : 0;
     return timeoutMs + 100 * Math.round(overtimeMs / 100);
   }
 

@@ -1,7 +1,6 @@
 import { PaxosClient } from "../../client/client.ts";
 import type { LocalNode } from "../../client/api/local_node.ts";
 import { drain } from "../../client/calls/drain.ts";
-import { ROUTER } from "../../client/routing/router.ts";
 import { isIpv6, isLoopback, lacksIpv6, literal } from "../../system/net/addresses.ts";
 import { type ClusterConfiguration, nodeAddress } from "../../system/config/configuration.ts";
 import { NetworkError, osReason } from "../../system/platform/errors.ts";
@@ -178,7 +177,7 @@ export class HttpService {
     clearInterval(this.#quorumTimer);
     this.#pauseDetector.close();
     this.#options.feed.close();
-    await Promise.all([this.#server?.close(() => drain(this.client[ROUTER])), this.#metricsServer?.close()]);
+    await Promise.all([this.#server?.close(() => drain(this.client)), this.#metricsServer?.close()]);
     this.#gate.rules.limits?.close();
     this.#store.reads.close();
     this.client.close();
