@@ -1,140 +1,23 @@
 // Follows guides/node-js.md in a project outside the checkout, and tests what it says about embedded nodes.
-import { dirname } from "node:path";
-import { linesOf } from "../../src/cli/shared/lines.ts";
-import { freePorts } from "../../src/cli/shared/local_cluster.ts";
-import { quoted, selfCommand } from "../../src/cli/shared/self.ts";
-import { PaxosClient } from "../../src/client/client.ts";
-import { buildPackages } from "../../src/release/packages.ts";
+import { quoted } from "../../src/cli/shared/self.ts";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "../assert.ts";
-import { GIT_CHECKOUT, systemTest } from "../permissions.ts";
-import { expectedOutput, stepsOf } from "../support/doc_steps.ts";
+import { systemTest } from "../permissions.ts";
+import { expectedOutput, hasLines, stepsOf } from "../support/doc_steps.ts";
 import { read, sectionOf } from "../support/documents.ts";
-import { findNodeJs, NODE_JS } from "../support/node_js.ts";
-import { HANG_MS, until } from "../support/until.ts";
+import { findNodeJs } from "../support/node_js.ts";
+import { needs, Project, removeProjects } from "../support/tickets.ts";
+import { until } from "../support/until.ts";
 
-const needs = [GIT_CHECKOUT, NODE_JS, "npm", "curl", "flock"];
-const PORTS = /\b[28]00[123]\b/g;
-
-let scratch: string | undefined;
-Deno.test.afterAll(() => {
-  if (scratch !== undefined) Deno.removeSync(scratch, { recursive: true });
-});
-
-/** Returns the parent of all projects. The first call puts the package there, and a `paxos` that runs the checkout. */
-function folder(): string {
-  if (scratch !== undefined) return scratch;
-  scratch = Deno.makeTempDirSync({ prefix: "paxos-node-js-" });
-  Deno.mkdirSync(`${scratch}/paxos/dist`, { recursive: true });
-  buildPackages(`${scratch}/paxos/dist`);
-  const { command, args } = selfCommand([]);
-  const script = `#!/bin/sh\nexec ${[command, ...args].map(quoted).join(" ")} "$@"\n`;
-  Deno.writeTextFileSync(`${scratch}/paxos/paxos`, script, { mode: 0o755 });
-  return scratch;
-}
-
-/** A reader's project, with free ports in place of the guide's. */
-class Project implements AsyncDisposable {
-  readonly directory = Deno.makeTempDirSync({ dir: folder(), prefix: "theatre-" });
-  readonly #free = freePorts(6);
-  readonly #ports = new Map<string, number>();
-  readonly running = new Map<string, { child: Deno.ChildProcess; output: string[]; ended: Promise<number> }>();
-  readonly steps = stepsOf({
-    path: "",
-    // The reference continues with the guide's cluster, and moves one node to Deno.
-    text:
-      (read("src/docs/guides/node-js.md").text + sectionOf(read("src/docs/reference/machines.md"), "Nodes on Node.js"))
-        .replace(/<!-- test: skip .*/g, ""),
-  });
-
-  /** Returns a project with the package and the guide's files, in which nothing runs yet. */
-  static async create(): Promise<Project> {
-    const project = new Project();
-    await project.run("npm init -y && npm pkg set type=module && npm install ../paxos/dist/paxos-client-*.tgz");
-    for (const step of project.steps) if (step.kind === "file") project.write(step.name, step.text);
-    return project;
-  }
-
-  write(name: string, text: string): void {
-    Deno.writeTextFileSync(`${this.directory}/${name}`, this.#localize(text));
-  }
-
-  edit(name: string, from: string | RegExp, to: string): void {
-    const text = Deno.readTextFileSync(`${this.directory}/${name}`);
-    assert(text.replace(from, to) !== text, `${name} lacks ${from}`);
-    Deno.writeTextFileSync(`${this.directory}/${name}`, text.replace(from, to));
-  }
-
-  /** Runs a command line, which must exit with this code, and returns its output. */
-  async run(line: string, code = 0): Promise<string> {
-    const { output, ended } = this.#spawn(line);
-    assertEquals(await ended, code, `${line}: ${output.join("\n")}`);
-    return output.join("\n");
-  }
-
-  /** Starts a node, by default as the guide does, and waits until it listens. */
-  async start(name: string, line = `node main.ts ${name} 800${"ABC".indexOf(name) + 1}`): Promise<void> {
-    const process = this.#spawn(`exec ${line}`);
-    this.running.set(name, process);
-    const listens = until(`${line} listens`, () => process.output.some((text) => /serves port|listen/.test(text)));
-    await Promise.race([listens, process.ended.then(() => Promise.reject(new Error(process.output.join("\n"))))]);
-  }
-
-  async startAll(): Promise<void> {
-    await Promise.all(["A", "B", "C"].map((name) => this.start(name)));
-    await this.settle();
-  }
-
-  /** Waits for as long as a person would take to type the next command. */
-  async settle(): Promise<void> {
-    using client = await this.client();
-    for (const name of this.running.keys()) {
-      await until(`node ${name} votes`, async () => {
-        const status = await client.status(name);
-        return status?.votes && status.members.every(({ memory }) => memory !== null);
-      });
-    }
-  }
-
-  client(): Promise<PaxosClient> {
-    return PaxosClient.fromConfig(`${this.directory}/paxos.json`);
-  }
-
-  async kill(name: string, signal: Deno.Signal = "SIGKILL"): Promise<number> {
-    const { child, ended } = this.running.get(name)!;
-    this.running.delete(name);
-    await Promise.try(() => child.kill(signal)).catch(() => {});
-    return await ended;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const name of [...this.running.keys()]) await this.kill(name);
-  }
-
-  #spawn(line: string) {
-    const PATH = `${dirname(findNodeJs()!)}:${folder()}/paxos:${Deno.env.get("PATH")}`;
-    const child = new Deno.Command("bash", {
-      args: ["-c", `exec 2>&1; ${this.#localize(line).replace(/^curl /, "curl --silent --noproxy '*' ")}`],
-      ...{ cwd: this.directory, env: { PATH, NO_COLOR: "1" }, signal: AbortSignal.timeout(2 * HANG_MS) },
-      ...{ stdin: "null", stdout: "piped" },
-    }).spawn();
-    const output: string[] = [];
-    const ended = (async () => {
-      for await (const text of linesOf(child.stdout)) output.push(text);
-      return (await child.status).code;
-    })();
-    return { child, output, ended };
-  }
-
-  #localize(text: string): string {
-    return text.replace(PORTS, (port) => `${this.#ports.getOrInsertComputed(port, () => this.#free.pop()!)}`);
-  }
-}
+Deno.test.afterAll(removeProjects);
 
 systemTest("the Node.js guide works as it is written, and its package installs nothing else", async () => {
-  await using project = new Project();
+  await using project = await Project.create();
+  // The reference continues with the guide's cluster, and moves one node to Deno.
+  const text = read("src/docs/guides/node-js.md").text +
+    sectionOf(read("src/docs/reference/machines.md"), "Nodes on Node.js");
+  const steps = stepsOf({ path: "", text: text.replace(/<!-- test: skip tests\/long\/node_js_test.*/g, "") });
   const outputs = new Map<string, string>();
-  for (const step of project.steps) {
-    if (step.kind === "file") project.write(step.name, step.text);
+  for (const step of steps) {
     if (step.kind === "kill") await project.kill(step.node);
     for (const line of step.kind === "commands" ? step.lines : []) {
       const node = /^(?:node main\.ts|paxos serve) (\w)/.exec(line)?.[1];
@@ -144,37 +27,36 @@ systemTest("the Node.js guide works as it is written, and its package installs n
         // A peer's report of the killed process takes a moment to expire.
         const isPolled = line === "paxos status";
         const output = await until(line, () => project.run(line), { holds: () => true, retryErrors: isPolled });
-        for (const expected of expectedOutput(line)) assertEquals(output, expected, line);
+        assert(hasLines([output], expectedOutput(line)), `${line}: ${output}`);
         outputs.set(line, output);
       }
     }
   }
-  assertMatch(outputs.get("node --test")!, /pass 1\n.*fail 0/);
+  assertMatch(outputs.get("npm test")!, /pass 3\n.*fail 0/);
   assertMatch(outputs.get("paxos status")!, /quorum: yes, 3 of 3/);
-  assertEquals((await project.run("npm ls --omit=dev --all --parseable")).split("\n").length, 2);
+  // The project itself, and its four direct dependencies.
+  assertEquals((await project.run("npm ls --omit=dev --all --parseable")).split("\n").length, 5);
   assertEquals([await project.kill("A", "SIGTERM"), await project.kill("B", "SIGINT")], [0, 0]);
 }, { needs });
 
 systemTest("the guide's service survives a command that forgets a promise, but only with its handler", async () => {
   await using project = await Project.create();
-  project.edit("seats.ts", "seats.set(", 'Promise.reject(new Error("forgotten")); seats.set(');
+  project.edit("shop.ts", "holds.set(", 'Promise.reject(new Error("forgotten")); holds.set(');
   await project.startAll();
-  for (const port of [8001, 8002, 8003]) {
-    assertEquals(await project.run(`curl -X PUT 'localhost:${port}/seats/${port}x?guest=Ann'`), "booked");
-  }
+  for (const name of ["A", "B", "C"]) assertEquals(await project.hold(name, `${name}1`), 200);
   const printed = () => [...project.running.values()].flatMap(({ output }) => output).join("\n");
   await until("the error is logged", () => printed().includes("unhandled rejection: Error: forgotten"));
   for (const name of ["A", "B", "C"]) assertEquals(await project.kill(name, "SIGTERM"), 0);
 
   project.edit("main.ts", /^process\.on\("unhandledRejection".*/m, "");
   await project.startAll();
-  await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann' || true");
+  await project.hold("A", "C7").catch(() => {});
   assertEquals(await Promise.race([...project.running.values()].map(({ ended }) => ended)), 1);
 }, { needs });
 
 systemTest("a state directory is locked across runtimes until its process is killed", async () => {
   await using project = await Project.create();
-  const lines = ["node main.ts A 8001", "paxos serve A --node seats.ts"];
+  const lines = ["node main.ts A 8001", "paxos serve A --node shop.ts"];
   for (const first of [...lines, ...lines]) {
     await project.start("A", first);
     for (const second of lines) assertStringIncludes(await project.run(second, 1), "This node is already running");
@@ -245,10 +127,19 @@ systemTest("a node leaves handlers, globals and descriptors as they were, with i
 
 systemTest("a cluster of both runtimes upgrades a machine that they print differently", async () => {
   await using project = await Project.create();
-  // Only without migrations does an upgrade compare the text.
-  project.edit("seats.ts", "migrations: {},", "");
-  // Deno drops these parentheses together with the type, and Node.js keeps them.
-  project.edit("seats.ts", "seats.set(seat, guest)", "seats.set((seat as string).trim(), guest)");
+  // Only without migrations does an upgrade compare the text. Deno drops the parentheses together with the type, and
+  // Node.js keeps them.
+  project.write(
+    "seats.ts",
+    `import { collection, defineMachine } from "@paxos/client/machine";
+    export default defineMachine({
+      name: "seats",
+      collections: { seats: collection() },
+      commands: { book: ({ seats }, seat) => seats.set((seat as string).trim(), true) },
+      queries: { nextMail: () => null },
+    });`,
+  );
+  project.edit("main.ts", "./shop.ts", "./seats.ts");
   const startAll = async () => {
     for (const name of [...project.running.keys()]) await project.kill(name);
     await Promise.all([project.start("A"), project.start("B"), project.start("C", "paxos serve C --node seats.ts")]);
@@ -283,12 +174,12 @@ systemTest("the others carry on while an application blocks its event loop, and 
   );
   await project.startAll();
   const { child, output } = project.running.get("A")!;
-  assertEquals(await project.run("curl -X PUT 'localhost:8001/seats/7C?guest=Ann'"), "booked");
+  assertEquals(await project.hold("A", "C7"), 200);
   child.kill("SIGUSR2");
   await until("A blocks", () => Deno.stat(`${project.directory}/blocked`), { retryErrors: true });
-  assertEquals(await project.run("curl -X PUT 'localhost:8002/seats/7D?guest=Bob'"), "booked");
+  assertEquals(await project.hold("B", "D7"), 200);
   project.write("released", "");
-  assertEquals(await project.run("curl localhost:8001/seats/7D"), "Bob");
+  assertEquals(await project.hold("A", "D7"), 409);
   await until("A logs the block", () => output.some((line) => line.includes("application blocked the event loop")));
   assertMatch(await project.run("paxos doctor", 1), /what keeps the application or host of A busy/);
 }, { needs });

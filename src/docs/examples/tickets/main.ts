@@ -1,0 +1,35 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { serve } from "@hono/node-server";
+import { runNode } from "@paxos/client/server";
+import { createApp } from "./app.ts";
+import { runOutbox } from "./outbox.ts";
+import Shop, { type Order } from "./shop.ts";
+
+// Without this, an unhandled rejection in a command would end the process.
+process.on("unhandledRejection", (error) => console.error("unhandled rejection:", error));
+const signalled = new Promise((resolve) => process.on("SIGINT", resolve).on("SIGTERM", resolve));
+
+// Call your mail provider here, with a timeout, and with `order.id` as its idempotency key.
+const sendMail = (order: Order) => console.log(`mail to ${order.email}: order ${order.id}, seats ${order.seats}`);
+
+const [name, port, ...origins] = process.argv.slice(2);
+const node = await runNode({
+  name,
+  config: "paxos.json",
+  machine: Shop,
+  // Problems and news of the cluster have a text. Other events report each save and decision.
+  log: (event) => "text" in event && console.log(event.text),
+});
+const stopping = new AbortController();
+const outbox = runOutbox(node.client, sendMail, stopping.signal);
+const server = serve({ fetch: createApp(node, stopping.signal, origins).fetch, hostname: "127.0.0.1", port: +port });
+server.on("listening", () => console.log(`listening on http://127.0.0.1:${port}, PID ${process.pid}`));
+
+// A node also ends by itself, as when its disk fails. The exit code tells a supervisor to restart it.
+await Promise.race([signalled, node.finished]);
+stopping.abort();
+server.close();
+await Promise.race([outbox, sleep(5000, null, { ref: false })]);
+if (await node.stop()) process.exitCode = 1;
+// The last responses get a second. Open connections would keep the process alive for longer.
+setTimeout(() => process.exit(), 1000).unref();

@@ -1,0 +1,52 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setTime } from "@paxos/client/machine";
+import { runNode } from "@paxos/client/server";
+import { createApp } from "./app.ts";
+import Shop from "./shop.ts";
+
+const ann = { token: crypto.randomUUID(), name: "Ann", email: "ann@example.com" };
+const bob = { token: crypto.randomUUID(), name: "Bob", email: "bob@example.com" };
+
+test("a hold expires after a minute", () => {
+  const shop = new Shop();
+  shop.do("hold", { seat: "A1", ...ann });
+  assert.throws(() => shop.do("hold", { seat: "A1", ...bob }), { data: { code: "taken", seat: "A1" } });
+  setTime(shop, 60_000);
+  shop.do("hold", { seat: "A1", ...bob });
+  assert.throws(() => shop.do("buy", { seats: ["A1"], ...ann }), { data: { code: "not_held", seat: "A1" } });
+});
+
+test("a mail returns to the outbox until a worker confirms it", () => {
+  const shop = new Shop();
+  shop.do("hold", { seat: "A1", ...ann });
+  const { id } = shop.do("buy", { seats: ["A1"], ...ann });
+  for (const now of [0, 15_000]) {
+    setTime(shop, now);
+    const key = shop.ask("nextMail")!;
+    assert.equal(shop.do("claimMail", key)?.id, id);
+    assert.equal(shop.do("claimMail", key), null);
+  }
+  shop.do("confirmMail", id);
+  setTime(shop, 30_000);
+  assert.equal(shop.ask("nextMail"), null);
+});
+
+test("only the holder can buy a seat, and a repeated purchase gets the same order", async (t) => {
+  const node = await runNode({ machine: Shop });
+  t.after(() => node.stop());
+  const app = createApp(node, t.signal);
+  const post = (path: string, body: object, key = crypto.randomUUID()) =>
+    app.request(path, { method: "POST", body: JSON.stringify(body), headers: { "Idempotency-Key": key } });
+
+  assert.equal((await post("/hold", { seat: "Z9", ...ann })).status, 400);
+  assert.equal((await post("/hold", { seat: "A1", ...ann })).status, 200);
+  assert.equal((await post("/release", { seat: "A1", ...bob })).status, 409);
+  assert.equal((await post("/buy", { seats: ["A1"], ...bob })).status, 409);
+
+  const key = crypto.randomUUID();
+  const first = await post("/buy", { seats: ["A1"], ...ann }, key);
+  const second = await post("/buy", { seats: ["A1"], ...ann }, key);
+  assert.equal(first.status, 200);
+  assert.deepEqual(await second.json(), await first.json());
+});
