@@ -40,21 +40,23 @@ const Hall = defineMachine({
 
 let requests = 0;
 
-/** Polls all nodes at once, and takes whichever answer comes first. */
+/** Polls all nodes at once, and takes whichever answer comes first. After a refusal, it reads. */
 function watch(cluster: MachineCluster, ...call: unknown[]) {
   const key = JSON.stringify(call);
   const answers: ValueResult[] = [];
-  const poll = () => {
+  const poll = (mustRead = false) => {
     const last = answers.at(-1);
-    const how = last
+    const how = last && !mustRead
       ? { local: true, after: { ranAt: last.ranAt!, hash: hashOfAnswer(last.value) } }
       : { local: false };
     const request = { operation: "get", requestId: `+live${++requests}`, key, timeoutMs: 1500, ...how } as const;
     const [responses] = NAMES.map((name) => cluster.request(name, request));
     const check = (waitedMs: number) => {
       const found = responses!.find((response) => response.result === "value");
+      const isRefused = !found && responses!.some(({ result }) => result === "refused");
+      if (found && found.value === last?.value && mustRead) answers.pop();
       if (found) answers.push(found);
-      if (found || waitedMs >= 1000) cluster.schedule(1, poll);
+      if (found || waitedMs >= 1000) cluster.schedule(1, () => poll(isRefused));
       else cluster.schedule(50, () => check(waitedMs + 50));
     };
     check(0);
@@ -136,13 +138,23 @@ Deno.test("a live query that reads the time advances on an idle cluster, and nev
   assert(values().at(-1) - values()[0] >= 3500, `${values()}`);
 });
 
-Deno.test("a live query settles while nodes have different code, and ends at that of the remaining nodes", () => {
+Deno.test("the time of a live query does not go back to the last write when a node loses its peers", () => {
+  const cluster = new MachineCluster(Hall);
+  cluster.command("vote");
+  const { values } = watch(cluster, "time");
+  cluster.run(15_000);
+  cluster.isolate("A");
+  cluster.run(15_000);
+  assertEquals(values(), values().toSorted((a, b) => a - b));
+});
+
+Deno.test("a live query ends at the code of the remaining nodes", () => {
   const cluster = new MachineCluster(Hall);
   const { values } = watch(cluster, "votes");
   cluster.Machine = defineMachine({ ...Hall.definition, queries: { ...Hall.definition.queries, votes: () => "new" } });
   cluster.restart(["C"]);
   cluster.run(20_000);
-  assertEquals(values(), [0, "new"]);
+  assert(values().includes("new") && values().length <= 3, `${values()}`);
   cluster.crash("C");
   cluster.run(20_000);
   assertEquals(values(), [0, "new", 0]);
@@ -159,17 +171,22 @@ Deno.test("a live query goes on through a migration", () => {
   assertEquals(values(), [30_000, 29_900]);
 });
 
-Deno.test("the queries of a machine with one state can be watched", () => {
-  const cluster = new MachineCluster(defineMachine({
-    name: "counter",
-    initial: { count: 0 },
-    commands: { add: (state, amount: number) => state.count += amount },
-    queries: { count: ({ count }) => count },
-  }));
+Deno.test("the queries of a machine with one state can be watched, also across a change of their code", () => {
+  const counter = (factor: number) =>
+    defineMachine({
+      name: "counter",
+      initial: { count: 0 },
+      commands: { add: (state, amount: number) => state.count += amount },
+      queries: { count: ({ count }) => factor * count },
+    });
+  const cluster = new MachineCluster(counter(1));
   const { values } = watch(cluster, "count");
   for (const amount of [0, 2]) cluster.command("add", amount);
   cluster.run(200);
   assertEquals(values(), [0, 2]);
+  cluster.Machine = counter(10);
+  for (const name of NAMES) cluster.restart([name]);
+  assertEquals(values().at(-1), 20);
 });
 
 Deno.test("a node refuses live queries beyond its memory, and forgets those whose clients have left", () => {

@@ -79,7 +79,7 @@ export const watch: Command = command({
       if (signal.aborted) return EXIT.done;
     }
     const advice = key
-      ? "the state machine has no such query, so this watches a key of the store"
+      ? "this watches a key of the store. If you meant a query, paxos get says why it has no answer"
       : `commands cannot be watched. For a query: paxos watch --key '["NAME",ARGUMENT]'`;
     if (!key || isQuery(key)) void hintIfKeyedMachine(client, node ?? client.preferredNode, advice, terminal);
     if (program.length > 0) {

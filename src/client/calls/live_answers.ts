@@ -10,7 +10,7 @@ import { kindOf, nodeTimeoutMs, refusedRead } from "../transport/answers.ts";
 import type { BestResponse, Verdict } from "../transport/failover.ts";
 import { WATCH_MS } from "../transport/retry_timing.ts";
 
-/** How soon a busy node is asked again, and how often the query is read if no node can keep a watch. */
+/** How soon a busy node is asked again, and how often the query is read while a node declines to watch it. */
 const RETRY_MS = 1000;
 
 /** Where a watch stands. */
@@ -66,9 +66,10 @@ export class LiveAnswers {
       if (seen?.clusterId !== undefined && seen.clusterId === tracker.id) {
         const found = await this.#poll(key, seen, options);
         if (found?.value.outcome === "value") return found.value;
-        if (found === null || (!found.allRefused && !isLasting(found.value))) continue;
+        if (found === null) continue;
       }
-      // A refusal may be that of one node's state or code. A linearizable read decides, and follows redirects.
+      // A refusal may be that of one node's state or code, and the silent nodes may be down. A linearizable read
+      // decides, and follows redirects.
       await this.#pauseUntil(readAtMs, options.signal);
       readAtMs = performance.now() + RETRY_MS;
       if (this.router.isStopping) break;

@@ -1,5 +1,6 @@
 // Live queries as streams. The client loads this module with the first of them.
 import type { ClientResponse } from "../../node/protocol/requests.ts";
+import { tryParse } from "../../node/state/json.ts";
 import { isQuery } from "../../node/state/keyed/program.ts";
 import { queryTooLong } from "../../node/state/limits.ts";
 import type { WatchOptions } from "../api/options.ts";
@@ -33,7 +34,8 @@ function failure(reason: string, details: Pick<WatchRefusedError, "kind" | "data
 
 /** Returns whether a key that looks like a query is one. The store allows such keys too, even beside a machine. */
 export async function namesQuery(router: Router, key: string, options: WatchOptions): Promise<boolean> {
-  if (!isQuery(key)) return false;
+  const call = isQuery(key) && tryParse(key);
+  if (!Array.isArray(call) || call.length > 2) return false;
   const { node, signal } = options;
   const judge = (value: ClientResponse) => ({ kind: "final", value }) as const;
   let status: ClientResponse | undefined;
@@ -47,7 +49,9 @@ export async function namesQuery(router: Router, key: string, options: WatchOpti
   // Only a keyed machine has a quota. Any other may be a class with keys of its own, so it needs more evidence.
   const isKeyed = Boolean(status.usage?.quota);
   if (found?.outcome === "value") return isKeyed || found.cursor.clusterId !== undefined;
-  return found !== null && found.code !== "unknown_name" && (isKeyed || found.code === "argument" || "data" in found);
+  // A token may have the right to the key, and none to queries.
+  if (found === null || found.denied) return false;
+  return found.code !== "unknown_name" && (isKeyed || found.code === "argument" || "data" in found);
 }
 
 const warned = new WeakSet<Router>();

@@ -21,6 +21,6 @@ export function isBehind([instanceNumber, now]: QueryPosition, [seenInstance, se
  * different code would replace each other's answers for ever.
  */
 export function supersedes(run: QueryPosition, seen: QueryPosition, hasReadTime: boolean): boolean {
-  if (hasReadTime) return !isBehind(run, seen) && (run[0] > seen[0] || run[1] !== seen[1]);
+  if (hasReadTime && run[1] < seen[1]) return false;
   return run[0] > seen[0] || (run[0] === seen[0] && run[1] > seen[1]);
 }

@@ -63,6 +63,7 @@ const NOT_CHOSEN: Patterns<RefusalCode> = [
 const REFUSED_CODES: Patterns<ReplyCode> = [
   ["over_budget", /^the node is sending too many large answers: /],
   ["binary_value", /^the state machine cannot read .*: the value is binary: /s],
+  ["unknown_name", /^the state machine cannot read "(?:[^"\\]|\\.)*": \[.{0,62} is no query of this machine: /s],
   ["other_cluster_name", /^node \S+ belongs to cluster /],
   ["old_secret", /^node \S+ has a secret, and this message has an old secret/],
   ["other_secret", /^node \S+ has a secret, and this message has another secret/],

@@ -140,9 +140,9 @@ export class Watchers {
       (wake) =>
         partsOf(node).liveQueries.subscribe({ kind: "query", text: key, token: asker.token }, {
           seen,
-          wake: (run) => {
-            if (run === null && node.stateChecksums.verdict === null) noteLack(node, "watchers");
-            wake(run === null ? decline : () => respondWithRun(node, asker, key, "local", run));
+          wake: (news) => {
+            if (news === "no_room") noteLack(node, "watchers");
+            wake(typeof news === "string" ? decline : () => respondWithRun(node, asker, key, "local", news));
           },
         }),
     );
@@ -154,9 +154,8 @@ export class Watchers {
    * @internal
    */
   [REVIEW_QUERIES](): void {
-    const { peers, heartbeats } = this.node;
     this.#sweep();
-    partsOf(this.node).liveQueries.review(peers.filter((peer) => heartbeats.of(peer) !== null).length);
+    partsOf(this.node).liveQueries.review();
   }
 
   /**

@@ -1,11 +1,15 @@
 // Live queries on real nodes: in the client, over HTTP and in `paxos watch`.
 import { PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
+import { namesQuery } from "../../../src/client/calls/live_query.ts";
+import { ROUTER } from "../../../src/client/routing/router.ts";
+import { codeOfResponse } from "../../../src/node/protocol/legacy_wording.ts";
+import { PARTS } from "../../../src/node/replica/context.ts";
 import { collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
 import { assert, assertEquals, assertRejects, assertThrows } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
 import { systemTest } from "../../permissions.ts";
 import { limitedTo, Servers } from "../../support/servers.ts";
-import { until } from "../../support/until.ts";
+import { HANG_MS, until } from "../../support/until.ts";
 import { TestTokens } from "./access.ts";
 import { HttpCluster } from "./service.ts";
 
@@ -92,6 +96,13 @@ systemTest("live queries", async (t) => {
     assertEquals(terminal.printed.map((line) => line.replace(/^\d+ /, "")), ['"Di"', '"Ed"']);
   });
 
+  await t.step("a key counts as one of the store unless its query is known to exist", async () => {
+    using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
+    for (const key of ['["user",1]', '["user",1,2]', '["user']) {
+      for (const asker of [client, relayed]) assertEquals(await namesQuery(asker[ROUTER], key, {}), false, key);
+    }
+  });
+
   await t.step("client.watch warns of a query as its key", async () => {
     const { warn } = console;
     const end = new AbortController();
@@ -104,19 +115,30 @@ systemTest("live queries", async (t) => {
     assert(warnings[0]!.includes("client.machine().watch"));
   });
 
-  await t.step("a watch goes on when its node stops, and ends when the client closes", async () => {
-    await book("Flo");
-    const answers = seats.watch("guest", "7C");
-    await answers.next();
-    const next = answers.next();
-    await cluster.closeServices();
-    await servers.stop(client.preferredNode);
-    await book("Gus");
-    assertEquals((await next).value, "Gus");
-    const last = answers.next();
-    client.close();
-    assert((await last).done);
-  });
+  await t.step(
+    "a watch goes on when its node stops and the others are full, and ends when the client closes",
+    async () => {
+      await book("Flo");
+      const answers = seats.watch("guest", "7C", { signal: AbortSignal.timeout(HANG_MS) });
+      await answers.next();
+      const next = answers.next();
+      await cluster.closeServices();
+      await servers.stop(client.preferredNode);
+      await book("Gus");
+      assertEquals((await next).value, "Gus");
+      for (const node of nodes) node[PARTS].liveQueries.subscribe = (_, { wake }) => (wake("no_room"), null);
+      await book("Hal");
+      assertEquals((await answers.next()).value, "Hal");
+      const last = answers.next();
+      client.close();
+      assert((await last).done);
+    },
+  );
+});
+
+Deno.test("an unknown query is recognized in the refusal of a node of 0.6", () => {
+  const reason = 'the state machine cannot read "[\\"user\\"]": ["user"] is no query of this machine: it has no query';
+  assertEquals(codeOfResponse({ result: "refused", reason }), "unknown_name");
 });
 
 systemTest("before protocol version 6, a live query reads periodically", async () => {

@@ -1,4 +1,4 @@
-import { hashOfAnswer, supersedes } from "../../protocol/answer_order.ts";
+import { hashOfAnswer, isBehind, supersedes } from "../../protocol/answer_order.ts";
 import type { SeenAnswer } from "../../protocol/requests.ts";
 import type { Call } from "../../replica/commands/call_names.ts";
 import { PARTS } from "../../replica/context.ts";
@@ -20,10 +20,14 @@ export const MAX_LIVE_WEIGHT = 32_000_000;
 /** Roughly the bytes that a key or a range takes in the index, besides its text. */
 const READ_WEIGHT = 250;
 
+/**
+ * Without a run, the client must read the query: this node has no room for it, or cannot tell which answer is right.
+ */
+type News = QueryRun | "no_room" | "unsure";
+
 interface Watcher {
   readonly seen: SeenAnswer;
-  /** Gets `null` if the node cannot keep the query. */
-  readonly wake: (run: QueryRun | null) => void;
+  readonly wake: (news: News) => void;
 }
 
 interface LiveQuery {
@@ -55,7 +59,6 @@ export class LiveQueries {
   #unseen = 0;
   /** The version of the machine in the last run. */
   #version = 0;
-  #livePeers = 0;
 
   constructor(private readonly node: QueryNode, private readonly queries: Queries) {}
 
@@ -65,8 +68,10 @@ export class LiveQueries {
    */
   subscribe(call: Call, watcher: Watcher): (() => void) | null {
     const query = this.#open(call);
-    if (query === null || hasNewsFor(query, watcher)) {
-      watcher.wake(query?.current ?? null);
+    if (query !== null) query.usedAtMs = this.node.env.now();
+    const news = query && this.#newsFor(query, watcher);
+    if (query === null || news !== null) {
+      watcher.wake(news ?? "no_room");
       return null;
     }
     query.watchers.add(watcher);
@@ -103,16 +108,14 @@ export class LiveQueries {
   }
 
   /** Call this when the timer `live review` expires. */
-  review(livePeers: number): void {
+  review(): void {
     const nowMs = this.node.env.now();
-    const hasLostPeer = livePeers < this.#livePeers;
-    this.#livePeers = livePeers;
     for (const query of this.#all.values()) {
       const { current, watchers } = query;
-      // A watcher with another answer may have it from the code of the lost peer, which no node runs any more.
-      const isDisputed = hasLostPeer && [...watchers].some(({ seen }) => seen.hash !== current?.hash);
       if (watchers.size === 0 && nowMs - query.usedAtMs >= LINGER_MS) this.#forget(query);
-      else if (current?.hasReadTime || current?.hash === null || isDisputed) this.#invalidate(query);
+      else if (current?.hasReadTime || current?.hash === null) this.#invalidate(query);
+      // This node may have caught up with a watcher, through instances that caused no run.
+      else this.#notify(query);
     }
     if (this.#all.size > 0) this.node.out.setTimer("live review", REVIEW_MS);
   }
@@ -164,7 +167,7 @@ export class LiveQueries {
   #run(query: LiveQuery): void {
     query.isScheduled = false;
     if (query.watchers.size === 0) return;
-    if (this.node.isOutvoted) return this.#forget(query);
+    if (this.node.isOutvoted) return this.#forget(query, "unsure");
     const reads = new ReadSet();
     const run = this.queries.run(query.call, reads);
     const answer = answerOf(run);
@@ -176,8 +179,23 @@ export class LiveQueries {
     };
     this.#index.add(query, reads);
     this.#weigh(query, query.id.length + (answer?.length ?? 0) + weightOf(reads));
-    for (const watcher of query.watchers) if (hasNewsFor(query, watcher)) this.#wake(query, watcher, run);
+    this.#notify(query);
     if (this.#weight > 2 * MAX_LIVE_WEIGHT) this.#forget(query);
+  }
+
+  #notify(query: LiveQuery): void {
+    for (const watcher of query.watchers) {
+      const news = this.#newsFor(query, watcher);
+      if (news !== null) this.#wake(query, watcher, news);
+    }
+  }
+
+  #newsFor({ current }: LiveQuery, { seen }: Watcher): News | null {
+    if (current === null || current.hash === seen.hash) return null;
+    const { ranAt, hasReadTime } = current;
+    if (supersedes(ranAt, seen.ranAt, hasReadTime)) return current;
+    // Unless this node lags, the client's answer comes from other code or another clock, which may be gone by now.
+    return isBehind([this.node.instanceNumber, hasReadTime ? ranAt[1] : Infinity], seen.ranAt) ? null : "unsure";
   }
 
   #weigh(query: LiveQuery, weight: number): void {
@@ -185,9 +203,9 @@ export class LiveQueries {
     query.weight = weight;
   }
 
-  #wake(query: LiveQuery, watcher: Watcher, run: QueryRun | null): void {
+  #wake(query: LiveQuery, watcher: Watcher, news: News): void {
     this.#remove(query, watcher);
-    watcher.wake(run);
+    watcher.wake(news);
   }
 
   #remove(query: LiveQuery, watcher: Watcher): void {
@@ -195,16 +213,12 @@ export class LiveQueries {
     query.usedAtMs = this.node.env.now();
   }
 
-  #forget(query: LiveQuery): void {
-    for (const watcher of query.watchers) this.#wake(query, watcher, null);
+  #forget(query: LiveQuery, news: News = "no_room"): void {
+    for (const watcher of query.watchers) this.#wake(query, watcher, news);
     this.#index.remove(query);
     this.#weigh(query, 0);
     this.#all.delete(query.id);
   }
-}
-
-function hasNewsFor({ current }: LiveQuery, { seen }: Watcher): boolean {
-  return current !== null && current.hash !== seen.hash && supersedes(current.ranAt, seen.ranAt, current.hasReadTime);
 }
 
 /** Returns `undefined` if the query has thrown. */
