@@ -1,7 +1,7 @@
 import type { PaxosClient, WatchEvent } from "../../client/client.ts";
 import type { WatchOptions } from "../../client/api/options.ts";
 import { namesQuery, watchQuery } from "../../client/calls/live_query.ts";
-import { ROUTER } from "../../client/routing/router.ts";
+import { routerOf } from "../../client/calls/drain.ts";
 import { ReportedError } from "../../system/platform/errors.ts";
 import { FALLBACK_GAP } from "../../node/protocol/instance_numbers.ts";
 import { isQuery } from "../../node/state/keyed/program.ts";
@@ -103,8 +103,8 @@ async function* answersIfQuery(
   key: string,
   options: WatchOptions,
 ): AsyncGenerator<WatchEvent & { kind: "update" }, void, void> {
-  if (!await namesQuery(client[ROUTER], key, options)) return;
-  for await (const { value, cursor } of watchQuery(client[ROUTER], key, options)) {
+  if (!await namesQuery(routerOf(client), key, options)) return;
+  for await (const { value, cursor } of watchQuery(routerOf(client), key, options)) {
     yield { kind: "update", instanceNumber: Math.max(cursor.ranAt[0] - 1, 0), value: value ?? "null" };
   }
 }

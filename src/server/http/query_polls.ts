@@ -1,6 +1,6 @@
 // `/queries/NAME?after=ETAG`: a long poll for a changed answer.
 import { type AnswerCursor, type LiveAnswer, LiveAnswers } from "../../client/calls/live_answers.ts";
-import { ROUTER } from "../../client/routing/router.ts";
+import { routerOf } from "../../client/calls/drain.ts";
 import type { Access } from "./access/access.ts";
 import { type Requester, RequestError } from "./requests.ts";
 import { type HttpResponse, notModified, text, TRY_AGAIN } from "./responses.ts";
@@ -29,7 +29,7 @@ export async function pollQuery(
     readId: "nothing",
     read: () => Promise.resolve({}),
     subscribe: (wake) => {
-      next ??= LiveAnswers.of(client[ROUTER]).next(key, seen, { ...access.callOptions, signal: end.signal });
+      next ??= LiveAnswers.of(routerOf(client)).next(key, seen, { ...access.callOptions, signal: end.signal });
       next.then(wake, wake);
       return null;
     },
