@@ -1,7 +1,7 @@
 // Live queries on real nodes: in the client, over HTTP and in `paxos watch`.
 import { PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
 import { namesQuery } from "../../../src/client/calls/live_query.ts";
-import { ROUTER } from "../../../src/client/routing/router.ts";
+import { routerOf } from "../../../src/client/calls/drain.ts";
 import { codeOfResponse } from "../../../src/node/protocol/legacy_wording.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
 import { collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
@@ -99,7 +99,7 @@ systemTest("live queries", async (t) => {
   await t.step("a key counts as one of the store unless its query is known to exist", async () => {
     using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
     for (const key of ['["user",1]', '["user",1,2]', '["user']) {
-      for (const asker of [client, relayed]) assertEquals(await namesQuery(asker[ROUTER], key, {}), false, key);
+      for (const asker of [client, relayed]) assertEquals(await namesQuery(routerOf(asker), key, {}), false, key);
     }
   });
 
