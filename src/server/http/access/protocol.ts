@@ -76,8 +76,8 @@ async function propose(access: Access, request: ProposeRequest, send: Send): Pro
   const forward = async (store: StoreOptions, steps?: readonly Step[]) => {
     const update = steps ? { value: null, steps, session, ...(restores && { restores }) } : { ...command, session };
     // The token is the scope of an idempotency key, so it is named even if this node lags at an older protocol version.
-    const token = command.idempotencyKey === undefined ? access.chargedToken : name ?? undefined;
-    const response = await send(store, { ...withToken(isCommand(update) ? token : undefined, request), update });
+    const token = () => command.idempotencyKey === undefined ? access.chargedToken : name ?? undefined;
+    const response = await send(store, { ...withToken(isCommand(update) ? token() : undefined, request), update });
     const logged = { response, update: `${session[1]}/${session[2]}` };
     if (response?.result === "proposed") return { ...response, ...logged, reason: response.text };
     const outcome = response?.result === "refused"
