@@ -15,6 +15,8 @@ import { HANG_MS, until } from "./until.ts";
 
 export const needs = [GIT_CHECKOUT, NODE_JS, "npm", "curl", "flock"];
 const EXAMPLE = "src/docs/examples/tickets";
+/** JSON responses end without a newline, which `linesOf` needs. */
+const CURL = "curl --silent --noproxy '*' --write-out '\\n' ";
 const PORTS = /\b[28]00[123]\b/g;
 
 let scratch: string | undefined;
@@ -133,7 +135,7 @@ export class Project implements AsyncDisposable {
   #spawn(line: string, stdin: "null" | "piped" = "null") {
     const PATH = `${dirname(findNodeJs()!)}:${folder()}/paxos:${Deno.env.get("PATH")}`;
     const child = new Deno.Command("bash", {
-      args: ["-c", `exec 2>&1; ${this.#localize(line).replace(/^curl /, "curl --silent --noproxy '*' ")}`],
+      args: ["-c", `exec 2>&1; ${this.#localize(line).replace(/^curl /, CURL)}`],
       ...{ cwd: this.directory, env: { PATH, NO_COLOR: "1" }, signal: AbortSignal.timeout(4 * HANG_MS) },
       ...{ stdin, stdout: "piped" },
     }).spawn();
