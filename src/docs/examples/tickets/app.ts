@@ -8,39 +8,19 @@ import { streamSSE } from "hono/streaming";
 import type Shop from "./shop.ts";
 
 const PAGE = readFileSync(new URL("page.html", import.meta.url), "utf8");
-const STATUS = {
-  argument: 400,
-  refusal: 409,
-  bug: 500,
-  unavailable: 503,
-  unknown: 504,
-} as const;
+const STATUS = { argument: 400, refusal: 409, bug: 500, unavailable: 503, unknown: 504 } as const;
 
-function fail(
-  c: Context,
-  failure: { reason: string; kind?: FailureKind; data?: unknown },
-) {
+function fail(c: Context, failure: { reason: string; kind?: FailureKind; data?: unknown }) {
   // Only a command that may have taken effect has no kind.
   const kind = failure.kind ?? "unknown";
   if (STATUS[kind] >= 500) console.error(`${c.req.path}: ${failure.reason}`);
-  return c.json({
-    kind,
-    data: failure.data,
-    reason: kind === "argument" ? failure.reason : undefined,
-  }, STATUS[kind]);
+  return c.json({ kind, data: failure.data, reason: kind === "argument" ? failure.reason : undefined }, STATUS[kind]);
 }
 
 /** There is no login: anyone can hold seats, and list the orders of any address. The page fails over to `origins`. */
-export function createApp(
-  node: EmbeddedNode,
-  stopping: AbortSignal,
-  origins: string[] = [],
-) {
+export function createApp(node: EmbeddedNode, stopping: AbortSignal, origins: string[] = []) {
   const shop = node.client.machine<typeof Shop>();
-  const app = new Hono().use(
-    cors({ origin: origins }),
-    bodyLimit({ maxSize: 10_000 }),
-  );
+  const app = new Hono().use(cors({ origin: origins }), bodyLimit({ maxSize: 10_000 }));
   app.get("/", (c) => c.html(PAGE));
   app.get("/origins", (c) => c.json(origins));
   app.get("/health", () => node.health());
@@ -50,9 +30,7 @@ export function createApp(
   for (const command of ["hold", "release", "buy"] as const) {
     app.post(`/${command}`, async (c) => {
       const body = await c.req.json().catch(() => null);
-      const write = await shop.do(command, body as never, {
-        idempotencyKey: c.req.header("Idempotency-Key"),
-      });
+      const write = await shop.do(command, body as never, { idempotencyKey: c.req.header("Idempotency-Key") });
       return write.outcome === "chosen" ? c.json(write.answer) : fail(c, write);
     });
   }
@@ -61,13 +39,9 @@ export function createApp(
     return read.outcome === "value" ? c.json(read.answer) : fail(c, read);
   });
   app.get("/seats", (c) => {
-    const maps = shop.watch("seatMap", undefined, {
-      signal: AbortSignal.any([c.req.raw.signal, stopping]),
-    });
+    const maps = shop.watch("seatMap", undefined, { signal: AbortSignal.any([c.req.raw.signal, stopping]) });
     return streamSSE(c, async (stream) => {
-      for await (const map of maps) {
-        await stream.writeSSE({ data: JSON.stringify(map) });
-      }
+      for await (const map of maps) await stream.writeSSE({ data: JSON.stringify(map) });
     });
   });
   return app;
