@@ -135,7 +135,8 @@ export class PaxosClient extends ComposedCalls {
 
   private constructor(router: Router, maxOutageMs: number) {
     const outages = new OutageMonitor((node) => router.tracker.survey(node), maxOutageMs);
-    super((giveUp) => outages.limit(undefined, giveUp));
+    const compoundWrite = router.compoundWrite.bind(router);
+    super((giveUp) => outages.limit(undefined, giveUp), compoundWrite);
     this.#router = router;
     const answers = async (node: string, timeoutMs: number) => await this.status(node, { timeoutMs }) !== null;
     this.#rollCall = new RollCall(router.exchange.timers, answers);
@@ -143,6 +144,7 @@ export class PaxosClient extends ComposedCalls {
     this.kv = createKvClient({
       ask: (request, options, judge) => this.#read(request, options, judge),
       propose: async (steps, options) => router.withAuthFailure(await proposeUpdate(router, null, options, steps)),
+      compoundWrite,
       watch: (options) => this.watch(options),
       changes: (options) => this.changes(options),
       isClosed: () => router.exchange.closed,
@@ -262,7 +264,7 @@ export class PaxosClient extends ComposedCalls {
   override get(options?: GetOptions): Promise<GetOutcome>;
   override async get(first?: string | null | GetOptions, second?: GetOptions): Promise<GetOutcome> {
     const options: GetOptions = optionsOf(first, second);
-    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, key, local = false } = options;
     refuseIgnored("read", "get", options, "use kv.list", "revision");
     const named = key !== undefined && { key };
     return await this.#router.rideOut(timeoutMs, (timeoutMs) => {
@@ -273,18 +275,23 @@ export class PaxosClient extends ComposedCalls {
         ...named,
         ...tokenIn(options),
       };
-      const call = { timeoutMs, ...(node !== undefined && { node }) };
-      return this.#read(request, call, judgeValue, typeof first === "string" ? KEY_HINT : "");
+      return this.#read(
+        request,
+        readOptions(options, timeoutMs),
+        judgeValue,
+        typeof first === "string" ? KEY_HINT : "",
+      );
     }, options);
   }
 
   async #read<T>(
     request: Question,
-    { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions & WatchOptions,
+    options: CallOptions & WatchOptions,
     judge: (response: ClientResponse) => Verdict<T>,
     hint?: string,
   ): Promise<T | Exclude<GetOutcome, { outcome: "value" }>> {
-    if (this.#router.isStopping) return { outcome: "refused", ...await this.#router.stopRefusal() };
+    const { node, timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+    if (this.#router.refuses(options)) return { outcome: "refused", ...await this.#router.stopRefusal() };
     const untilMs = performance.now() + timeoutMs;
     const nodes = await this.#router.candidates(node, hint);
     const asking = this.#router.askWithinBudget(nodes, request, untilMs, judge, signal);

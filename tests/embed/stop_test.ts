@@ -36,6 +36,20 @@ systemTest("stop finishes the calls that have begun, refuses later ones, and fai
   assertEquals((await node.health("livez")).status, 503);
 }, { sanitizeOps: true, sanitizeResources: true });
 
+systemTest("stop finishes a call of several requests, but begins none", async () => {
+  const slowly = () => new Promise<string>((resolve) => setTimeout(() => resolve("x"), 20));
+  const calls: [(node: EmbeddedNode) => Promise<{ outcome: string }>, string[]][] = [
+    [({ client }) => client.update(slowly), ["chosen", "not_chosen"]],
+    [({ client }) => client.kv.put("first", "x"), ["chosen", "not_chosen"]],
+    [({ client }) => client.kv.get("first"), ["value", "refused"]],
+  ];
+  for (const [call, expected] of calls) {
+    const node = await runNode();
+    const [early, , late] = await Promise.all([call(node), node.stop(), call(node)]);
+    assertEquals([early.outcome, late.outcome], expected);
+  }
+});
+
 for (const master of [false, true]) {
   systemTest(`stop leaves no call unknown, and waits for no watch or lease (master: ${master})`, async () => {
     using directory = temporaryDirectory("paxos-test-");
@@ -58,7 +72,9 @@ for (const master of [false, true]) {
     const own = writeUntilRefused(first);
     const others = [second, last].map((node) => writeUntilRefused(node, () => first.endReason !== null));
     for (let count = 0; count < 10; count++) await first.client.propose("x");
-    await assertStopsSoon(first);
+    const held = await first.client.acquire("held");
+    await Promise.all([held.release(), assertStopsSoon(first)]);
+    assertEquals(Object(await second.client.get({ key: "held" })).value, null);
     assertEquals(await Promise.all([own, ...others]), ["not_chosen", "chosen", "chosen"]);
     assert((await watch).done);
 

@@ -4,6 +4,14 @@ const TOKEN: unique symbol = Symbol("token");
 export const ON_PAUSE: unique symbol = Symbol("on pause");
 /** The option with a function to call after each such pause. If it throws, the call rejects and has had no effect. */
 export const BEFORE_RETRY: unique symbol = Symbol("before retry");
+/** The option of a request that completes earlier work, and is therefore sent even while the client's node stops. */
+export const COMPLETES: unique symbol = Symbol("completes");
+
+/** Runs a write of several requests, each of which must get the options that `write` receives. */
+export type CompoundWrite = <Options extends object, T>(
+  options: Options,
+  write: (options: Options) => Promise<T>,
+) => Promise<T>;
 
 /** The key of a client's router. It is a symbol, because it is not part of the API. */
 // Registered, because the npm package has this module in both the bundle of the client and that of the server.

@@ -2,6 +2,7 @@
 import type { NodeAddress } from "../../system/net/addresses.ts";
 import type { HttpAccess } from "../../system/config/configuration.ts";
 import type { LocalNode } from "./local_node.ts";
+import { COMPLETES } from "./on_behalf.ts";
 
 export const DEFAULT_TIMEOUT_MS = 5000;
 
@@ -110,8 +111,15 @@ export interface WatchOptions {
 }
 
 /** Returns the options for the read that accompanies a write. Only `node`, `key` and `local` are passed on. */
-export function readOptions({ node, key, local }: GetOptions, timeoutMs: number): GetOptions {
-  return { timeoutMs, ...(node !== undefined && { node }), ...(key !== undefined && { key }), ...(local && { local }) };
+export function readOptions(options: GetOptions, timeoutMs: number): GetOptions {
+  const { node, key, local } = options;
+  return {
+    timeoutMs,
+    ...(node !== undefined && { node }),
+    ...(key !== undefined && { key }),
+    ...(local && { local }),
+    ...(COMPLETES in options && { [COMPLETES]: true }),
+  };
 }
 
 /**

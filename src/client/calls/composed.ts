@@ -1,5 +1,6 @@
 import type { Answer, Arguments, Names } from "../../machine/definition.ts";
 import { DeprecatedCalls } from "../api/deprecated.ts";
+import type { CompoundWrite } from "../api/on_behalf.ts";
 import type { HeldLease, LeaseOptions } from "../leases/lease.ts";
 import type { LastRead } from "../leases/holder_writes.ts";
 import { Term, warnOfMisspeltTimeout } from "../leases/term.ts";
@@ -93,15 +94,20 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   readonly #lastReads = new Map<string, LastRead>();
   readonly #updates: UpdateQueues = new UpdateQueues(this);
   readonly #limitOutage: (giveUp: (reason: string) => void) => () => void;
+  readonly #compoundWrite: CompoundWrite;
   #isClosed = false;
 
   /**
    * `limitOutage` starts monitoring, and calls `giveUp` if an outage lasts too long. It returns a function that stops
    * the monitoring.
    */
-  constructor(limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {}) {
+  constructor(
+    limitOutage: (giveUp: (reason: string) => void) => () => void = () => () => {},
+    compoundWrite: CompoundWrite = (options, write) => write(options),
+  ) {
     super();
     this.#limitOutage = limitOutage;
+    this.#compoundWrite = compoundWrite;
   }
 
   /** Reads a value. */
@@ -123,7 +129,7 @@ export abstract class ComposedCalls extends DeprecatedCalls {
    * @throws {TypeError} If `change` returns neither a string nor `null`.
    */
   update(change: ValueChange, options: UpdateOptions = {}): Promise<UpdateOutcome> {
-    return this.#updates.add(change, options);
+    return this.#compoundWrite(options, (options) => this.#updates.add(change, options));
   }
 
   /**

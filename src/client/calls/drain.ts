@@ -22,7 +22,9 @@ export async function drain(client: PaxosClient): Promise<void> {
   router.isStopping = true;
   const beganMs = performance.now();
   const isReading = () =>
-    [...router.exchange.pending.values()].some(({ request }) => !isLongPoll(request) && request.operation !== "status");
+    [...router.exchange.pending.values()].some(({ request }) =>
+      !isLongPoll(request) && !(request.operation === "status" && request.reach)
+    );
   const limitMs = () => router.isBusy ? DEFAULT_TIMEOUT_MS : isReading() ? DRAIN_READS_MS : 0;
   // A call that has just begun shows only after some microtasks.
   do await pause(1); while (performance.now() - beganMs < limitMs());

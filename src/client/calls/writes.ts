@@ -42,7 +42,7 @@ export async function proposeUpdate(
   steps?: readonly Step[],
   quota?: number,
 ): Promise<ProposeOutcome> {
-  if (router.isStopping) return await notSent(router);
+  if (router.refuses(options)) return await notSent(router);
   const { node, timeoutMs = writeTimeoutMs(steps ?? value), key, expect, expectInstance } = options;
   const untilMs = performance.now() + timeoutMs;
   const { epoch } = router.tracker;

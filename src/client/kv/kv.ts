@@ -2,6 +2,7 @@ import type { ClientResponse } from "../../node/protocol/requests.ts";
 import type { KeyLeaseOptions } from "../../node/state/store/steps.ts";
 import { refusedRead } from "../transport/answers.ts";
 import type { Verdict } from "../transport/failover.ts";
+import { COMPLETES } from "../api/on_behalf.ts";
 import { type CallOptions, DEFAULT_TIMEOUT_MS, refuseIgnored } from "../api/options.ts";
 import type { ReadFailure } from "../api/outcomes.ts";
 import { writeTimeoutMs } from "../transport/large_writes.ts";
@@ -206,7 +207,7 @@ export interface KvClient {
 export function createKvClient(transport: Transport): KvClient {
   let isSupported = false;
   const lists = new Lists((request, options, judge) =>
-    ifSupported(options, (timeoutMs) => transport.ask(request(timeoutMs), { ...options, timeoutMs }, judge))
+    ifSupported(options, (options) => transport.ask(request(options.timeoutMs), options, judge))
   );
   const leases = new LeaseLists(lists);
 
@@ -216,9 +217,10 @@ export function createKvClient(transport: Transport): KvClient {
    */
   async function ifSupported<T>(
     options: Kv.KvReadOptions,
-    call: (timeoutMs: number) => Promise<T>,
+    call: (options: { readonly timeoutMs: number }) => Promise<T>,
   ): Promise<T | ReadFailure> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+    if (isSupported) return await call({ ...options, timeoutMs });
     const untilMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
     // A node that is busy now may be ready long before a silent one answers. The wait doubles, so that distant nodes
@@ -242,7 +244,8 @@ export function createKvClient(transport: Transport): KvClient {
       else await pause(RETRY_MS);
       leftMs = Math.max(Math.ceil(untilMs - performance.now()), 1);
     }
-    return await call(leftMs);
+    const remainder = { ...options, timeoutMs: leftMs, [COMPLETES]: true };
+    return await call(remainder);
   }
 
   async function txn(steps: readonly Kv.KvStep[], options: CallOptions = {}): Promise<Kv.KvWriteOutcome> {
@@ -251,8 +254,10 @@ export function createKvClient(transport: Transport): KvClient {
       step.op === "set" ? { ...step, ...encodeValue(step.value) } : step
     );
     const { timeoutMs = writeTimeoutMs(encoded) } = options;
-    const propose = (timeoutMs: number) => transport.propose(encoded, { ...options, timeoutMs });
-    const outcome = await ifSupported({ ...options, timeoutMs }, propose);
+    const propose = (options: CallOptions) => transport.propose(encoded, options);
+    const timed = { ...options, timeoutMs };
+    const outcome =
+      await (isSupported ? propose(timed) : transport.compoundWrite(timed, (timed) => ifSupported(timed, propose)));
     if (outcome.outcome === "refused") return { ...outcome, outcome: "not_chosen", node: null };
     return { node: null, ...outcome } as Kv.KvWriteOutcome;
   }

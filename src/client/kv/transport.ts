@@ -3,6 +3,7 @@ import type { Step } from "../../node/state/store/steps.ts";
 import type { ClusterTracker } from "../routing/cluster_tracker.ts";
 import type { Question } from "../transport/exchange.ts";
 import type { Verdict } from "../transport/failover.ts";
+import type { CompoundWrite } from "../api/on_behalf.ts";
 import type { CallOptions, WatchOptions } from "../api/options.ts";
 import type { OutageMonitor } from "../calls/outages.ts";
 import type { ProposeOutcome, ReadFailure, WatchEvent } from "../api/outcomes.ts";
@@ -23,6 +24,7 @@ export interface Transport {
   watch(options: WatchOptions): AsyncGenerator<WatchEvent, void, void>;
   changes(options: ChangesOptions): Promise<ChangesOutcome>;
   isClosed(): boolean;
+  readonly compoundWrite: CompoundWrite;
   readonly tracker: ClusterTracker;
   readonly outages: OutageMonitor;
 }

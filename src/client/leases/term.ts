@@ -2,6 +2,7 @@
 import { platform } from "../../system/platform/platform.ts";
 import { excerptOf, MAX_KEY_UNITS } from "../../node/state/limits.ts";
 import { isRefusedByMachine } from "../transport/answers.ts";
+import { COMPLETES } from "../api/on_behalf.ts";
 import { DEFAULT_TIMEOUT_MS, type WatchOptions } from "../api/options.ts";
 import type { WatchEvent } from "../api/outcomes.ts";
 import { type ValueCalls, withinOneCluster } from "../calls/same_cluster.ts";
@@ -244,7 +245,8 @@ export class Term {
     const deleteLast = async (): Promise<void> => {
       const expectInstance = this.#instanceNumber;
       this.#instanceNumber = null;
-      if (expectInstance !== null) await this.#calls.propose(null, { key: this.key, expectInstance, timeoutMs });
+      const options = { key: this.key, timeoutMs, [COMPLETES]: true };
+      if (expectInstance !== null) await this.#calls.propose(null, { ...options, expectInstance });
     };
     await deleteLast();
     // If the write is confirmed only after that wait, delete the key then. It would otherwise block other contenders

@@ -15,7 +15,7 @@ import { askWithFailover, type BestResponse, type Verdict } from "../transport/f
 import { LongTask } from "../transport/long_task.ts";
 import { NodeList } from "./node_list.ts";
 import type { ClientOptions, UrlOptions } from "../api/options.ts";
-import { BEFORE_RETRY, ON_PAUSE } from "../api/on_behalf.ts";
+import { BEFORE_RETRY, COMPLETES, ON_PAUSE } from "../api/on_behalf.ts";
 import type { GetOutcome, OutcomeCode, ProposeOutcome } from "../api/outcomes.ts";
 import { isLongPoll } from "../transport/retry_timing.ts";
 import { SessionPool } from "./sessions.ts";
@@ -54,6 +54,7 @@ export class Router {
   isStopping = false;
   /** The number of calls that wait to be repeated, because the state machine is unavailable. */
   #pausedCalls = 0;
+  #compoundWrites = 0;
   #returnAtMs = 0;
   #task: LongTask | null = null;
 
@@ -120,7 +121,20 @@ export class Router {
 
   /** Whether a write is in progress, or a call waits to be repeated. */
   get isBusy(): boolean {
-    return this.sessions.hasOutstanding || this.#pausedCalls > 0;
+    return this.sessions.hasOutstanding || this.#compoundWrites > 0 || this.#pausedCalls > 0;
+  }
+
+  /** Whether a request with these options comes too late, because the local node stops. */
+  refuses(options: object): boolean {
+    return this.isStopping && (this.exchange.closed || !(COMPLETES in options));
+  }
+
+  /** Runs a write of several requests. Once it has begun, a stopping node waits for all of them. */
+  compoundWrite<Options extends object, T>(options: Options, write: (options: Options) => Promise<T>): Promise<T> {
+    if (this.isStopping || this.exchange.options.local === undefined) return write(options);
+    const outcome = write({ ...options, [COMPLETES]: true });
+    this.#compoundWrites++;
+    return outcome.finally(() => this.#compoundWrites--);
   }
 
   /** Returns the details of the refusal for a call that has had no effect, because the local node stops. */
