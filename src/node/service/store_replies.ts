@@ -39,8 +39,11 @@ export function refuseIdempotencyKey(node: ChainView, asker: Asker, update: Upda
   const { rules, runner, store } = node.state;
   if (rules.hasBuiltIns && runner.program !== null && isCommand(update)) return false;
   const reason = "idempotency keys need protocol version 6: start or upgrade all nodes, and see paxos status";
+  const { text, code } = REFUSALS.noIdempotency();
   if (!isCommand(update)) refuse(node, asker, "refused", "only a command can have an idempotency key", "invalid");
-  else if (runner.program === null) refuse(node, asker, "unsupported", REFUSALS.noIdempotency().text);
+  else if (runner.program === null && runner.idempotencyTtlMs === 0) refuse(node, asker, "refused", text, code);
+  // This node's file has opted in, and awaits the rest of its deploy.
+  else if (runner.program === null) refuse(node, asker, "unsupported", text);
   // A new node or cluster is about to get that version, and clients wait for what is unavailable.
   else if (store === null) refuse(node, asker, "busy", reason, "unavailable");
   else refuse(node, asker, "unsupported", reason);
