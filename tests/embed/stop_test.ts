@@ -42,6 +42,7 @@ systemTest("stop finishes a call of several requests, but begins none", async ()
     [({ client }) => client.update(slowly), ["chosen", "not_chosen"]],
     [({ client }) => client.kv.put("first", "x"), ["chosen", "not_chosen"]],
     [({ client }) => client.kv.get("first"), ["value", "refused"]],
+    [({ client }) => client.quota(), ["value", "refused"]],
   ];
   for (const [call, expected] of calls) {
     const node = await runNode();

@@ -1,9 +1,10 @@
+import { runNode } from "../../src/embed/run_node.ts";
 import { defineMachine } from "../../src/machine/machine.ts";
 import type { ProposedResult } from "../../src/node/protocol/requests.ts";
 import { IDEMPOTENCY_PREFIX, KeptAnswers } from "../../src/node/state/keyed/kept_answers.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
 import { MachineCluster, MODES, NAMES } from "./machine_cluster.ts";
-import { repeatedTest, scaledTest } from "../permissions.ts";
+import { repeatedTest, scaledTest, systemTest } from "../permissions.ts";
 import { till, TTL_MS } from "./till.ts";
 
 const add = (name: string, idempotencyKey = name) => ({ value: JSON.stringify(["add", name]), idempotencyKey });
@@ -162,4 +163,11 @@ Deno.test("the storm of repeats catches a proposer that overlooks the answers of
   } finally {
     KeptAnswers.prototype.screen = screen;
   }
+});
+
+systemTest("a key for a machine without collections is a bug, which no retry can cure", async () => {
+  const machine = defineMachine({ name: "plain", initial: { count: 0 }, commands: { add: (state) => ++state.count } });
+  await using node = await runNode({ machine });
+  const outcome = await node.client.machine<typeof machine>().do("add", undefined, { idempotencyKey: "key" });
+  assertEquals(Object(outcome).kind, "bug");
 });

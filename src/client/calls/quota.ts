@@ -19,7 +19,7 @@ export async function readQuota(
 ): Promise<QuotaOutcome> {
   const untilMs = performance.now() + timeoutMs;
   const current = await read();
-  if (current.outcome === "unknown") return current;
+  if (current.outcome === "unknown" || (current.outcome === "refused" && router.isStopping)) return current;
   // A custom state machine may refuse the read.
   const nodes = await router.candidates(current.outcome === "value" ? current.node : node);
   const found = await router.ask(
