@@ -1,7 +1,8 @@
-import { machineFailure } from "../node/state/refusals.ts";
+import type { Update } from "../node/state/entry.ts";
+import { invalidArgument, machineFailure } from "../node/state/refusals.ts";
 import { utf8Bytes } from "../node/state/limits.ts";
 import type { Command, CommandPlace } from "../node/state/state_machine.ts";
-import { parseCommands, parseQuery } from "./calls.ts";
+import { type Call, parseCommands, parseQuery } from "./calls.ts";
 import type { Moment } from "./definition.ts";
 import type { Timers } from "./keyed/definition.ts";
 import { Random } from "./random.ts";
@@ -13,20 +14,27 @@ type Table = Readonly<Record<string, (state: unknown, argument: unknown, moment:
 export class Handlers {
   readonly #commands: Table;
   readonly #queries: Table;
+  readonly #takesKeys: boolean;
 
   /** `isObject` says that the state is one object, which arguments are likely to index. */
   constructor(
-    { commands, queries = {} }: { readonly commands: object; readonly queries?: object },
+    { commands, queries = {}, idempotencyTtlMs }: {
+      readonly commands: object;
+      readonly queries?: object;
+      readonly idempotencyTtlMs?: number;
+    },
     private readonly maxResultBytes: number,
     private readonly isObject: boolean,
   ) {
     this.#commands = commands as Table;
     this.#queries = queries as Table;
+    this.#takesKeys = idempotencyTtlMs !== undefined;
   }
 
   /** Runs the command, or the list of commands, that the value contains. */
   command(state: unknown, command: Command, place: CommandPlace, timers?: Timers): string | undefined {
     const { calls, isList } = parseCommands(command, Object.keys(this.#commands), this.isObject);
+    if (this.#takesKeys) this.#refuseMisplacedKey(calls[0]!, command);
     const moment = momentAt(place);
     const results = calls.map(([name, argument]) =>
       synchronous(
@@ -40,6 +48,16 @@ export class Handlers {
     if (bytes <= this.maxResultBytes) return text;
     throw machineFailure(
       `the result takes ${bytes} bytes, and ${this.maxResultBytes} is the limit: use a query for the rest`,
+    );
+  }
+
+  /** `do("bump", { idempotencyKey })` sends its options as the argument, so a repeat would run again. */
+  #refuseMisplacedKey([name, argument]: Call, { idempotencyKey, timer }: Partial<Update>): void {
+    if (idempotencyKey !== undefined || timer !== undefined || this.#commands[name]!.length > 1) return;
+    const others = Object.keys(argument ?? {}).filter((key) => key !== "node" && key !== "timeoutMs");
+    if (others.length !== 1 || others[0] !== "idempotencyKey") return;
+    throw invalidArgument(
+      `${name} declares no argument, and options come third: use do("${name}", undefined, { idempotencyKey })`,
     );
   }
 

@@ -171,3 +171,29 @@ systemTest("a key for a machine without collections is a bug, which no retry can
   const outcome = await node.client.machine<typeof machine>().do("add", undefined, { idempotencyKey: "key" });
   assertEquals(Object(outcome).kind, "bug");
 });
+
+systemTest("do and ask take the options of a call, and refuse unknown ones", async () => {
+  const machine = till();
+  await using node = await runNode({ machine });
+  const proxy = node.client.machine<typeof machine>();
+  for (const idempotencyKey of ["k", "k", null, null]) {
+    await proxy.do("add", "a", { idempotencyKey, timeoutMs: 15_000 });
+  }
+  for (const [options, text] of [[{ idempotency_key: "k" }, 'no option "idempotency_key"'], [2, "one argument"]]) {
+    for (const call of [proxy.do("add", "a", options as never), proxy.ask("counts", undefined, options as never)]) {
+      const { kind, reason } = Object(await call);
+      assertEquals([kind, reason.includes(text)], ["argument", true]);
+    }
+  }
+  assertEquals(Object(await proxy.ask("counts", undefined, { timeoutMs: 15_000 })).answer, { a: 3 });
+});
+
+Deno.test("a machine that takes keys refuses one as the argument of a command that declares none", () => {
+  const commands = { bump() {}, find: (_: unknown, argument: unknown) => argument };
+  const call = (name: string) => ({ value: JSON.stringify([name, { idempotencyKey: "k", timeoutMs: 1 }]) });
+  const cluster = new MachineCluster(till({ commands, idempotencyTtlMs: TTL_MS }));
+  assertEquals(cluster.write(call("bump")).code, "argument");
+  assertEquals(cluster.write({ ...call("bump"), idempotencyKey: "k" }).outcome, "chosen");
+  assertEquals(cluster.write(call("find")).outcome, "chosen");
+  assertEquals(new MachineCluster(till({ commands })).write(call("bump")).outcome, "chosen");
+});

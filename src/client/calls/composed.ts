@@ -22,6 +22,8 @@ import { idempotencyOptions } from "./writes.ts";
 export const WATCH_QUERY: unique symbol = Symbol("watch query");
 
 const CLOSED = "the client is closed";
+const CALL_OPTIONS = ["node", "timeoutMs"];
+const COMMAND_OPTIONS = ["idempotencyKey", ...CALL_OPTIONS];
 
 /** The type of a class returned by `defineMachine`. */
 export interface MachineType {
@@ -64,13 +66,16 @@ export interface MachineProxy<Machine extends MachineType> extends MachineClient
     name: Name,
     ...argument: Arguments<Machine["definition"]["commands"][Name]> | [
       argument: Arguments<Machine["definition"]["commands"][Name]>[0],
-      options: { readonly idempotencyKey?: string | undefined },
+      options: CallOptions & { readonly idempotencyKey?: string | null | undefined },
     ]
   ): Promise<CommandOutcome<Answer<Machine["definition"]["commands"][Name]>, { readonly kind: FailureKind }>>;
   /** Runs a query. */
   ask<Name extends Names<NonNullable<Machine["definition"]["queries"]>>>(
     name: Name,
-    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>
+    ...argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]> | [
+      argument: Arguments<NonNullable<Machine["definition"]["queries"]>[Name]>[0],
+      options: CallOptions,
+    ]
   ): Promise<QueryOutcome<Answer<NonNullable<Machine["definition"]["queries"]>[Name]>, { readonly kind: FailureKind }>>;
   /**
    * Yields a query's answer, and each changed answer after it. It may skip answers, but never goes back in time, and
@@ -246,23 +251,19 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   machine<Machine extends MachineType>(options: CallOptions = {}): MachineProxy<Machine> {
     return {
       do: async (name: string, ...given: readonly unknown[]) => {
-        const { idempotencyKey, ...others } = Object(given[1]);
-        // With any other second argument, such as a misspelt option, the machine refuses the call.
-        const hasOptions = given.length === 2 && typeof given[1] === "object" && Object.keys(others).length === 0;
-        const argument = hasOptions ? given.slice(0, given[0] === undefined ? 0 : 1) : given;
-        const call = JSON.stringify([name, ...argument]);
-        const outcome = await this.propose(
-          call,
-          hasOptions ? { ...options, ...idempotencyOptions(idempotencyKey) } : options,
-        );
+        const reason = optionsError(given, COMMAND_OPTIONS);
+        if (reason !== null) return { outcome: "not_chosen", reason, cause: "refused", kind: "argument", node: null };
+        const { idempotencyKey, ...own } = Object(given[1]);
+        const once = idempotencyOptions(idempotencyKey ?? undefined);
+        const outcome = await this.propose(encodeCall(name, given), { ...options, ...own, ...once });
         if (outcome.outcome === "not_chosen") return { ...outcome, kind: kindOf(outcome) };
         return outcome.outcome === "chosen" ? { ...outcome, answer: fromJson(outcome.result ?? "null") } : outcome;
       },
-      ask: async (name: string, ...argument: readonly unknown[]) => {
-        const key = JSON.stringify([name, ...argument]);
-        const reason = queryTooLong(key);
+      ask: async (name: string, ...given: readonly unknown[]) => {
+        const key = encodeCall(name, given);
+        const reason = optionsError(given, CALL_OPTIONS) ?? queryTooLong(key);
         if (reason !== null) return { outcome: "refused", reason, cause: "refused", kind: "argument" };
-        const outcome = await this.get({ ...options, key });
+        const outcome = await this.get({ ...options, ...given[1] as CallOptions, key });
         if (outcome.outcome !== "value") return { ...outcome, kind: kindOf(outcome) };
         return { ...outcome, answer: fromJson(outcome.value ?? "null") };
       },
@@ -279,4 +280,19 @@ export abstract class ComposedCalls extends DeprecatedCalls {
   async *#parsedAnswers(key: string, options: WatchOptions): AsyncGenerator<unknown, void, void> {
     for await (const { value } of this[WATCH_QUERY](key, options)) yield fromJson(value ?? "null");
   }
+}
+
+/** An `undefined` before the options stands for no argument. Alone, it is sent as `null`, as in release 0.6. */
+function encodeCall(name: string, given: readonly unknown[]): string {
+  const hasArgument = given.length === 1 || given[0] !== undefined;
+  return JSON.stringify(hasArgument ? [name, given[0]] : [name]);
+}
+
+/** Checks what follows the argument of `do` or `ask`. */
+function optionsError([, options = {}, ...more]: readonly unknown[], known: readonly string[]): string | null {
+  if (typeof options !== "object" || Array.isArray(options) || more.length > 0) {
+    return "a call takes one argument, and then options: put several values in an object";
+  }
+  const unknown = Object.keys(options ?? {}).find((name) => !known.includes(name));
+  return unknown === undefined ? null : `there is no option ${JSON.stringify(unknown)}: use one of ${known.join(", ")}`;
 }
