@@ -32,10 +32,16 @@ export class Refusal extends Error {
   /**
    * `message` becomes the outcome's `reason`.
    *
-   * @throws If the data takes more than 4,000 bytes as JSON, or contains a cycle or a `bigint`.
+   * @throws If the message is no string, or the data takes more than 4,000 bytes as JSON, or contains a cycle or a
+   * `bigint`.
    */
   constructor(data: unknown, message: string = REFUSALS.noReason().text) {
     super(message);
+    if (typeof message !== "string") {
+      throw machineFailure(
+        "the message of a Refusal must be a string, and comes second: use new Refusal(data, message)",
+      );
+    }
     this.name = "Refusal";
     const json = encode(data);
     this.data = fromJson(json);

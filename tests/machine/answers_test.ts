@@ -255,3 +255,7 @@ systemTest("the client, its relay, HTTP and the command line show kind and data,
   const seen = await events.text();
   assert(seen.includes('"chosen"') && !seen.includes("confidential"), seen);
 });
+
+Deno.test("a Refusal with swapped arguments names their order", () => {
+  assertThrows(() => new Refusal("voted", { code: 1 } as never), Error, "new Refusal(data, message)");
+});
