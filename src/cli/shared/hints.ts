@@ -49,11 +49,13 @@ export function hintPrefix(verb: string, key: string | undefined, terminal: Term
 export async function hintIfKeyedMachine(
   client: PaxosClient,
   node: string,
-  text: string,
+  text: string | (() => Promise<string | null>),
   terminal: Terminal,
 ): Promise<void> {
   const status = await client.status(node, { timeoutMs: 1000 }).catch(() => null);
-  if (status?.machine && status.usage?.quota) terminal.note(asTyped(text));
+  if (!status?.machine || !status.usage?.quota) return;
+  const note = typeof text === "string" ? text : await text().catch(() => null);
+  if (note !== null) terminal.note(escapeForTerminal(asTyped(note)));
 }
 
 /** Says that `@FILE` is stored as text, because Consul and curl read the file. */

@@ -78,10 +78,9 @@ export const watch: Command = command({
       }
       if (signal.aborted) return EXIT.done;
     }
-    const advice = key
-      ? "this watches a key of the store. If you meant a query, paxos get says why it has no answer"
-      : `commands cannot be watched. For a query: paxos watch --key '["NAME",ARGUMENT]'`;
-    if (!key || isQuery(key)) void hintIfKeyedMachine(client, node ?? client.preferredNode, advice, terminal);
+    if (!key || isQuery(key) || /^\w+$/.test(key)) {
+      void hintIfKeyedMachine(client, node ?? client.preferredNode, () => queryAdvice(client, key, target), terminal);
+    }
     if (program.length > 0) {
       const handler = handlerOf(given, signal, terminal);
       return await new Runner({ client, handler, node, key, from: from ?? 0, signal, terminal }).run();
@@ -107,6 +106,22 @@ async function* answersIfQuery(
   for await (const { value, cursor } of watchQuery(routerOf(client), key, options)) {
     yield { kind: "update", instanceNumber: Math.max(cursor.ranAt[0] - 1, 0), value: value ?? "null" };
   }
+}
+
+/** Returns a note for a user who watches a key of the store, but may have meant a query. */
+export async function queryAdvice(
+  client: PaxosClient,
+  key: string | undefined,
+  target: WatchOptions,
+): Promise<string | null> {
+  if (!key) return `commands cannot be watched. For a query: paxos watch --key '["NAME",ARGUMENT]'`;
+  const note = "this watches a key of the store";
+  if (isQuery(key)) {
+    const found = await client.get({ key, ...(target.node && { node: target.node }) });
+    return found.outcome === "refused" ? `${note}. If you meant a query: ${found.reason}` : null;
+  }
+  if (!await namesQuery(routerOf(client), `["${key}"]`, target)) return null;
+  return `${note}. For the query: paxos watch --key '["${key}"]', or '["${key}",ARGUMENT]'`;
 }
 
 /** Prints an event; returns `false` if that fails. */

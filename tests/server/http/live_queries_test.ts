@@ -1,11 +1,12 @@
 // Live queries on real nodes: in the client, over HTTP and in `paxos watch`.
 import { PaxosClient, WatchRefusedError } from "../../../src/client/client.ts";
+import { queryAdvice } from "../../../src/cli/watch/watch.ts";
 import { namesQuery } from "../../../src/client/calls/live_query.ts";
 import { routerOf } from "../../../src/client/calls/drain.ts";
 import { codeOfResponse } from "../../../src/node/protocol/legacy_wording.ts";
 import { PARTS } from "../../../src/node/replica/context.ts";
 import { collection, defineMachine, Refusal } from "../../../src/machine/machine.ts";
-import { assert, assertEquals, assertRejects, assertThrows } from "../../assert.ts";
+import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "../../assert.ts";
 import { FakeTerminal, paxos } from "../../cli/fake_terminal.ts";
 import { systemTest } from "../../permissions.ts";
 import { limitedTo, Servers } from "../../support/servers.ts";
@@ -101,6 +102,14 @@ systemTest("live queries", async (t) => {
     for (const key of ['["user",1]', '["user",1,2]', '["user']) {
       for (const asker of [client, relayed]) assertEquals(await namesQuery(routerOf(asker), key, {}), false, key);
     }
+  });
+
+  await t.step("paxos watch points out a query's bare name, and says why a query has no answer", async () => {
+    using relayed = await PaxosClient.open({ urls: [cluster.url("")], token: "viewer" });
+    assertMatch(`${await queryAdvice(client, "all", {})}`, /--key '\["all"\]'/);
+    assertEquals(await queryAdvice(client, "other", {}), null);
+    assertMatch(`${await queryAdvice(client, '["other"]', {})}`, /names: guest, all/);
+    assertMatch(`${await queryAdvice(relayed, '["all"]', {})}`, /_machine\/queries\/all/);
   });
 
   await t.step("client.watch warns of a query as its key", async () => {
