@@ -104,8 +104,8 @@ class Buyer {
     page.on("pageerror", (error) => void this.errors.push(error.message));
   }
 
-  static async open(url: string, name: string, email: string): Promise<Buyer> {
-    const buyer = new Buyer(await (await newContext()).newPage(), email);
+  static async open(url: string, name: string, email: string, browserIndex = 0): Promise<Buyer> {
+    const buyer = new Buyer(await (await newContext(browserIndex)).newPage(), email);
     await buyer.page.goto(url);
     await buyer.sees("A1, free");
     await buyer.page.fill("#buy [name=name]", name);
@@ -150,9 +150,10 @@ class Buyer {
 chromiumTest("two browsers compete for seats through crashes and a rolling deploy, and each is sold once", async () => {
   await using shop = new Shop();
   await shop.start();
+  assertStringIncludes(await shop.project.run("node main.ts C", 2), "usage:");
   const markup = "<i>Bob</i> & Söhne";
   const ann = await Buyer.open(shop.project.origin("A"), "Ann", "ann@example.com");
-  const bob = await Buyer.open(shop.project.origin("B"), markup, "Bob@example.com");
+  const bob = await Buyer.open(shop.project.origin("B"), markup, "Bob@example.com", 1);
   const buyers = [ann, bob];
 
   // A third visitor holds a seat by keyboard, and leaves. That hold has to expire despite all the restarts.
@@ -166,6 +167,16 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
   await visitor.page.close();
   await ann.sees("E2, held");
   assertEquals(Object.keys((await shop.seatMap()).find(({ until }) => until)!), ["seat", "sold", "until"]);
+
+  // A reload recovers a hold whose response has not arrived.
+  await ann.page.route("**/hold", (route) => route.fetch(), { times: 1 });
+  await ann.page.click('[aria-label="E9, free"]');
+  await ann.sees("E9, held");
+  await ann.page.reload();
+  await ann.sees("E9, yours");
+  await ann.page.fill("#buy [name=name]", "Ann");
+  await ann.page.fill("#buy [name=email]", ann.email);
+  await ann.buy("E9");
 
   // The response to a purchase is lost, so the page repeats it at another process.
   assert(await bob.hold("E5"));
@@ -234,6 +245,19 @@ chromiumTest("two browsers compete for seats through crashes and a rolling deplo
   await ann.page.emulateMedia({ colorScheme: "dark" });
   await ann.page.setViewportSize({ width: 375, height: 700 });
   await ann.screenshot("phone");
+
+  // Without a quorum the page says so, and its request succeeds afterwards.
+  await shop.type("kill", "A");
+  await bob.page.reload();
+  await bob.sees("E1, free");
+  await shop.type("kill", "C");
+  const held = bob.hold("E1");
+  await bob.page.waitForSelector("text=The shop is unavailable");
+  await bob.page.waitForResponse(`${shop.project.origin("B")}/hold`);
+  assertEquals(await bob.page.textContent("#connection"), "Reconnecting…");
+  for (const name of ["A", "C"]) await shop.type("restart", name);
+  assert(await held);
+  await bob.page.waitForSelector("text=Live from");
   await shop.project.kill("task", "SIGTERM");
   assertEquals(shop.lines("ended with code 0").length, 6);
 }, needs);

@@ -55,7 +55,7 @@ export function chromiumTest(
 }
 
 /** Shared by the tests of a file, because launching takes half a second. */
-let browser: Promise<Browser> | null = null;
+const browsers: Promise<Browser>[] = [];
 
 /** Only a hang should time out. A page loads some 200 modules, which is slow while other tests use the processors. */
 const TIMEOUT_MS = 180_000;
@@ -102,10 +102,11 @@ export async function withLab(run: (lab: LabPage) => Promise<void>, fromSource =
   }
 }
 
-export async function newContext(): Promise<BrowserContext> {
+/** Contexts with the same `browserIndex` share a browser process. */
+export async function newContext(browserIndex = 0): Promise<BrowserContext> {
   // Imported late, because Playwright needs permissions just to load.
   const { chromium } = await import("playwright-core");
-  browser ??= chromium.launch({ executablePath: executablePath!, args: ARGUMENTS });
+  const browser = browsers[browserIndex] ??= chromium.launch({ executablePath: executablePath!, args: ARGUMENTS });
   const context = await (await browser).newContext({ viewport: { width: 1440, height: 900 }, hasTouch: true });
   context.setDefaultTimeout(TIMEOUT_MS);
   return context;
@@ -113,8 +114,7 @@ export async function newContext(): Promise<BrowserContext> {
 
 /** Call this after the last test of a file. */
 export async function closeBrowser(): Promise<void> {
-  await (await browser)?.close();
-  browser = null;
+  await Promise.all(browsers.splice(0).map(async (browser) => (await browser).close()));
 }
 
 function isFile(path: string): boolean {

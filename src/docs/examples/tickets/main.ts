@@ -13,6 +13,10 @@ const signalled = new Promise((resolve) => process.on("SIGINT", resolve).on("SIG
 const sendMail = (order: Order) => console.log(`mail to ${order.email}: order ${order.id}, seats ${order.seats}`);
 
 const [name, port, ...origins] = process.argv.slice(2);
+if (!/^\d+$/.test(port) || +port > 65_535) {
+  console.error("usage: node main.ts NAME HTTP_PORT [ORIGIN...], as in: node main.ts A 8001");
+  process.exit(2);
+}
 const node = await runNode({
   name,
   config: "paxos.json",

@@ -27,8 +27,11 @@ test("a mail returns to the outbox until a worker confirms it", () => {
     assert.equal(shop.do("claimMail", key)?.id, id);
     assert.equal(shop.do("claimMail", key), null);
   }
-  shop.do("confirmMail", id);
+  // This confirmation is late: the mail is back in the outbox.
   setTime(shop, 30_000);
+  shop.do("confirmMail", id);
+  assert.equal(shop.do("claimMail", shop.ask("nextMail")!), null);
+  setTime(shop, 45_000);
   assert.equal(shop.ask("nextMail"), null);
 });
 
@@ -43,6 +46,7 @@ test("only the holder can buy a seat, and a repeated purchase gets the same orde
   assert.equal((await post("/hold", { seat: "A1", ...ann })).status, 200);
   assert.equal((await post("/release", { seat: "A1", ...bob })).status, 409);
   assert.equal((await post("/buy", { seats: ["A1"], ...bob })).status, 409);
+  assert.equal((await post("/buy", { seats: ["A1", "A1"], ...ann })).status, 400);
 
   const key = crypto.randomUUID();
   const first = await post("/buy", { seats: ["A1"], ...ann }, key);

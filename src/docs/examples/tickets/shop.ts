@@ -10,7 +10,8 @@ const Email = z.email().max(100).toLowerCase();
 /** A random secret of the buyer. Whoever knows it can buy or release their holds, so no query returns it. */
 const Token = z.string().min(16).max(64);
 const Hold = z.object({ seat: Seat, token: Token });
-const Purchase = z.object({ seats: z.array(Seat).min(1), token: Token, name: z.string().min(1).max(80), email: Email });
+const Seats = z.array(Seat).min(1).refine((seats) => new Set(seats).size === seats.length, "a seat is listed twice");
+const Purchase = z.object({ seats: Seats, token: Token, name: z.string().min(1).max(80), email: Email });
 
 export type Order = { id: string; seats: string[]; name: string; email: string; at: number; confirmed: boolean };
 type MailKey = [queuedAt: number, orderId: string];
@@ -54,7 +55,7 @@ export default defineMachine({
     }),
     /** Gives a mail to the first worker that asks. It returns to the outbox unless that worker confirms it in time. */
     claimMail({ orders, outbox }, [queuedAt, id]: MailKey, { now }, timers) {
-      if (!outbox.delete([queuedAt, id])) return null;
+      if (!outbox.delete([queuedAt, id]) || orders.get(id)?.confirmed) return null;
       timers.schedule(now + RESEND_MS, "requeueMail", id);
       return orders.get(id);
     },
