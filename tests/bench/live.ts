@@ -12,12 +12,13 @@ import type Machine from "./live_machine.ts";
 import { formatTable, median, rounded } from "./table.ts";
 
 const WATCHERS = Number(Deno.args[0] ?? 1000);
-const ROUNDS = 11;
+const ROUNDS = 9;
 const ROUND_MS = 2000;
-const CHANGES = 30;
+const CHANGES = 20;
 const SEATS = 20;
-/** Long enough for the polls to reach every node. */
-const SETTLE_MS = 1000;
+/** Long enough for new watches to reach every node, and for the nodes to forget those that have ended. */
+const SETTLE_MS = 7000;
+const CHANGE_INTERVAL_MS = 500;
 
 /** Starts the watches, spread over the clients. */
 async function watchers(system: PaxosContestant, clientCount: number, showOf: (watcher: number) => number) {
@@ -44,15 +45,14 @@ async function rates(system: PaxosContestant): Promise<string[]> {
   await bank.open();
   for (let show = 0; show < WATCHERS; show++) await book(system, show, "nobody");
   const rate = async () => 1000 * (await bank.run(ROUND_MS)).writes / ROUND_MS;
-  for (let warmUp = 0; warmUp < 3; warmUp++) await rate();
+  for (let warmUp = 0; warmUp < 8; warmUp++) await rate();
   const pairs: [number, number][] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    // The nodes keep a query for some seconds after its last watcher.
-    await sleep(9000);
+    await sleep(SETTLE_MS);
     const without = await rate();
     using live = await watchers(system, 10, (watcher) => watcher);
     live.next();
-    await sleep(3 * SETTLE_MS);
+    await sleep(SETTLE_MS);
     pairs.push([without, await rate()]);
   }
   await bank.audit();
@@ -66,7 +66,7 @@ async function delay(system: PaxosContestant, clientCount: number): Promise<stri
   for (let change = 0; change < CHANGES; change++) {
     const guest = `guest ${clientCount}.${change}`;
     const changed = live.next();
-    await sleep(clientCount > 100 ? 2 * SETTLE_MS : SETTLE_MS / 2);
+    await sleep(change === 0 ? SETTLE_MS : CHANGE_INTERVAL_MS);
     const beganMs = performance.now();
     const [answers] = await Promise.all([changed, book(system, 0, guest)]);
     delays.push(performance.now() - beganMs);
@@ -75,7 +75,7 @@ async function delay(system: PaxosContestant, clientCount: number): Promise<stri
   return `${rounded(median(delays))}, ${rounded(Math.max(...delays))}`;
 }
 
-const CLIENT_COUNTS = [10, 100, 1000];
+const CLIENT_COUNTS = [10, 100];
 const columns = [[
   "",
   "Commands per second, without live queries",

@@ -3,7 +3,6 @@ import { collection, defineMachine, type Range } from "../../src/machine/machine
 import { Random } from "../../src/machine/random.ts";
 import { hashOfAnswer } from "../../src/node/protocol/answer_order.ts";
 import type { ValueResult } from "../../src/node/protocol/requests.ts";
-import { PARTS } from "../../src/node/replica/context.ts";
 import { MAX_LIVE_WEIGHT } from "../../src/node/service/watch/live_queries.ts";
 import { Workspace } from "../../src/node/state/keyed/workspace.ts";
 import { assert, assertEquals, assertThrows } from "../assert.ts";
@@ -200,6 +199,6 @@ Deno.test("a node refuses live queries beyond its memory, and forgets those whos
   };
   assertEquals([poll(MAX_LIVE_WEIGHT), poll(1)], [[], ["refused"]]);
   cluster.run(15_000);
-  assertEquals(cluster.node("A")[PARTS].liveQueries.waiting, 0);
+  assertEquals(cluster.node("A").watchers.size, 0);
   assertEquals(poll(1), []);
 });

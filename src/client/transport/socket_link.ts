@@ -10,7 +10,7 @@ import { TCP_ID_SUFFIX } from "../../node/protocol/requests.ts";
 import { noTcp } from "../../system/net/addresses.ts";
 import type { Exchange } from "./exchange.ts";
 import type { Link, Pending } from "./link.ts";
-import { type SocketOptions, Transmitter } from "./transmitter.ts";
+import { isSentOnceLocally, type SocketOptions, Transmitter } from "./transmitter.ts";
 
 /** How long an authentication failure is reported as the reason for a node's silence. */
 const AUTH_FAILURE_MS = 3000;
@@ -48,10 +48,9 @@ export class SocketLink implements Link {
     this.#transmitter.sendSoon(pending);
   }
 
-  parks({ connection, isRelayed, node, sent }: Pending): boolean {
-    // Long polls relayed to the local node are not retransmitted: there may be thousands, and their own clients repeat
-    // them.
-    if (isRelayed && node === this.options.local?.name) return sent > 0;
+  parks(pending: Pending): boolean {
+    const { connection, node, sent } = pending;
+    if (node === this.options.local?.name && isSentOnceLocally(pending)) return sent > 0;
     if (connection?.isClosed !== false) return false;
     this.#watchSecrets();
     return true;

@@ -50,6 +50,14 @@ export function mayBeDuplicate({ request, onNoTcp }: Pending): boolean {
   return !isRead(request) && onNoTcp === undefined;
 }
 
+/**
+ * Whether a long poll of the local node keeps its whole timeout, instead of being retransmitted. There may be thousands
+ * of relayed polls and live queries.
+ */
+export function isSentOnceLocally({ isRelayed, request }: Pending): boolean {
+  return isRelayed || request.operation === "get";
+}
+
 function asDatagram(request: ClientRequest): ClientRequest {
   return isLongPoll(request) && "timeoutMs" in request
     ? { ...request, timeoutMs: Math.min(request.timeoutMs, UDP_WATCH_MS) }
@@ -107,7 +115,7 @@ export class Transmitter {
     if (pending.node === this.options.local?.name) {
       pending.sent++;
       const request = withClusterId(pending, this.options);
-      return this.#sendLocally!(pending.isRelayed ? request : asDatagram(request));
+      return this.#sendLocally!(isSentOnceLocally(pending) ? request : asDatagram(request));
     }
     const others = this.#outbox.get(pending.node);
     if (others !== undefined) return void others.push(pending);

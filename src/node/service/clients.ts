@@ -117,7 +117,7 @@ export class Clients implements Service {
 
   /** @internal */
   get [IS_WATCHED](): boolean {
-    return this.node.watchers[IS_WATCHED] || partsOf(this.node).liveQueries.waiting > 0;
+    return this.node.watchers[IS_WATCHED];
   }
 
   /** Records that a message arrived from this peer. */

@@ -48,8 +48,6 @@ interface LiveQuery {
  * @internal
  */
 export class LiveQueries {
-  /** The number of watchers. */
-  waiting = 0;
   readonly #all = new Map<string, LiveQuery>();
   readonly #index = new ReadIndex<LiveQuery>();
   readonly #due = new Set<LiveQuery>();
@@ -75,7 +73,6 @@ export class LiveQueries {
       return null;
     }
     query.watchers.add(watcher);
-    this.waiting++;
     if (query.current === null) this.#runSoon(query);
     return () => this.#remove(query, watcher);
   }
@@ -209,7 +206,7 @@ export class LiveQueries {
   }
 
   #remove(query: LiveQuery, watcher: Watcher): void {
-    if (query.watchers.delete(watcher)) this.waiting--;
+    query.watchers.delete(watcher);
     query.usedAtMs = this.node.env.now();
   }
 
