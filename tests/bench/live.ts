@@ -77,7 +77,7 @@ async function delay(system: PaxosContestant, clientCount: number): Promise<stri
 
 const CLIENT_COUNTS = [10, 100];
 const columns = [[
-  "",
+  "Measure",
   "Commands per second, without live queries",
   "Beside different live queries",
   "Share of the rate",
