@@ -38,12 +38,12 @@ function fail(message: string, code = 1): never {
   Deno.exit(code);
 }
 
-const [target = DEFAULT_DIRECTORY, ...rest] = Deno.args;
+const [startedIn = ".", target = DEFAULT_DIRECTORY, ...rest] = Deno.args;
 if (target.startsWith("-") || rest.length > 0) fail("Usage: deno task tickets [DIRECTORY]", 2);
 if (!hasRecentNodeJs()) fail("The ticket shop needs Node.js 22.18 or later: put it first on the PATH.");
 
-// A task runs in the root of the checkout, wherever it was started.
-Deno.chdir(Deno.env.get("INIT_CWD") ?? ".");
+// A task runs in the root of the checkout, so deno.json passes the directory in which it was started.
+Deno.chdir(startedIn);
 Deno.mkdirSync(target, { recursive: true });
 const cwd = Deno.realPathSync(target);
 createProject(cwd);
