@@ -124,7 +124,7 @@ Deno.test("a subclass that overrides apply sees every command on every node", ()
 Deno.test("commands that run for the first entry leave the snapshot of protocol version 1 as it is", () => {
   const { state } = new VirtualCluster({ version: 1, createMachine: () => new Single() }).node("A");
   const { machine } = state.save();
-  speculate(state).run({ value: '["pad",1]', session: [0, "s", 1] }, { instanceNumber: 1, position: 0, now: 0 });
+  speculate(state, 0).run({ value: '["pad",1]', session: [0, "s", 1] }, { instanceNumber: 1, position: 0, now: 0 });
   assertEquals(machine, {});
 });
 
