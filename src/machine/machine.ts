@@ -3,7 +3,7 @@
  * One node runs each command, and all apply its writes in the same order.
  *
  * ```ts
- * import { collection, defineMachine, setTime } from "@paxos/paxos/machine";
+ * import { collection, defineMachine, Refusal, setTime } from "@paxos/paxos/machine";
  *
  * const Stock = defineMachine({
  *   name: "stock",
@@ -12,7 +12,7 @@
  *   commands: {
  *     add({ stock }, { item, count }: { item: string; count: number }) {
  *       const left = (stock.get(item) ?? 0) + count;
- *       if (!(left >= 0)) throw new Error(`not enough of ${item}`);
+ *       if (!(left >= 0)) throw new Refusal({ item }, `not enough of ${item}`);
  *       stock.set(item, left);
  *       return left;
  *     },
